@@ -8,6 +8,7 @@ import { Hono } from "hono";
 import { encodeText, toHex } from "../base/codec/bytes.ts";
 import { type Problem, problem, ProblemError } from "../base/problem/problem.ts";
 import { equalSecrets, sha256 } from "../base/codec/seal.ts";
+import { LOGIN_NAME } from "../console/state/logins.ts";
 import { CommittedRequests, fingerprintOf } from "./committed_requests.ts";
 import type { HostCheck } from "./diagnosis/host_check.ts";
 import { withAbsentVoters } from "./http/absent_voters.ts";
@@ -170,11 +171,11 @@ async function handle(
     const body = each.body === undefined || each.body === "bytes"
       ? undefined
       : await readJson(request, each.body, shared.bodyMs);
-    const { node, incarnation, author, stopping, keepAliveMs, bodyMs, stallMs, pieces } = shared;
+    const { node, incarnation, stopping, keepAliveMs, bodyMs, stallMs, pieces } = shared;
     return await carryOut(each, {
       node,
       incarnation,
-      author,
+      author: weight === 0 ? shared.author : authorOf(request, shared.author),
       stopping,
       keepAliveMs,
       bodyMs,
@@ -247,6 +248,18 @@ function randomId(): string {
   const id = randomDigits.slice(0, 16);
   randomDigits = randomDigits.slice(16);
   return id;
+}
+
+/**
+ * Returns who asks for a change. The console names its login in a header. Only root, on the Unix
+ * socket, is believed: it could write any history anyway.
+ */
+function authorOf(request: Request, client: string): string {
+  const login = request.headers.get("Pentad-Login");
+  if (login === null) return client;
+  if (client !== "root") throw new ProblemError("api.socket-only", "the header Pentad-Login");
+  if (LOGIN_NAME.test(login)) return `console:${login}`;
+  throw new ProblemError("api.bad-request", "Pentad-Login must be the name of a login");
 }
 
 function reasonOf(request: Request): string | null {

@@ -7,6 +7,7 @@
  */
 import * as z from "zod";
 import type { ProblemCode } from "../base/problem/problem.ts";
+import type { TextUpdate } from "../operations/files/resource_edits.ts";
 import type { CommittedRequests } from "./committed_requests.ts";
 import type { HostCheck } from "./diagnosis/host_check.ts";
 import type { EventPieces } from "./http/event_pieces.ts";
@@ -65,6 +66,8 @@ export interface Call<Query, Body> extends
   readonly reason: string;
   /** A handler that may leave everything as it is says here what happened. */
   readonly effect: { changed?: boolean };
+  /** Called with the files that `updateFile` is about to write; a preview throws here. */
+  readonly beforeWrite?: (files: readonly TextUpdate[]) => void;
 }
 
 /**

@@ -290,6 +290,9 @@ function troubleFields() {
     serves_proxmox: z.literal(true).optional().meta({
       description: "Present if this node serves Proxmox VE in place of pmxcfs",
     }),
+    console_fault: z.string().optional().meta({
+      description: "Why this node does not serve the web console; absent unless it should",
+    }),
     proxmox_ipc_fault: z.string().optional().meta({
       description: "Why the IPC server for Proxmox VE is not listening; absent unless it should be",
     }),
@@ -411,6 +414,15 @@ function haFields() {
         progress: z.string(),
       }),
     ).optional().meta({ description: "Those that are running or being undone" }),
+    advice: z.array(
+      z.strictObject({
+        grade: z.enum(["bad", "warn", "note"]),
+        code: z.string(),
+        cause: z.string().optional(),
+        what: z.string(),
+        fix: z.string(),
+      }).meta({ id: "Advice" }),
+    ).optional().meta({ description: "What needs attention; only with advice=true" }),
     notification_faults: z.array(z.strictObject({ target: z.string().nullable(), why: z.string() }))
       .optional().meta({
         description:

@@ -85,6 +85,7 @@ export async function updateFile(
       continue;
     }
     checkDefinitions(node, files);
+    call.beforeWrite?.(files);
     const parent = path.slice(0, path.lastIndexOf("/"));
     const orphan = node.entry(parent) === null;
     const outcome = await node.change({

@@ -285,3 +285,6 @@ export function timingTable(timing: Timing): readonly TimingRow[] {
     row("fuseCallMs", `5 × max(beatMs, ${CLIENT_BEAT_MIN_MS})`),
   ];
 }
+
+/** The interval at which a node records a sample of its state. */
+export const SAMPLE_MS: Millis = 10_000;

@@ -69,3 +69,9 @@ export function isOperationPath(path: string): boolean {
 
 /** Holds a cluster file, with its secrets, while its disks and databases are prepared. */
 export const PENDING_FILE = "priv/pending-cluster-file";
+
+/** How the web console is served, with its private key; it is on while this file exists. */
+export const CONSOLE_FILE = "priv/console.json";
+/** The console's logins, with the hashes of their passwords. */
+export const CONSOLE_LOGINS_FILE = "priv/console-logins.json";
+export const CONSOLE_FILES: readonly string[] = [CONSOLE_FILE, CONSOLE_LOGINS_FILE];

@@ -28,6 +28,10 @@ export async function run(
       cli.globals = { socket: argv[1] };
       return await (await import("./simulate/simulator.ts")).runSimulator(cli);
     }
+    if (argv[0] === "console-server") {
+      cli.globals = { socket: argv[1] };
+      return await (await import("./console/serve.ts")).runConsoleServer(cli);
+    }
     if (argv[0] === "adoption-step") {
       cli.globals = argv[1] === undefined ? {} : { wait: Number(argv[1]) };
       return await (await import("./adoption/agent.ts")).runAgent(cli);

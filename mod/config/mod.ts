@@ -20,6 +20,7 @@ export { modeOf } from "./fuse/permissions.ts";
 export type { LogEntry } from "./fuse/virtual/cluster_log.ts";
 export type { Members } from "./fuse/virtual/members.ts";
 export type { Point } from "./history/point.ts";
+export { unifiedHunks } from "./history/line_diff.ts";
 export { diffBetween, type Past, type PathDiff, rowsByPath, treeAt } from "./history/tree_at.ts";
 export { pathFault } from "./state/path.ts";
 export { judgeLoss, type LossVerdict } from "./raft/recovery.ts";

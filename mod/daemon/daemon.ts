@@ -84,6 +84,7 @@ import { DirectoryWatch } from "./lifecycle/directory_watch.ts";
 import { whyMakeWay } from "./lifecycle/hung_disk.ts";
 import { lieDead } from "./drill/play_dead.ts";
 import { BootTests } from "./boot_tests/service.ts";
+import { ConsoleService } from "./console/service.ts";
 import { Rehearsals, runRehearsal } from "./drill/rehearsals.ts";
 import { Simulations } from "./drill/simulations.ts";
 import { Drills } from "./drill/service.ts";
@@ -137,6 +138,7 @@ export class Daemon implements RunningNode {
   readonly #drills: Drills;
   readonly #rehearsals: Rehearsals;
   readonly #bootTests: BootTests;
+  readonly #console: ConsoleService;
   readonly #onEnd: (code: number, why: string) => void;
   readonly #going = new Going();
   /**
@@ -210,6 +212,7 @@ export class Daemon implements RunningNode {
     const rehearse = () => runRehearsal(selfCommand, settings.socket);
     this.#rehearsals = new Rehearsals({ ...parts, rehearse, now: Date.now });
     this.#bootTests = new BootTests({ ...parts, now: Date.now });
+    this.#console = new ConsoleService({ ...parts, selfCommand });
     this.#drills = new Drills({
       ...parts,
       overview: () => this.overview(),
@@ -288,6 +291,7 @@ export class Daemon implements RunningNode {
       logFlood: this.#directories.flood,
       servesProxmox: this.#settings.proxmox,
       proxmoxIpcFault: this.#running?.proxmox?.ipcFault ?? null,
+      consoleFault: this.#console.fault,
     };
     return overviewOf(this.#running?.runtime ?? null, head);
   }
@@ -394,6 +398,11 @@ export class Daemon implements RunningNode {
     return await this.#pool.ask("events", { state: this.#settings.state, ask });
   };
 
+  readonly samples: RunningNode["samples"] = async (ask) => {
+    await this.record.flushed();
+    return await this.#pool.ask("samples", { state: this.#settings.state, ask });
+  };
+
   readonly provenTiming: RunningNode["provenTiming"] = async (from) => {
     await this.record.flushed();
     return await this.#pool.ask("timing", { state: this.#settings.state, from });
@@ -411,10 +420,14 @@ export class Daemon implements RunningNode {
     const late = runtime.node.heartbeat.mostLateAfter(this.#sampledAt);
     this.#sampledAt = runtime.now();
     const { spec } = runtime;
+    const { role, peers } = runtime.node.config.view();
     this.record.sample(
       now,
       late
         ? [nameOf(spec, late.node), Math.round(late.ms), timingOf(spec.profile).beatMs]
+        : undefined,
+      role === "leader"
+        ? Object.fromEntries(peers.map(({ node, lag }) => [nameOf(spec, node), lag]))
         : undefined,
     );
   }
@@ -461,6 +474,7 @@ export class Daemon implements RunningNode {
   look(): void {
     this.#rehearsals.look();
     this.#bootTests.look();
+    this.#console.look();
     if (this.isRunning) this.#running?.addresses.look();
     this.#directories.look();
     if (this.#directories.stateDiskWaitMs !== null) this.#onHungDisk();

@@ -22,6 +22,8 @@ const STATES = Object.fromEntries(STREAMS.flatMap((stream) => [
 const OTHERS: Readonly<Record<string, string>> = {
   ...STATES,
   "config.not-mounted": "the configuration files are not mounted on this host",
+  "console.access": "somebody logged in to the console, or gave a wrong password",
+  "console.not-serving": "the console is on, but this node does not serve it",
   "ha.boot-test": "whether a virtual machine would start from its copy on another node",
   "ha.down": "a resource might be down, and HA is disarmed, so pentad will not start it",
   "ha.drill": "a drill is starting: the upcoming failure of this node is intentional",

@@ -9,7 +9,9 @@ const FLOOD_MS = 10 * 60_000;
 
 /** All warnings of this file. */
 export function warningsOfHost(status: StatusDocument): Warning[] {
-  return [warningsOfStateDisk, warningsOfOutput, warningsOfProxmoxIpc].flatMap((of) => of(status));
+  return [warningsOfStateDisk, warningsOfOutput, warningsOfProxmoxIpc, warningsOfConsole].flatMap((
+    of,
+  ) => of(status));
 }
 
 /** Warns if the disk that holds the state directory does not respond. */
@@ -52,6 +54,16 @@ function warningsOfProxmoxIpc({ proxmox_ipc_fault }: StatusDocument): Warning[] 
     what: ipcFaultText(proxmox_ipc_fault),
     fix: "run pentad check; until then, qm, pct and the web interface cannot read pentad's " +
       "configuration on this host, and no guest can start here",
+  }];
+}
+
+function warningsOfConsole({ console_fault }: StatusDocument): Warning[] {
+  if (console_fault === undefined) return [];
+  return [{
+    grade: "warn",
+    code: "console.not-serving",
+    what: `this node does not serve the console: ${console_fault}`,
+    fix: "it keeps trying; if the port is taken, run pentad console enable --port PORT",
   }];
 }
 

@@ -69,6 +69,7 @@ export interface StatusHead {
   readonly logFlood?: LogFloodStatus | null;
   readonly servesProxmox?: boolean;
   readonly proxmoxIpcFault?: string | null;
+  readonly consoleFault?: string | null;
   readonly death?: DeathStatus | null;
   readonly incident?: IncidentStatus | null;
   readonly narrowPaths?: readonly NarrowPathStatus[];
@@ -105,6 +106,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     stateDiskWaitMs = null,
     logFlood = null,
     proxmoxIpcFault = null,
+    consoleFault = null,
     death = null,
     incident = null,
     narrowPaths = [],
@@ -123,6 +125,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(logFlood && { log_flood: logFlood }),
     ...(head.servesProxmox === true && { serves_proxmox: true as const }),
     ...(proxmoxIpcFault !== null && { proxmox_ipc_fault: proxmoxIpcFault }),
+    ...(consoleFault !== null && { console_fault: consoleFault }),
     ...(death && { death }),
     ...(incident && { incident }),
     ...(narrowPaths.length > 0 && { narrow_paths: narrowPaths }),

@@ -51,6 +51,8 @@ export interface StatusDocument {
   readonly witness?: WitnessStatus | undefined;
   /** Whether the services survive the loss of a host; absent if none should run. The API adds it. */
   readonly protection?: ProtectionSummary | undefined;
+  /** What needs attention; the API adds it on request. */
+  readonly advice?: readonly Advice[] | undefined;
   readonly streams: readonly StreamStatus[];
   readonly resources: readonly ResourceStatus[];
   /** Resource groups, sorted by name; absent if there are none. */
@@ -88,6 +90,8 @@ export interface StatusDocument {
   readonly serves_proxmox?: true | undefined;
   /** Why this node does not answer Proxmox VE in place of pmxcfs; absent unless it should. */
   readonly proxmox_ipc_fault?: string | undefined;
+  /** Why this node does not serve the web console; absent unless it should. */
+  readonly console_fault?: string | undefined;
   /** The last time that this node's daemon stopped unexpectedly. */
   readonly death?: DeathStatus | undefined;
   /** The most recent incident since this node's daemon started; absent if there was none. */
@@ -134,6 +138,16 @@ export interface StatusDocument {
   readonly starting_ms: number | null;
   /** The network interfaces of this node's own links, in the order of the links. */
   readonly interfaces: readonly InterfaceStatus[];
+}
+
+/** A warning or a note of `pentad status`. */
+export interface Advice {
+  readonly grade: "bad" | "warn" | "note";
+  readonly code: string;
+  /** For advice about protection, the cause that its verdict names. */
+  readonly cause?: string | undefined;
+  readonly what: string;
+  readonly fix: string;
 }
 
 /** A disk that is mirrored on two nodes. */
@@ -703,6 +717,24 @@ export interface SampleLine {
    * heartbeat interval, in milliseconds. Absent if none has arrived.
    */
   readonly late?: readonly [string, number, number];
+  /** How many log entries each other node is behind; absent unless this node is the leader. */
+  readonly lags?: Readonly<Record<string, number>>;
+  /** The age of the oldest scheduled copy; absent if there is none. */
+  readonly copy_age_ms?: number;
+}
+
+/** One item of `GET /v1/samples`. */
+export interface Sample {
+  readonly at: string;
+  readonly quorate: boolean;
+  readonly margin_ms: number;
+  readonly copy_age_ms: number | null;
+  readonly peers: readonly {
+    readonly name: string;
+    readonly rtt_ms: number | null;
+    readonly silent_ms: number | null;
+    readonly lag: number | null;
+  }[];
 }
 
 /** An open operation. */

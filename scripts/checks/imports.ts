@@ -88,12 +88,24 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
       "capture",
       "replay",
       "operations",
+      "console/state",
     ],
     ...["heartbeat", "config", "ha", "storage", "join"],
   ],
   "daemon_main.ts": ["base", "cli", "daemon", "host"],
   demo: ["base", "node", "host"],
+  console: ["base"],
+  "console/state": ["base"],
+  // A client of the API: it shares only the helpers for HTTP.
+  "console/server": [
+    "base",
+    "console/state",
+    "api/http/body.ts",
+    "api/http/no_route.ts",
+    "api/http/problem_json.ts",
+  ],
   api: [
+    "console/state",
     ...["base", "streams.ts", "node", "explain", "capture", "ha", "config", "join", "operations"],
     "host/linux/system/garbage.ts",
     "host/linux/net/trust_store.ts",
@@ -101,6 +113,9 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cli: [
     ...["base", "streams.ts", "node", "explain", "capture", "replay", "api", "config", "join"],
     ...["host", "host/ports.ts", "host/database_failure.ts", "sim", "demo", "proxmox"],
+    "console",
+    "console/server",
+    "console/state",
     // The tables of resource kinds and of checks, from which options are derived; nothing else of that core.
     "ha/kinds.ts",
     "ha/checks/properties.ts",

@@ -13,6 +13,7 @@ export const OUTSIDE: readonly string[] = [
   "daemon_main.ts",
   "api",
   "cli",
+  "console",
   "demo",
   "proxmox",
 ];

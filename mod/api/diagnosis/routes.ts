@@ -1,6 +1,7 @@
 /** `/v1/explain` and `/v1/check`: what went wrong, and whether anything is wrong now. @module */
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { incidentSummary } from "../../explain/incident_summary.ts";
 import { meaningOf } from "../../explain/mod.ts";
 import { codeReport, EVENTS_MAX, incidentReport, REBOOT } from "../../explain/reports.ts";
 import type { PastEvent } from "../../node/view.ts";
@@ -21,9 +22,32 @@ const INCIDENTS = z.lazy(() => {
     events: z.array(event),
     cause: event,
     prevention: z.array(z.string()).meta({ description: "How to prevent or shorten the next one" }),
+    summary: summarySchema().optional().meta({ description: "Only with summary=true" }),
   }).meta({ id: "Incident" });
   return z.strictObject({ schema: z.literal("pentad.incidents/1"), incidents: z.array(incident) });
 });
+
+function summarySchema() {
+  const { node, stream, code } = PAST_EVENT.unwrap().shape;
+  const seconds = z.number().nullable();
+  return z.strictObject({
+    because: z.string().meta({ description: "The cause, in one sentence" }),
+    moved: z.string(),
+    phases: z.string(),
+    timeline: z.array(z.strictObject({ ms: z.number(), node, stream, code, sentence: z.string() })),
+    takeovers: z.array(z.strictObject({
+      id: z.string(),
+      from: z.string(),
+      to: z.string(),
+      ms: z.number().meta({ description: "When the last of the four phases ended" }),
+      proof: z.string().nullable(),
+      detect_s: seconds,
+      fence_s: seconds,
+      claim_s: seconds,
+      start_s: seconds,
+    })),
+  });
+}
 
 const CODE = z.lazy(() =>
   z.strictObject({
@@ -73,13 +97,22 @@ export const diagnosisRoutes: readonly Route[] = [
             "the time before this node's last start",
         }),
         list: z.stringbool().default(false).meta({ description: "All incidents, oldest first" }),
+        summary: z.stringbool().default(false).meta({
+          description: "Add to each incident its cause in words, its timeline and its takeovers",
+        }),
       })
     ),
     answer: { status: 200, content: INCIDENTS },
     problems: ["ha.no-such-resource", "api.busy"],
     async handle({ node, query }) {
       const members = await membersOf(node, query.subject);
-      return json(incidentReport(await eventsOf(node), query, members));
+      const report = incidentReport(await eventsOf(node), query, members);
+      if (!query.summary) return json(report);
+      const incidents = report.incidents.map((each) => ({
+        ...each,
+        summary: incidentSummary(each),
+      }));
+      return json({ ...report, incidents });
     },
   }),
   route({

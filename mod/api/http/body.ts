@@ -31,21 +31,25 @@ export async function peekBody(request: Request, limitMs: number): Promise<Uint8
  * Reads the whole body. Stops and refuses the request as soon as the body is too large
  * (`api.too-large`) or takes longer than `limitMs` (`api.slow-request`).
  */
-export async function readBody(request: Request, limitMs = BODY_LIMIT_MS): Promise<Uint8Array> {
+export async function readBody(
+  request: Request,
+  limitMs = BODY_LIMIT_MS,
+  bytesMax = BODY_BYTES_MAX,
+): Promise<Uint8Array> {
   const peeked = PEEKED.get(request);
   if (peeked !== undefined) return peeked;
   const stated = request.headers.get("Content-Length");
-  if (Number(stated ?? 0) > BODY_BYTES_MAX) throw tooLarge();
+  if (Number(stated ?? 0) > bytesMax) throw tooLarge(bytesMax);
   const late = () =>
     new ProblemError("api.slow-request", `the body did not arrive within ${limitMs / 1000} s`);
   // A body with a Content-Length header cannot exceed that length, so it is safe to read it in one
   // call. Reading `request.body` instead would create a stream, which costs as much as everything
   // else the server does for a short request.
-  if (stated !== null) return bounded(await PATIENCE.wait(whole(request), limitMs, late));
+  if (stated !== null) return bounded(await PATIENCE.wait(whole(request), limitMs, late), bytesMax);
   if (request.body === null) return new Uint8Array(0);
   const reader = request.body.getReader();
   try {
-    return await PATIENCE.wait(inParts(reader), limitMs, late);
+    return await PATIENCE.wait(inParts(reader, bytesMax), limitMs, late);
   } catch (error) {
     // Cancel the read without waiting: the HTTP server discards the rest of the request body.
     reader.cancel().catch(() => {});
@@ -53,12 +57,12 @@ export async function readBody(request: Request, limitMs = BODY_LIMIT_MS): Promi
   }
 }
 
-function tooLarge(): ProblemError {
-  return new ProblemError("api.too-large", `the body must not exceed ${BODY_BYTES_MAX} bytes`);
+function tooLarge(bytesMax: number): ProblemError {
+  return new ProblemError("api.too-large", `the body must not exceed ${bytesMax} bytes`);
 }
 
-function bounded(body: Uint8Array): Uint8Array {
-  if (body.length > BODY_BYTES_MAX) throw tooLarge();
+function bounded(body: Uint8Array, bytesMax: number): Uint8Array {
+  if (body.length > bytesMax) throw tooLarge(bytesMax);
   return body;
 }
 
@@ -70,14 +74,17 @@ async function whole(request: Request): Promise<Uint8Array> {
   }
 }
 
-async function inParts(reader: ReadableStreamDefaultReader<Uint8Array>): Promise<Uint8Array> {
+async function inParts(
+  reader: ReadableStreamDefaultReader<Uint8Array>,
+  bytesMax: number,
+): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   let length = 0;
   for (;;) {
     const { done, value } = await reader.read().catch((error) => Promise.reject(cutShort(error)));
     if (done) return concat(...parts);
     length += value.length;
-    if (length > BODY_BYTES_MAX) throw tooLarge();
+    if (length > bytesMax) throw tooLarge(bytesMax);
     parts.push(value);
   }
 }

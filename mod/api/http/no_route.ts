@@ -34,7 +34,7 @@ export function noRoute(
 }
 
 /** True if a path matches a route's pattern, using the same rules as the router. */
-function fits(pattern: string, path: string): boolean {
+export function fits(pattern: string, path: string): boolean {
   const wanted = pattern.split("/");
   const given = path.split("/");
   const open = wanted.at(-1) === "{path}";

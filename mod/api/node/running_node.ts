@@ -20,7 +20,7 @@ import type {
   ScriptResult,
 } from "../../operations/protect/host_calls.ts";
 import type { Description } from "../../join/mod.ts";
-import type { EventLine, Overview, PastEvent, ResourceStatus } from "../../node/view.ts";
+import type { EventLine, Overview, PastEvent, ResourceStatus, Sample } from "../../node/view.ts";
 import type { VerifyReport } from "../../base/cluster/verify_report.ts";
 import type { Answer, Operation, Outcome } from "../../streams.ts";
 import type { RenewKeyAnswer, RenewKeyRequest } from "./key_node.ts";
@@ -172,6 +172,8 @@ export interface PastEventsRequest {
   readonly below: number;
   readonly limit: number;
 }
+
+export type SamplesRequest = Omit<PastEventsRequest, "below">;
 
 /** Recorded events of a node, oldest first. */
 export interface PastEvents {
@@ -380,6 +382,8 @@ export interface RunningNode {
   resourceLog(ask: ResourceLogRequest): Promise<ResourceLog>;
   /** Events of this node, including those from before its daemon started. */
   pastEvents(ask: PastEventsRequest): Promise<PastEvents>;
+  /** The newest samples of this node's state in a time range, oldest first. */
+  samples(ask: SamplesRequest): Promise<readonly Sample[]>;
   /**
    * Reports which timing profiles are safe, judging by the heartbeat delays recorded since `from`
    * (a Unix time in milliseconds).

@@ -1,8 +1,11 @@
 /** The list of all routes. @module */
 import { checkRoutes } from "../checks/routes.ts";
+import { consoleRoutes } from "../console/routes.ts";
+import { previewRoute } from "../control/preview.ts";
 import { controlRoutes } from "../control/routes.ts";
 import { drillRoutes } from "../drills/routes.ts";
 import { diagnosisRoutes } from "../diagnosis/routes.ts";
+import { sampleRoutes } from "../diagnosis/samples.ts";
 import { clusterFileRoutes } from "../cluster_file/routes.ts";
 import { operationRoutes } from "../operations/routes.ts";
 import { simulationRoutes } from "../operations/simulation_routes.ts";
@@ -37,6 +40,7 @@ export const ROUTES: readonly Route[] = [
   ...statusRoutes,
   ...eventRoutes,
   ...diagnosisRoutes,
+  ...sampleRoutes,
   ...captureRoutes,
   ...notificationRoutes,
   ...heartbeatRoutes,
@@ -54,6 +58,7 @@ export const ROUTES: readonly Route[] = [
   ...controlRoutes,
   ...haModeRoutes,
   ...ruleRoutes,
+  previewRoute([...haRoutes, ...groupRoutes, ...ruleRoutes, ...nodeOrderRoutes, ...haModeRoutes]),
   ...checkRoutes,
   ...clusterFileRoutes,
   ...importRoutes,
@@ -64,5 +69,6 @@ export const ROUTES: readonly Route[] = [
   ...witnessRoutes,
   ...joinRoutes,
   ...ticketRoutes,
+  ...consoleRoutes,
   ...operationRoutes,
 ];

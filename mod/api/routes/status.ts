@@ -2,8 +2,8 @@
 import * as z from "zod";
 import manifest from "../../../deno.json" with { type: "json" };
 import { ProblemError } from "../../base/problem/problem.ts";
-import { protectionSummary } from "../../explain/mod.ts";
-import type { Overview, ResourceStatus, StatusDocument } from "../../node/view.ts";
+import { notesOf, protectionSummary, warningsOf } from "../../explain/mod.ts";
+import type { Advice, Overview, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { readItems } from "../http/listing.ts";
 import { jsonWithList } from "../http/long_json.ts";
 import { exporterMetrics, exporterResources } from "../metrics/exporter_names.ts";
@@ -23,9 +23,19 @@ export const statusRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/status",
     summary: "Returns the state of the whole cluster as this node sees it; works without quorum",
+    query: z.lazy(() =>
+      z.strictObject({
+        advice: z.stringbool().default(false).meta({
+          description: "Also return what needs attention, as pentad status prints it",
+        }),
+      })
+    ),
     answer: { status: 200, content: STATUS },
-    async handle({ shared }) {
-      const { resources, ...document } = await wholeStatus(shared);
+    async handle({ shared, query }) {
+      const status = await wholeStatus(shared);
+      const { resources, ...document } = query.advice
+        ? { ...status, advice: adviceOf(status) }
+        : status;
       return await jsonWithList(withPlaceFor(document), "resources", resources);
     },
   }),
@@ -121,6 +131,11 @@ export async function wholeStatus(shared: Shared): Promise<StatusDocument> {
     ...operations,
     resources,
   };
+}
+
+function adviceOf(status: StatusDocument): Advice[] {
+  const notes = notesOf(status).map((note) => ({ ...note, grade: "note" as const }));
+  return [...warningsOf(status), ...notes];
 }
 
 async function resourcesById(node: RunningNode): Promise<ResourceStatus[]> {

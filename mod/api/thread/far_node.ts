@@ -116,6 +116,7 @@ export class FarNode implements RunningNode {
   readonly diff = this.#later("node", "diff");
   readonly resourceLog = this.#later("node", "resourceLog");
   readonly pastEvents = this.#later("node", "pastEvents");
+  readonly samples = this.#later("node", "samples");
   readonly provenTiming = this.#later("node", "provenTiming");
   readonly undo = this.#later("node", "undo");
   readonly changesAfter = this.#later("node", "changesAfter");

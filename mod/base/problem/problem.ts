@@ -7,6 +7,7 @@
  */
 import { EXIT, type ProblemKind } from "./exit.ts";
 import { COPIES_PROBLEMS } from "./problem_copies.ts";
+import { CONSOLE_PROBLEMS } from "./problem_console.ts";
 import { CONTROL_PROBLEMS } from "./problem_control.ts";
 import { DATABASE_PROBLEMS } from "./problem_databases.ts";
 import { DISK_PROBLEMS } from "./problem_disk.ts";
@@ -447,6 +448,7 @@ export const PROBLEMS = {
   ...DRILL_PROBLEMS,
   ...OPERATION_PROBLEMS,
   ...COPIES_PROBLEMS,
+  ...CONSOLE_PROBLEMS,
   ...CONTROL_PROBLEMS,
   ...DATABASE_PROBLEMS,
   ...DISK_PROBLEMS,

@@ -182,6 +182,15 @@ export class Client {
     }
   }
 
+  /** Sends a request on behalf of another client, and returns the response whatever its status. */
+  forward(
+    method: string,
+    path: string,
+    options: { ask: RequestOptions; signal: AbortSignal },
+  ): Promise<Response> {
+    return this.#fetch(method, path, options);
+  }
+
   async #get(
     socket: string,
     path: string,
@@ -207,7 +216,9 @@ export class Client {
   ): Promise<Response> {
     const headers = new Headers(ask.headers);
     const { json, body } = ask;
-    if (method !== "GET" && this.#command !== null) headers.set("Pentad-Command", this.#command);
+    if (method !== "GET" && this.#command !== null && !headers.has("Pentad-Command")) {
+      headers.set("Pentad-Command", this.#command);
+    }
     if (json !== undefined) headers.set("Content-Type", "application/json");
     const base = this.#target.kind === "tcp" ? this.#target.url : SOCKET_ORIGIN;
     if (this.#target.kind === "tcp") headers.set("Authorization", `Bearer ${this.#target.token}`);

@@ -35,6 +35,7 @@ const PARTS: readonly Part[] = [
   part("metrics", async (cli) => (await import("./metrics.ts")).metricsCommand(cli)),
   part("notify", async (cli) => (await import("./notify.ts")).notifyCommand(cli)),
   part("page", async (cli) => (await import("./page.ts")).pageCommand(cli)),
+  part("console", async (cli) => (await import("../console/mod.ts")).consoleCommand(cli)),
   part("check", async (cli) => (await import("./check.ts")).checkCommand(cli)),
   part("bundle", async (cli) => (await import("./bundle.ts")).bundleCommand(cli)),
   part("capture", async (cli) => (await import("./capture.ts")).captureCommand(cli)),

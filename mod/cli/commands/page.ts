@@ -16,30 +16,29 @@ export function pageCommand(cli: Cli): CommandUnknownOpts {
       "TLS certificate in PEM format; required to listen on a non-loopback address",
     )
     .option("--key <file>", "private key for the certificate")
-    .option("--changes", "let the page start, stop and move resources, and drain nodes")
+    .option("--changes", "let the page change the cluster, which amounts to root on its hosts")
     .action(async ({ listen, certificate, key, changes = false }) => {
       const place = parseAddress(listen, true);
       if (place === null) throw new ProblemError("cli.usage", "--listen must be HOST:PORT");
       const pair = await certificateFrom(place.hostname, certificate, key);
-      const { PageServer } = await import("../page/server.ts");
-      const page = new PageServer(cli.client, changes);
-      const { hostname, port } = place;
-      const onListen = (address: Deno.NetAddr) => {
-        const host = hostname.includes(":") ? `[${hostname}]` : hostname;
-        const scheme = pair === null ? "http" : "https";
-        cli.print.line(`${scheme}://${host}:${address.port}/#${page.token}`);
-        cli.print.note(
-          "anyone who has this link can see the cluster; press Ctrl-C to stop serving the page",
-        );
-      };
-      try {
-        const options = { hostname, port, onListen, signal: cli.unwanted, ...pair };
-        await Deno.serve(options, page.handle).finished;
-      } catch (error) {
-        if (error instanceof ProblemError) throw error;
-        const why = error instanceof Error ? error.message : String(error);
-        throw new ProblemError("api.cannot-listen", `"${listen}": ${why}`);
+      const { LinkGate } = await import("../../console/server/link_gate.ts");
+      const { serveConsole } = await import("../console/serve.ts");
+      const gate = new LinkGate(changes ? "change" : "view");
+      const listener = await serveConsole(cli, gate, { ...place, tls: pair });
+      const host = place.hostname.includes(":") ? `[${place.hostname}]` : place.hostname;
+      cli.print.line(
+        `${pair === null ? "http" : "https"}://${host}:${listener.port}/#${gate.token}`,
+      );
+      const power = changes
+        ? "change the cluster, which amounts to root on its hosts"
+        : "see the cluster";
+      cli.print.note(
+        `anyone who has this link can ${power}; press Ctrl-C to stop serving the page`,
+      );
+      if (!cli.unwanted.aborted) {
+        await new Promise((resolve) => cli.unwanted.addEventListener("abort", resolve));
       }
+      await listener.close();
     });
 }
 

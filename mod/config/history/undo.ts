@@ -9,7 +9,12 @@ import { txnText } from "../../base/id.ts";
 import { encodeText, equalBytes } from "../../base/codec/bytes.ts";
 import { type Problem, problem } from "../../base/problem/problem.ts";
 import { NOTHING_DEFINED } from "../../base/text/nothing_defined.ts";
-import { isOperationPath, RECORD_FOLDERS, recordFolderOf } from "../../base/tree_paths.ts";
+import {
+  CONSOLE_FILES,
+  isOperationPath,
+  RECORD_FOLDERS,
+  recordFolderOf,
+} from "../../base/tree_paths.ts";
 import type { HistoryRecord, StoredRow } from "../../host/ports.ts";
 import type { Expectation, Operation } from "../../streams.ts";
 import { DECISIONS, DEFINITIONS } from "../state/protected_files.ts";
@@ -82,6 +87,9 @@ function whyFinal(path: string): string | null {
   if (isOperationPath(path)) {
     return `"${path}" records an operation: use pentad operation cancel while it is open, and ` +
       "the opposite command afterwards";
+  }
+  if (CONSOLE_FILES.includes(path)) {
+    return `an undo of "${path}" could bring back a revoked login or key: use pentad console`;
   }
   const folder = recordFolderOf(path);
   if (folder === null) return null;

@@ -9,7 +9,12 @@ import { writeWhole } from "../../api/transact.ts";
 import { concat, toHex } from "../../base/codec/bytes.ts";
 import { type ClusterSpec, specFault } from "../../base/cluster/cluster.ts";
 import { WITNESS_FILE } from "../../base/cluster/witness_home.ts";
-import { COMMANDS_FILE, OPERATIONS_FOLDER, PENDING_FILE } from "../../base/tree_paths.ts";
+import {
+  COMMANDS_FILE,
+  CONSOLE_FILES,
+  OPERATIONS_FOLDER,
+  PENDING_FILE,
+} from "../../base/tree_paths.ts";
 import { clusterId, NODE_ID_MAX, nodeId, requestId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { KEY_BYTES } from "../../base/codec/seal.ts";
@@ -130,9 +135,16 @@ export function restoreBackup(
  * longer members, so their resources would wait forever for proof that those nodes are dead.
  * Commands that the old manager had not carried out yet were not meant for this cluster: one of
  * them may arm HA. The witness belongs to the old cluster, which may still use it. Any key renewal
- * in progress applies only to the old key, and any operation only to the old nodes.
+ * in progress applies only to the old key, and any operation only to the old nodes. The console's
+ * logins may have been revoked since the backup, and its key may have leaked.
  */
-const OUTDATED: readonly string[] = [STATUS_FILE, COMMANDS_FILE, WITNESS_FILE, KEY_FILE];
+const OUTDATED: readonly string[] = [
+  STATUS_FILE,
+  COMMANDS_FILE,
+  WITNESS_FILE,
+  KEY_FILE,
+  ...CONSOLE_FILES,
+];
 
 /**
  * Returns operations that remove restored data that applies only to the old cluster. That includes

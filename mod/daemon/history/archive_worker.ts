@@ -13,7 +13,7 @@ import type { ArchiveAnswer, ArchiveRequest } from "./worker_messages.ts";
 import { exportPieces } from "./archive_export.ts";
 import { openFiles } from "./offline_files.ts";
 import { resourceLog } from "./resource_log.ts";
-import { pastEvents, pastTiming } from "../recorder/past_events.ts";
+import { pastEvents, pastSamples, pastTiming } from "../recorder/past_events.ts";
 import { planUndo } from "./archive_undo.ts";
 import { makeBackup } from "../backup/file.ts";
 import { restoreBackup } from "../backup/restore.ts";
@@ -59,6 +59,8 @@ function answer(asked: ArchiveRequest): unknown {
     }
     case "events":
       return pastEvents(asked.what.state, asked.what.ask);
+    case "samples":
+      return pastSamples(asked.what.state, asked.what.ask);
     case "timing":
       return pastTiming(asked.what.state, asked.what.from);
     case "power":

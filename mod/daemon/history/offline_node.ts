@@ -36,7 +36,7 @@ import { openFiles } from "./offline_files.ts";
 import { infoAt } from "../../host/linux/fs/files.ts";
 import { unreportedEnd } from "../incarnation/record.ts";
 import { type ProvenTiming, provenTiming } from "../../explain/mod.ts";
-import { pastEvents, pastTiming } from "../recorder/past_events.ts";
+import { pastEvents, pastSamples, pastTiming } from "../recorder/past_events.ts";
 
 /** Answers requests from files instead of a daemon. */
 export interface Offline {
@@ -133,6 +133,11 @@ export class OfflineNode implements RunningNode {
       return { ...past, events: [...past.events, { ...end, seq }] };
     });
   }
+
+  readonly samples: RunningNode["samples"] = (ask) => {
+    const state = this.#state;
+    return answered(() => state === null ? [] : pastSamples(state, ask));
+  };
 
   provenTiming(from: number): Promise<ProvenTiming> {
     const state = this.#state;

@@ -5,6 +5,7 @@ import type {
   PastEventsRequest,
   ResourceLog,
   ResourceLogRequest,
+  SamplesRequest,
   TransactionDetail,
   TreeDiff,
 } from "../../api/node/running_node.ts";
@@ -12,6 +13,7 @@ import type { ClusterSpec } from "../../base/cluster/cluster.ts";
 import type { Problem } from "../../base/problem/problem.ts";
 import type { Point } from "../../config/mod.ts";
 import type { PowerReading } from "../../host/linux/system/power_counters.ts";
+import type { Sample } from "../../node/view.ts";
 import type { UndoPlan } from "./archive_undo.ts";
 import type { BackupRequest } from "../backup/file.ts";
 import type { Restored, RestoreInto } from "../backup/restore.ts";
@@ -47,6 +49,10 @@ export interface Questions {
   readonly events: readonly [
     { readonly state: string; readonly ask: PastEventsRequest },
     PastEvents,
+  ];
+  readonly samples: readonly [
+    { readonly state: string; readonly ask: SamplesRequest },
+    readonly Sample[],
   ];
   readonly timing: readonly [{ readonly state: string; readonly from: number }, ProvenTiming];
   /**

@@ -21,7 +21,6 @@ const DISK_SHARE = 1 / 64;
 const QUEUE_MAX = 4096;
 /** Events are collected for this long and then written in one batch. */
 const GATHER_MS: Millis = 500;
-export const SAMPLE_MS: Millis = 10_000;
 /** Delay before a failed write is retried. */
 const AGAIN_MS: Millis = 30_000;
 /** How long an orderly stop waits for the last events. */
@@ -46,9 +45,9 @@ export class EventRecord {
     this.#path = `${state}/${RECORD_FILE}`;
   }
 
-  /** Records a sample of the node's state; must be called every {@link SAMPLE_MS}. */
-  sample(now: Overview, late?: SampleLine["late"]): void {
-    if (now.cluster !== null) this.#add(encodeSample(now, late), false);
+  /** Records a sample of the node's state; must be called every `SAMPLE_MS`. */
+  sample(now: Overview, late?: SampleLine["late"], lags?: SampleLine["lags"]): void {
+    if (now.cluster !== null) this.#add(encodeSample(now, late, lags), false);
   }
 
   /**

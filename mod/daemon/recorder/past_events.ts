@@ -1,10 +1,11 @@
 /** Reads a node's recorded events, whether or not the node is running. @module */
-import type { PastEvents, PastEventsRequest } from "../../api/node/running_node.ts";
+import type { PastEvents, PastEventsRequest, SamplesRequest } from "../../api/node/running_node.ts";
+import { SAMPLE_MS } from "../../base/timing.ts";
 import { type LatenessSample, type ProvenTiming, provenTiming } from "../../explain/mod.ts";
-import type { PastEvent } from "../../node/view.ts";
-import { RECORD_FILE, SAMPLE_MS } from "./event_record.ts";
+import type { PastEvent, Sample } from "../../node/view.ts";
+import { RECORD_FILE } from "./event_record.ts";
 import type { Frame } from "./frames.ts";
-import { readEvent, readLateness } from "./recorded_event.ts";
+import { readEvent, readLateness, readSample } from "./recorded_event.ts";
 import { type FrameRange, framesOf } from "./ring_reader.ts";
 
 /** Returns the newest events in the requested range; none if nothing has been recorded yet. */
@@ -17,6 +18,12 @@ export function pastEvents(state: string, { limit, ...range }: PastEventsRequest
     events.push(event);
   }
   return { events: events.reverse(), more: false };
+}
+
+/** Returns the newest samples in the requested range, oldest first. */
+export function pastSamples(state: string, { limit, ...range }: SamplesRequest): Sample[] {
+  return recordedIn(state, { ...range, below: Infinity }).map(readSample)
+    .filter((sample) => sample !== null).take(limit).toArray().reverse();
 }
 
 /** Evaluates the timing profiles against the heartbeats recorded since `from`. */

@@ -1,7 +1,7 @@
 /** The content of the event record: events, and samples of the node's state. Pure. @module */
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { type Reason, withReason } from "../../base/reason.ts";
-import type { EventLine, Overview, PastEvent, SampleLine } from "../../node/view.ts";
+import type { EventLine, Overview, PastEvent, Sample, SampleLine } from "../../node/view.ts";
 import { STREAMS } from "../../streams.ts";
 import type { Frame } from "./frames.ts";
 
@@ -50,19 +50,43 @@ export function wholeText({ text, because }: Told): string {
 
 /** Encodes a sample of the node's state: the values that could give early warning of trouble. */
 export function encodeSample(
-  { guard, nodes, config, quorate }: Overview,
+  { guard, nodes, config, quorate, at, scheduled_copies = [] }: Overview,
   late?: SampleLine["late"],
+  lags?: SampleLine["lags"],
 ): Uint8Array {
   const self = nodes.find((each) => each.self);
   const peers = nodes.filter((each) => !each.self).map(({ name, silent_ms, rtt_ms }) => {
     return [name, silent_ms, rtt_ms] as const;
   });
   const { load = null, memory = null, io_delay = null } = self ?? {};
+  const ages = scheduled_copies.flatMap(({ copies }) => copies)
+    .flatMap(({ as_of }) => as_of === null ? [] : [Date.parse(at) - Date.parse(as_of)]);
   const sample: SampleLine = {
     ...{ quorate, margin_ms: guard.margin_ms, load, memory, io_delay },
     ...{ free_bytes: config.free_bytes, peers, ...(late && { late }) },
+    ...(lags && { lags }),
+    ...(ages.length > 0 && { copy_age_ms: Math.max(0, ...ages) }),
   };
   return encodeText(JSON.stringify({ sample }));
+}
+
+/** Decodes a sample; null if the frame contains an event, or nothing that can be read. */
+export function readSample({ ms, content }: Frame): Sample | null {
+  const { quorate, margin_ms, peers, lags, copy_age_ms } = Object(objectIn(content).sample);
+  if (typeof margin_ms !== "number" || !Array.isArray(peers)) return null;
+  const number = (value: unknown) => typeof value === "number" ? value : null;
+  return {
+    at: new Date(ms).toISOString(),
+    quorate: quorate === true,
+    margin_ms,
+    copy_age_ms: number(copy_age_ms),
+    peers: peers.filter(Array.isArray).map(([name, silent, rtt]) => ({
+      name: String(name),
+      rtt_ms: number(rtt),
+      silent_ms: number(silent),
+      lag: number(lags?.[name]),
+    })),
+  };
 }
 
 /**

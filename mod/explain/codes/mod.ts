@@ -7,6 +7,7 @@
 import { isProblemCode, PROBLEMS } from "../../base/problem/problem.ts";
 import { CLUSTER_FILE } from "./cluster_file.ts";
 import { CONFIG } from "./config.ts";
+import { CONSOLE } from "./console.ts";
 import { CONTROL } from "./control.ts";
 import { COPIES } from "./copies.ts";
 import { DATABASES } from "./databases.ts";
@@ -26,6 +27,7 @@ import { STORAGE } from "./storage.ts";
 /** All explanations, keyed by code. */
 export const EXPLANATIONS: Explanations = {
   ...CLUSTER_FILE,
+  ...CONSOLE,
   ...CONTROL,
   ...OPERATIONS,
   ...PROTECTION,

@@ -56,6 +56,7 @@ import type {
   EventLine,
   PastEvent,
   ResourceStatus,
+  Sample,
   StatusDocument,
 } from "../../../mod/node/view.ts";
 import { BINARY_DIFF, RENEWALS, TEXT_DIFF, TICKETS } from "./fake_states.ts";
@@ -160,6 +161,15 @@ export class FakeNode implements RunningNode, MembershipNode {
     return Promise.resolve({ events, more: events.length < this.recorded.length });
   }
   lateness: readonly LatenessSample[] = [];
+  /** The samples that the node has recorded, oldest first. */
+  recordedSamples: readonly Sample[] = [];
+
+  readonly samples: RunningNode["samples"] = ({ from, to, limit }) =>
+    Promise.resolve(
+      this.recordedSamples.filter(({ at }) => Date.parse(at) >= from && Date.parse(at) <= to)
+        .slice(-limit),
+    );
+
   provenTiming(from: number): Promise<ProvenTiming> {
     return Promise.resolve(provenTiming(this.lateness.filter(({ at }) => Date.parse(at) >= from)));
   }

@@ -1,6 +1,7 @@
 /** Every command, sorted by whether and how it changes a cluster. */
 import assert from "node:assert/strict";
 import { Client } from "../../../mod/cli/client/client.ts";
+import { putLogins } from "../../api/console/world.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import {
   diskOn,
@@ -61,7 +62,14 @@ const WEB = after("ha add exec:web --command httpd");
 const RULE = "ha rules add node-affinity home --resources exec:web --nodes nodeA";
 const WITH_RULE = after("ha add exec:web --command httpd", RULE);
 const WITH_TARGET = after("notify set log script command=true");
+const WITH_LOGIN = { prepare: (node: FakeNode) => putLogins(node, { alice: "view" }) };
 const WITH_DEVICES = { prepare: withFenceDevices };
+
+/** Otherwise the command would try to connect to them. */
+function withoutAddresses(node: FakeNode): void {
+  const described = node.describe();
+  node.describe = () => ({ ...described, nodes: [] });
+}
 
 function withFailedResource(node: FakeNode): void {
   node.put("ha/resources.cfg", "exec: web\n\tcommand httpd\n");
@@ -142,6 +150,12 @@ export const CHANGES: readonly Change[] = [
   use("notify set", "log script command=true"),
   use("notify remove", "log", WITH_TARGET),
   use("notify test", "log", WITH_TARGET),
+  use("console enable", "--listen peer", { prepare: withoutAddresses }),
+  use("console disable"),
+  use("console login add", "alice"),
+  use("console login set", "alice --changes", WITH_LOGIN),
+  use("console login revoke", "alice", WITH_LOGIN),
+  use("console login remove", "alice", WITH_LOGIN),
   use("node maintenance", "nodeB on"),
   operation("node drain", "nodeB"),
   use("node drain", "nodeB --reboot", like("node drain --reboot")),
@@ -271,6 +285,8 @@ export const UNCHANGING: readonly string[] = [
   "config show",
   "config verify",
   "config watch",
+  "console certificate",
+  "console status",
   "daemon",
   "database list",
   "demo",

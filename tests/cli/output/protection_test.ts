@@ -1,9 +1,8 @@
-/** What the commands and the page make of the verdicts on the resources. */
+/** What the commands make of the verdicts on the resources. */
 import assert from "node:assert/strict";
 import { EXIT } from "../../../mod/base/problem/problem.ts";
 import { COMMANDS_FILE } from "../../../mod/base/tree_paths.ts";
 import { databaseRow } from "../../../mod/cli/output/status.ts";
-import { pageView } from "../../../mod/cli/page/view.ts";
 import { rebootFindings } from "../../../mod/cli/check/readiness.ts";
 import { protectionSummary, warningsOf } from "../../../mod/explain/mod.ts";
 import type { Protection, ResourceStatus } from "../../../mod/node/view.ts";
@@ -115,12 +114,6 @@ Deno.test("a healthy resource shows its address and uptime; ha show has the scor
     assert.ok(shown.includes(reason), shown);
     assert.match(shown, /\nprotection\tprotected: nodeB is ready to take over within 60 s\n/);
     assert.equal(json(await cli(["ha", "show", "exec:web", "--json"])).protected, true);
-    const page = pageView(JSON.parse((await cli(["status", "--json"])).out), [], false);
-    assert.equal(page.answer, "exec:web survives the loss of any one host");
-    assert.deepEqual([page.witness?.state, page.resources[0]?.reason.endsWith("; protected")], [
-      "degraded",
-      true,
-    ]);
   });
 });
 

@@ -1,0 +1,123 @@
+/** Admits named logins, which it reads from the tree through the API. @module */
+import { encodeText, toHex } from "../../base/codec/bytes.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { CONSOLE_LOGINS_FILE } from "../../base/tree_paths.ts";
+import { type Login, LOGIN_NAME, parseLogins } from "../state/logins.ts";
+import { isPassword, mustHaveRoomToHash, NO_HASH } from "../state/password.ts";
+import { Attempts } from "./attempts.ts";
+import type { Api, Credentials, Gate, Session } from "./gate.ts";
+import { refusalIn, TooManyAttempts } from "./responses.ts";
+import { readToken, signToken } from "./session_token.ts";
+import { SharedReads } from "./shared_reads.ts";
+
+export const SESSION_MS = 12 * 3_600_000;
+const API_MS = 10_000;
+/** Wrong passwords are logged at most this often, so that they cannot flush the event record. */
+const TELL_MS = 60_000;
+/** How many sessions that ended without a quorum this process remembers. */
+const ENDED_HERE_MAX = 10_000;
+
+export interface LoginGateParts {
+  readonly api: Api;
+  /** Signs the sessions; the same on every node. */
+  readonly key: Uint8Array;
+  /** Logs an event. */
+  readonly tell: (text: string) => void;
+  /** Returns the time in milliseconds since 1970. */
+  readonly now: () => number;
+}
+
+export class LoginGate implements Gate {
+  readonly #parts: LoginGateParts;
+  readonly #attempts = new Attempts();
+  readonly #reads: SharedReads<readonly Login[]>;
+  readonly #endedHere = new Set<string>();
+  #failures = { untold: 0, toldAt: -Infinity };
+
+  constructor(parts: LoginGateParts) {
+    this.#parts = parts;
+    this.#reads = new SharedReads(parts.now);
+  }
+
+  async sessionOf(token: string, isForChange: boolean): Promise<Session> {
+    let found = this.#read(token, await this.#reads.get("logins", () => this.#logins("")));
+    // This node's copy may be behind, or cut off from a majority that has revoked the login.
+    if (isForChange && found.login.role === "change") {
+      found = this.#read(token, await this.#logins("?read=quorum"));
+    }
+    return { name: found.login.name, role: found.login.role, expires: found.session.expires };
+  }
+
+  async logIn({ name, password }: Credentials, from: string): Promise<Session & { token: string }> {
+    const { key, now, tell } = this.#parts;
+    if (!LOGIN_NAME.test(name)) throw badLogin();
+    mustHaveRoomToHash();
+    const waitMs = this.#attempts.begin(name, from, now());
+    if (waitMs > 0) throw new TooManyAttempts(waitMs);
+    const login = (await this.#logins("")).find((each) => each.name === name);
+    // An unknown name takes as long as a known one, and gets the same answer.
+    if (!await isPassword(password, login?.hash ?? NO_HASH) || login === undefined) {
+      this.#noteFailure(from);
+      throw badLogin();
+    }
+    this.#attempts.succeed(name, from);
+    this.#reads.forget();
+    tell(`${name} logged in to the console from ${from}`);
+    const id = toHex(crypto.getRandomValues(new Uint8Array(8)));
+    const expires = now() + SESSION_MS;
+    return { name, role: login.role, expires, token: signToken(key, login, { id, expires }) };
+  }
+
+  /** The session ends on this node even if the others cannot be told. */
+  async logOut(token: string): Promise<void> {
+    const logins = await this.#reads.get("logins", () => this.#logins(""));
+    const { login, session } = this.#read(token, logins);
+    const [oldest = ""] = this.#endedHere;
+    if (this.#endedHere.size >= ENDED_HERE_MAX) this.#endedHere.delete(oldest);
+    this.#endedHere.add(session.id);
+    const response = await this.#parts.api({
+      method: "POST",
+      path: `/v1/console/logins/${login.name}/revoke`,
+      headers: { "Pentad-Login": login.name, "Pentad-Reason": "logged out" },
+      body: encodeText(JSON.stringify({ session })),
+      signal: AbortSignal.timeout(API_MS),
+    });
+    if (!response.ok) throw await refusalIn(response);
+    await response.body?.cancel();
+  }
+
+  #read(token: string, logins: readonly Login[]): NonNullable<ReturnType<typeof readToken>> {
+    const found = readToken(token, { key: this.#parts.key, logins, now: this.#parts.now() });
+    if (found !== null && !this.#endedHere.has(found.session.id)) return found;
+    const why = token === ""
+      ? "the request has no token"
+      : "the session has expired or was revoked";
+    throw new ProblemError("console.login-required", why);
+  }
+
+  async #logins(query: string): Promise<readonly Login[]> {
+    const path = `/v1/config/${CONSOLE_LOGINS_FILE}${query}`;
+    const signal = AbortSignal.timeout(API_MS);
+    const response = await this.#parts.api({ method: "GET", path, signal }).catch(() => null);
+    if (response?.ok) return parseLogins(await response.bytes());
+    const refusal = response && await refusalIn(response);
+    if (refusal?.problem.code === "config.not-found") return [];
+    if (refusal !== null && query !== "") throw refusal;
+    // The client is not known yet, so it learns nothing about the node.
+    throw new ProblemError("node.unreachable", "the console cannot read the logins now");
+  }
+
+  /** Leaves out the name, because people type their password there by mistake. */
+  #noteFailure(from: string): void {
+    const [now, untold] = [this.#parts.now(), this.#failures.untold + 1];
+    this.#failures.untold = untold;
+    if (Math.abs(now - this.#failures.toldAt) < TELL_MS) return;
+    this.#failures = { untold: 0, toldAt: now };
+    const what = untold === 1 ? "a wrong login" : `${untold} wrong logins, most recently`;
+    this.#parts.tell(`the console refused ${what} from ${from}`);
+  }
+}
+
+function badLogin(): ProblemError {
+  return new ProblemError("console.bad-login", "the name or the password is wrong");
+}
