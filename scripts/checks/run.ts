@@ -47,10 +47,10 @@ async function runAll(
   if (build !== null) results.push(await runStep(build, logs));
   background.push(drain(() => waiting.shift()));
   // The first lane begins at one end of the list and the others at the other end, so that steps of
-  // one kind, such as labs, do not run beside each other.
+  // one kind, such as labs, do not run beside each other. Then they help with the steps that wait.
   await Promise.all(Array.from(
     { length: lanes },
-    (_, lane) => drain(() => lane === 0 ? clocked.shift() : clocked.pop()),
+    (_, lane) => drain(() => (lane === 0 ? clocked.shift() : clocked.pop()) ?? waiting.shift()),
   ));
   await Promise.all([...background, compute()]);
   return results;

@@ -30,35 +30,45 @@ const FIRST_DAEMONS = ["cluster", "ha"].map((name) => `tests/daemon/${name}_test
 /** In one process, these tests share their lab hosts. */
 const TRIO = ["witness", "fencing", "copies"].map((name) => `tests/lab/${name}_test.ts`);
 /**
- * The other lab tests that run daemons for long. They come first, so that the two lanes meet at
- * short steps, and never run two of them at once.
+ * The other lab tests that keep their hosts busy for long. They come first, so that the two lanes
+ * meet at short steps, and never run two of them at once.
  */
-const LONG_LABS = ["replace/replace", "upgrade/upgrade", "judgement", "machines"]
+const LONG_LABS = ["replace/replace", "upgrade/upgrade", "machines"]
   .map((name) => `tests/lab/${name}_test.ts`);
 /**
  * These tests mostly wait, and none has the profile `fast`. One of them at a time runs beside the
- * other steps.
+ * other steps, in this order. The lab among them runs while the first tests of {@link TRIO} wait
+ * too, the busiest ones end before {@link LONG_LABS} begin, and the short ones come last.
  */
 export const WAITING = [
-  "proxmox/guests",
-  "systemd",
-  "readiness/truth",
-  "containers",
-  "failures/frozen_disk",
-  "failures/drill",
-  "failures/fencing",
-  "shadow/adopt",
-  "shadow/adopt_units",
-  "shadow/pacemaker",
-  "shadow/keepalived",
-  "shadow/proxmox_host",
-  "monitoring/last_words",
-  "members/records",
-  "members/upgrade_all",
-  "databases/cluster",
-  "databases/accidents",
-  "databases/protect",
-].map((name) => `tests/daemon/${name}_test.ts`);
+  "daemon/shadow/adopt",
+  "lab/judgement",
+  "daemon/databases/cluster",
+  "daemon/databases/accidents",
+  "daemon/databases/protect",
+  "daemon/proxmox/guests",
+  "daemon/failures/drill",
+  "daemon/shadow/adopt_units",
+  "daemon/databases/postgresql",
+  "daemon/databases/mariadb",
+  "daemon/failures/frozen_disk",
+  "daemon/systemd",
+  "daemon/readiness/truth",
+  "daemon/containers",
+  "daemon/proxmox/hand_over",
+  "daemon/monitoring/causes",
+  "daemon/copies/scheduled",
+  "daemon/proxmox/adoption",
+  "daemon/members/upgrade_all",
+  "daemon/shadow/pacemaker",
+  "daemon/databases/recipe",
+  "daemon/databases/redis",
+  "daemon/members/records",
+  "daemon/failures/fencing",
+  "daemon/monitoring/last_words",
+  "daemon/shadow/proxmox_host",
+  "daemon/shadow/keepalived",
+].map((name) => `tests/${name}_test.ts`);
 
 /** The step that builds the executable for the others. */
 export function buildStep({ folder }: TierOptions): Step {
@@ -83,7 +93,8 @@ export function fastTier(options: TierOptions): Step[] {
 /** `deno task test --slow`: whole daemons, lab hosts, the other simulations, and mutants. */
 export function slowTier(options: TierOptions): Step[] {
   const { seed } = options;
-  const daemons = testsIn("tests/daemon").filter((file) => !FIRST_DAEMONS.includes(file));
+  const named = [...FIRST_DAEMONS, ...WAITING];
+  const daemons = testsIn("tests/daemon").filter((file) => !named.includes(file));
   return [
     ...[mutantStep(seed, "computing"), ...furtherSeeds(seed)].map(computing),
     ...[
@@ -91,6 +102,7 @@ export function slowTier(options: TierOptions): Step[] {
       mutantStep(seed, "clocks"),
       { name: "bare machine", arguments: script("blackbox.ts", "--quick"), show: true },
       ...daemonSteps(daemons, options),
+      ...WAITING.map((file) => waitingStep(file, options)),
     ].map((step) => withRealClocks(step, options)),
   ];
 }
@@ -114,25 +126,31 @@ function mutantStep(seed: number, kind: "computing" | "clocks"): Step {
 }
 
 function labSteps(): Step[] {
-  const others = testsIn("tests/lab").filter((file) => ![...TRIO, ...LONG_LABS].includes(file));
+  const named = [...TRIO, ...LONG_LABS, ...WAITING];
+  const others = testsIn("tests/lab").filter((file) => !named.includes(file));
   return [
     loadedStep({ name: "tests/lab: two machines and a witness", files: TRIO }),
     ...[...LONG_LABS, ...others].map((file) => testStep(file, file)),
-  ].map((step) => ({ ...step, show: true, minutesMax: 40 }));
+  ].map(inLab);
 }
 
-function daemonSteps(files: readonly string[], { folder }: TierOptions): Step[] {
+function inLab(step: Step): Step {
+  return { ...step, show: true, minutesMax: 40 };
+}
+
+function daemonSteps(files: readonly string[], options: TierOptions): Step[] {
+  return byDirectory(files, FILES_MAX.daemon).map((step) => withExecutable(step, options));
+}
+
+function withExecutable(step: Step, { folder }: TierOptions): Step {
   // A daemon that starts from the executable takes a quarter less processor time than from sources.
   const env = { PENTAD_EXECUTABLE: `${folder}/pentad`, PENTAD_CACHE: `${folder}/cache` };
-  // Each of these files sets up real database servers, and takes minutes.
-  const isLong = (file: string) => file.startsWith("tests/daemon/databases/");
-  const waiting = WAITING.filter((file) => files.includes(file));
-  const others = files.filter((file) => !waiting.includes(file));
-  return [
-    ...byDirectory(others.filter((file) => !isLong(file)), FILES_MAX.daemon),
-    ...others.filter(isLong).map((file) => testStep(file, file)),
-    ...waiting.map((file) => ({ ...testStep(file, file), waits: true })),
-  ].map((step) => ({ ...step, env }));
+  return { ...step, env };
+}
+
+function waitingStep(file: string, options: TierOptions): Step {
+  const step = { ...testStep(file, file), waits: true };
+  return file.startsWith("tests/lab/") ? inLab(step) : withExecutable(step, options);
 }
 
 /** Divides test files into steps that each have at most `filesMax` files of one directory. */
