@@ -14,10 +14,14 @@
  * that mostly waits.
  * `--strict`: a skip fails the run, unless the machine cannot have what is missing.
  *
+ * PENTAD_BUILT may name an executable that was built from this tree with `--unpacking`; the run then
+ * builds none.
+ *
  * @module
  */
 import { existsSync } from "node:fs";
 import { commitSeed, SEED_MAX, SEED_VARIABLE } from "../tests/support/seed.ts";
+import { BUILT_VARIABLE } from "./build/build_file.ts";
 import { killGroupsOnExit } from "./checks/process_group.ts";
 import { runAndReport } from "./checks/run.ts";
 import type { Step } from "./checks/steps.ts";
@@ -54,7 +58,7 @@ Deno.env.set(SEED_VARIABLE, String(seed));
 const passed = await runAndReport(steps, {
   seed,
   lanes,
-  build: steps.every((step) => step.computes) ? null : buildStep(options),
+  build: steps.every((step) => step.computes) || takeBuilt(options) ? null : buildStep(options),
   strict: values.strict,
   uncovered: existsSync("/dev/watchdog") ? [] : ["hardware watchdog: no /dev/watchdog"],
 });
@@ -70,6 +74,16 @@ function chosenSteps(options: TierOptions): Step[] {
   const unknown = only.find((text) => !all.some((step) => matches(step, text)));
   if (unknown !== undefined) refuseArguments(`no step has "${unknown}" in its name or its files`);
   return all.filter((step) => only.some((text) => matches(step, text)));
+}
+
+/** Puts an executable that the caller has built where the steps expect it; false if there is none. */
+function takeBuilt({ folder }: TierOptions): boolean {
+  const built = Deno.env.get(BUILT_VARIABLE);
+  if (!built) return false;
+  console.log(`The tests use ${built}, which ${BUILT_VARIABLE} names`);
+  Deno.copyFileSync(built, `${folder}/pentad`);
+  Deno.env.delete(BUILT_VARIABLE);
+  return true;
 }
 
 function filesOf(step: Step): string[] {

@@ -126,13 +126,19 @@ function describeTimeout(output: string, log: string): string {
   return `reached its time limit${where}, ${(silentMs / 1000).toFixed(0)} s after its last output`;
 }
 
+/** The step that checks the types. */
+export const TYPES_STEP: Step = {
+  name: "types",
+  arguments: ["check", "main.ts", "mod", "tests", "scripts"],
+};
+
 /** The steps that check the sources without running them. None of these steps writes a file. */
 export const STATIC_STEPS: readonly Step[] = [
   { name: "format", arguments: ["fmt", "--check"] },
   { name: "lint", arguments: ["lint"] },
   { name: "import direction", arguments: ["run", "-A", "scripts/checks/imports.ts"] },
   { name: "tidy", arguments: ["run", "-A", "scripts/checks/tidy.ts"] },
-  { name: "types", arguments: ["check", "main.ts", "mod", "tests", "scripts"] },
+  TYPES_STEP,
 ];
 
 /** Flags for `deno` that replace the encryption by a fast stand-in, for simulated clusters only. */
