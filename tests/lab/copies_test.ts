@@ -8,7 +8,14 @@ import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
 import { redisMissing } from "../daemon/databases/redis_world.ts";
 import { playAccidents } from "./drbd/accidents.ts";
-import { BACK_SECONDS, commandOn, current, removeDisk, writer } from "./drbd/commands.ts";
+import {
+  BACK_SECONDS,
+  commandInside,
+  commandOn,
+  current,
+  removeDisk,
+  writer,
+} from "./drbd/commands.ts";
 import { runGeneratedClient } from "./drbd/generated_client.ts";
 import { playMistakes } from "./drbd/mistakes.ts";
 import { BEGIN_SECONDS } from "./forming.ts";
@@ -260,7 +267,7 @@ lab("an existing DRBD disk is adopted while it is mounted", async (trio) => {
       "drbdadm primary old && mkfs.ext4 -q /dev/drbd0 && mkdir -p /mnt/old && " +
       "mount /dev/drbd0 /mnt/old",
   );
-  const command = await commandOn(trio.other(busy), trio);
+  const command = await commandInside(trio.other(busy), trio);
   await command("disk adopt old");
   assert.equal(await writer(trio, trio.nodes, "old"), busy);
   await busy.host.must("echo kept > /mnt/old/file && umount /mnt/old");

@@ -9,13 +9,20 @@ import { pause } from "../../mod/host/linux/process/process_tracker.ts";
 /** A pause lasts this many times as long as the attempt before it. */
 const FACTOR = 4;
 const PAUSE_MAX_MS = 1000;
+/** After this long, a poll pauses for longer still, but for at most a tenth of the further wait. */
+const LATE_MS = 2000;
+const LATE_FACTOR = 20;
+const LATE_PAUSE_MAX_MS = 400;
 
 /** Returns the function that pauses after each attempt of one poll, for at least `leastMs`. */
 export function pacer(leastMs: number): () => Promise<void> {
   let began = performance.now();
+  const late = began + LATE_MS;
   return async () => {
-    const pauseMs = Math.min(PAUSE_MAX_MS, FACTOR * (performance.now() - began));
-    await pause(Math.max(leastMs, pauseMs));
+    const now = performance.now();
+    const usualMs = Math.min(PAUSE_MAX_MS, FACTOR * (now - began));
+    const lateMs = Math.min(LATE_PAUSE_MAX_MS, LATE_FACTOR * (now - began), (now - late) / 10);
+    await pause(Math.max(leastMs, usualMs, lateMs));
     began = performance.now();
   };
 }

@@ -183,8 +183,9 @@ class AccidentRun {
   }
 
   async store(node: LabNode, record: ReplicatedDisk): Promise<void> {
-    await Deno.writeFile(`${this.trio.lab.share}/record`, printDisk(record));
-    await this.command(node, `config set ${RECORD} --file /lab/record`);
+    const file = `${this.trio.lab.folder}/record`;
+    await Deno.writeFile(file, printDisk(record));
+    await this.command(node, `config set ${RECORD} --file '${file}'`);
   }
 
   /** Waits for more records, and returns the node that has written the last one. */

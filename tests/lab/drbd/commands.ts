@@ -1,16 +1,33 @@
 /** Runs pentad's commands for replicated disks in the lab, and waits for their effects. @module */
 import { parseDisk, type ReplicatedDisk } from "../../../mod/base/cluster/replicated_disk.ts";
-import { until } from "../../../scripts/lab/shell.ts";
+import { must, until } from "../../../scripts/lab/shell.ts";
 import type { LabNode } from "../lab_node.ts";
 import { LATE_SECONDS, TIMING, type Trio } from "../trio.ts";
 
 /** Maximum time until a node writes again. */
 export const BACK_SECONDS = 2 * LATE_SECONDS + (TIMING.deadMs + TIMING.fenceWaitMs) / 1000;
 
-/** Runs pentad's command on a host. */
+/** Runs pentad's command for a node; the words are a shell's. */
 export type Command = (words: string) => Promise<string>;
 
+/**
+ * The command runs on this machine, where it starts ten times as fast, and reaches the node through
+ * a forwarded socket. A command that looks at its own host needs {@link commandInside}.
+ */
 export async function commandOn({ host }: LabNode, { lab }: Trio): Promise<Command> {
+  await lab.pentad();
+  // The hosts copy the cache in the shared directory, so nothing may write to that one.
+  const env = ["env", `PENTAD_CACHE=${lab.folder}/cache`, "NO_COLOR=1"];
+  return async (words) => {
+    const socket = await host.forward("/run/pentad/api.sock");
+    const script = `exec "$0" --socket "$1" --wait 300 ${words}`;
+    const out = await must(...env, "sh", "-c", script, `${lab.share}/pentad`, socket);
+    return out.replace(/\n$/, "");
+  };
+}
+
+/** The command runs on the node's host. */
+export async function commandInside({ host }: LabNode, { lab }: Trio): Promise<Command> {
   const pentad = (await lab.pentad()).join(" ");
   return (words) => host.must(`${pentad} --wait 300 ${words}`);
 }
