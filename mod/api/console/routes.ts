@@ -12,9 +12,11 @@ import {
   ROLES,
   withSessionEnded,
 } from "../../console/state/logins.ts";
+import { hashPassword } from "../../console/state/password.ts";
 import { type Call, DONE, done, json, type Route, route } from "../route.ts";
 import { mustHaveQuorum, propose, removeOnce, updateFile } from "../transact.ts";
 import { CONSOLE, CONSOLE_CHANGE } from "./schemas.ts";
+import { changedSettings, consoleDocument, hostsOf } from "./serving.ts";
 
 type AnyCall = Call<unknown, unknown>;
 
@@ -37,7 +39,6 @@ export const consoleRoutes: readonly Route[] = [
     answer: { status: 200, content: CONSOLE },
     problems: ["join.not-a-member"],
     async handle({ node }) {
-      const { consoleDocument } = await import("./serving.ts");
       return json(await consoleDocument(node, node.read(CONSOLE_FILE)));
     },
   }),
@@ -49,7 +50,6 @@ export const consoleRoutes: readonly Route[] = [
     answer: { status: 200, content: CONSOLE },
     problems: ["console.bad-certificate", ...PROBLEMS],
     async handle(call) {
-      const { changedSettings, consoleDocument, hostsOf } = await import("./serving.ts");
       const hosts = await hostsOf(call.node);
       let next = "";
       await updateFile(
@@ -152,7 +152,6 @@ export const consoleRoutes: readonly Route[] = [
 ];
 
 async function newPassword(password: string): Promise<Pick<Login, "hash" | "stamp" | "ended">> {
-  const { hashPassword } = await import("../../console/state/password.ts");
   return { hash: await hashPassword(password), stamp: newStamp(), ended: [] };
 }
 

@@ -1,4 +1,4 @@
-/** Where the console is served, and with which certificate. Loaded on demand. @module */
+/** Where the console is served, and with which certificate. @module */
 import { hostOf } from "../../base/address.ts";
 import { encodeText } from "../../base/codec/bytes.ts";
 import { parseIp } from "../../base/ip.ts";

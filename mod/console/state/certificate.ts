@@ -1,9 +1,9 @@
 /** Makes the console's own certificate (RFC 5280), and reads any certificate. @module */
-import { createPrivateKey, generateKeyPairSync, sign, X509Certificate } from "node:crypto";
 import { encodeText } from "../../base/codec/bytes.ts";
 import { parseIp } from "../../base/ip.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { objectId, sequence, TAG, tagged, time } from "./der.ts";
+import { nodeCrypto } from "./node_crypto.ts";
 
 const DAY_MS = 86_400_000;
 /** Apple's systems refuse a server's certificate that is valid for more than 825 days. */
@@ -28,10 +28,11 @@ export interface KeyPair {
 }
 
 /**
- * Makes a self-signed certificate for host names and IP addresses. It is no authority, so whoever
- * steals its key cannot pose as any other site to a browser that trusts it.
+ * Makes a self-signed certificate for host names and IP addresses. It is no authority, so a thief
+ * of its key cannot pose as any other site to a browser that trusts it.
  */
 export function makeCertificate(subject: string, hosts: readonly string[], now: number): KeyPair {
+  const { generateKeyPairSync, sign } = nodeCrypto();
   const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const commonName = tagged(TAG.utf8, encodeText(subject.slice(0, SUBJECT_CHARACTERS_MAX)));
   const name = sequence(tagged(TAG.set, sequence(objectId(OID.commonName), commonName)));
@@ -83,6 +84,7 @@ export interface CertificateFacts {
 
 /** Reads the first certificate in a PEM text. Throws if there is none. */
 export function factsOf(pem: string): CertificateFacts {
+  const { X509Certificate } = nodeCrypto();
   const certificate = new X509Certificate(pem);
   return {
     fingerprint: certificate.fingerprint256,
@@ -95,6 +97,7 @@ export function factsOf(pem: string): CertificateFacts {
 
 /** Returns why a server could not use this pair now; null if it could. */
 export function pairFault({ certificate, key }: KeyPair, now: number): string | null {
+  const { createPrivateKey, X509Certificate } = nodeCrypto();
   let part = "certificate";
   try {
     const parsed = new X509Certificate(certificate);

@@ -1,8 +1,8 @@
 /** Hashes passwords with scrypt (RFC 7914), one at a time and outside the calling thread. @module */
-import { scrypt } from "node:crypto";
 import { equalSecrets } from "../../base/codec/seal.ts";
 import { fromHex, toHex } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { nodeCrypto } from "./node_crypto.ts";
 
 /** A hash takes 128 * 2^`log2N` * `r` bytes of memory, and passes over them `p` times. */
 export interface Cost {
@@ -60,7 +60,7 @@ function derive(password: string, salt: Uint8Array, { log2N, r, p }: Cost): Prom
   const options = { N: 2 ** log2N, r, p, maxmem: MEMORY_BYTES_MAX };
   return new Promise((resolve, reject) => {
     // A browser and a terminal may encode the same accented letter differently.
-    scrypt(password.normalize("NFC"), salt, HASH_BYTES, options, (error, key) => {
+    nodeCrypto().scrypt(password.normalize("NFC"), salt, HASH_BYTES, options, (error, key) => {
       if (error) reject(error);
       else resolve(new Uint8Array(key));
     });
