@@ -27,10 +27,16 @@ export interface LoginGateParts {
   readonly now: () => number;
 }
 
+/** The logins as this node has them. */
+interface Copy {
+  readonly logins: readonly Login[];
+  readonly isQuorate: boolean;
+}
+
 export class LoginGate implements Gate {
   readonly #parts: LoginGateParts;
   readonly #attempts = new Attempts();
-  readonly #reads: SharedReads<readonly Login[]>;
+  readonly #reads: SharedReads<Copy>;
   readonly #endedHere = new Set<string>();
   #failures = { untold: 0, toldAt: -Infinity };
 
@@ -40,10 +46,12 @@ export class LoginGate implements Gate {
   }
 
   async sessionOf(token: string, isForChange: boolean): Promise<Session> {
-    let found = this.#read(token, await this.#reads.get("logins", () => this.#logins("")));
+    const { logins, isQuorate } = await this.#recent();
+    let found = this.#read(token, logins);
     // This node's copy may be behind, or cut off from a majority that has revoked the login.
     if (isForChange && found.login.role === "change") {
-      found = this.#read(token, await this.#logins("?read=quorum"));
+      if (!isQuorate) throw noQuorum();
+      found = this.#read(token, (await this.#copy("quorum")).logins);
     }
     return { name: found.login.name, role: found.login.role, expires: found.session.expires };
   }
@@ -54,7 +62,7 @@ export class LoginGate implements Gate {
     mustHaveRoomToHash();
     const waitMs = this.#attempts.begin(name, from, now());
     if (waitMs > 0) throw new TooManyAttempts(waitMs);
-    const login = (await this.#logins("")).find((each) => each.name === name);
+    const login = (await this.#copy("local")).logins.find((each) => each.name === name);
     // An unknown name takes as long as a known one, and gets the same answer.
     if (!await isPassword(password, login?.hash ?? NO_HASH) || login === undefined) {
       this.#noteFailure(from);
@@ -70,7 +78,7 @@ export class LoginGate implements Gate {
 
   /** The session ends on this node even if the others cannot be told. */
   async logOut(token: string): Promise<void> {
-    const logins = await this.#reads.get("logins", () => this.#logins(""));
+    const { logins } = await this.#recent();
     const { login, session } = this.#read(token, logins);
     const [oldest = ""] = this.#endedHere;
     if (this.#endedHere.size >= ENDED_HERE_MAX) this.#endedHere.delete(oldest);
@@ -95,14 +103,19 @@ export class LoginGate implements Gate {
     throw new ProblemError("console.login-required", why);
   }
 
-  async #logins(query: string): Promise<readonly Login[]> {
-    const path = `/v1/config/${CONSOLE_LOGINS_FILE}${query}`;
+  #recent(): Promise<Copy> {
+    return this.#reads.get("logins", () => this.#copy("local"));
+  }
+
+  async #copy(read: "local" | "quorum"): Promise<Copy> {
+    const path = `/v1/config/${CONSOLE_LOGINS_FILE}?read=${read}`;
     const signal = AbortSignal.timeout(API_MS);
     const response = await this.#parts.api({ method: "GET", path, signal }).catch(() => null);
-    if (response?.ok) return parseLogins(await response.bytes());
+    const isQuorate = response?.headers.get("Pentad-Quorate") === "true";
+    if (response?.ok) return { logins: parseLogins(await response.bytes()), isQuorate };
     const refusal = response && await refusalIn(response);
-    if (refusal?.problem.code === "config.not-found") return [];
-    if (refusal !== null && query !== "") throw refusal;
+    if (refusal?.problem.code === "config.not-found") return { logins: [], isQuorate };
+    if (read === "quorum") throw refusal ?? noQuorum();
     // The client is not known yet, so it learns nothing about the node.
     throw new ProblemError("node.unreachable", "the console cannot read the logins now");
   }
@@ -120,4 +133,9 @@ export class LoginGate implements Gate {
 
 function badLogin(): ProblemError {
   return new ProblemError("console.bad-login", "the name or the password is wrong");
+}
+
+function noQuorum(): ProblemError {
+  const why = "it cannot ask a majority whether your login is still valid; use the command line";
+  return new ProblemError("config.no-quorum", why);
 }
