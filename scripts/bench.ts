@@ -1,7 +1,7 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage |
- * protect | soak [minutes]]`:
+ * protect | console | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -15,6 +15,8 @@
  * scripts/lab/README.md); `apply`: cluster files with 500 and with 5,000 resources; `keepalived`:
  * a pair of load balancers beside keepalived (further arguments select cases, as in `keepalived cable 3`);
  * `rest`: the processor time of idle clusters with 50 and with 500 resources.
+ * `console`: the heartbeats and the processor time of a node with the web console off, on, and with
+ * 20 open pages.
  * `protect`: the copies of `pentad protect`, beside rsync; it needs root.
  *
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
@@ -37,6 +39,7 @@
  */
 import { benchApply } from "./bench/apply.ts";
 import { benchBeats } from "./bench/beats.ts";
+import { benchConsole } from "./bench/console/mod.ts";
 import { benchCost } from "./bench/cost/mod.ts";
 import { benchDatabase } from "./bench/database.ts";
 import { benchDisks } from "./bench/disks.ts";
@@ -97,6 +100,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   disks: () => benchDisks({ lab: words[1] === "lab" }),
   witness: benchWitness,
   protect: benchProtect,
+  console: benchConsole,
   takeover: () => benchTakeover(words.slice(1)),
   keepalived: () => benchKeepalived(words.slice(1)),
   "power-cuts": () => benchPowerCuts(words.slice(1)),
@@ -147,4 +151,5 @@ async function all(): Promise<void> {
   await benchDisks({ lab: false });
   await benchLoad();
   await benchApply();
+  await benchConsole();
 }

@@ -36,7 +36,7 @@ export interface Load {
 }
 
 /** Delays of heartbeats and answers, in milliseconds. */
-interface Measured {
+export interface Measured {
   readonly answers: number[];
   readonly beats: number[];
   /**
@@ -47,7 +47,11 @@ interface Measured {
 }
 
 /** Measures the answers and the heartbeats of one node while `work` runs. */
-async function measure(node: LocalNode, to: LocalNode, work: Promise<unknown>): Promise<Measured> {
+export async function measure(
+  node: LocalNode,
+  to: LocalNode,
+  work: Promise<unknown>,
+): Promise<Measured> {
   const { beatMs } = timingOf(PROFILE);
   const measured: Measured = { answers: [], beats: [], timer: [] };
   let last = performance.now();

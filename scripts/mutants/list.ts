@@ -11,6 +11,7 @@ import { CHECK_MUTANTS } from "./ha/checks.ts";
 import { CLONE_MUTANTS } from "./clones.ts";
 import { CLUSTER_OPERATION_MUTANTS } from "./operations/cluster.ts";
 import { CLUSTER_FILE_MUTANTS } from "./operations/cluster_file.ts";
+import { CONSOLE_MUTANTS } from "./console/server.ts";
 import { COPIES_MUTANTS } from "./copies.ts";
 import { DATABASE_MUTANTS } from "./databases.ts";
 import { DRILL_MUTANTS } from "./drill.ts";
@@ -301,6 +302,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCK_MUTANTS,
   ...MODE_MUTANTS,
   ...COPIES_MUTANTS,
+  ...CONSOLE_MUTANTS,
   ...SCHEDULED_MUTANTS,
   ...RECORD_MUTANTS,
   ...RUNNER_MUTANTS,

@@ -1,5 +1,6 @@
 /** `pentad page` on a real port: its link, its options, and TLS. */
 import assert from "node:assert/strict";
+import { NOT_READY, withVerdict } from "../api/fakes/verdicts.ts";
 import { makeCertificate } from "../support/certificate.ts";
 import { done, withDaemon, type World } from "./world.ts";
 
@@ -63,6 +64,19 @@ Deno.test("the page makes changes only with --changes, and says what that amount
     });
     assert.match(world.node.text("ha/resources.cfg"), /state stopped/);
     assert.match(said, /amounts to root/);
+  });
+});
+
+Deno.test("the page does not move a resource to a node that is not ready", async () => {
+  await withDaemon(async (world) => {
+    world.node.put("ha/resources.cfg", "exec: web\n\tcommand x\n");
+    world.node.document = withVerdict(NOT_READY);
+    await withPage(world, ["--changes"], async ({ ask }) => {
+      const move = { method: "POST", body: JSON.stringify({ node: "nodeB" }) };
+      const answer = await ask("/v1/ha/resources/exec:web/migrate", move);
+      assert.match(await answer.text(), /nginx is missing on nodeB.*ha.not-ready/);
+    });
+    assert.deepEqual(world.node.asks, []);
   });
 });
 

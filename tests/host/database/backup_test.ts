@@ -280,6 +280,8 @@ Deno.test("restoreBackup() removes the keys of the old cluster's nodes", async (
       ...write("priv/authorized_keys", `${person}\n${machine}\n`, true),
       ...write("priv/cluster-key", "how far a renewal is", true),
       ...write("priv/cluster-key.2", "what a member said of it", true),
+      ...write("priv/console.json", "the console's key", true),
+      ...write("priv/console-logins.json", "logins that may have been revoked", true),
     ]);
     const { directory } = restore(world, backup(world).target, true);
     const opened = DatabaseFile.open(`${directory}/config.db`);
@@ -289,7 +291,12 @@ Deno.test("restoreBackup() removes the keys of the old cluster's nodes", async (
     assert.ok(entry?.kind === "transaction");
     const { operations } = entry.transaction;
     const removed = operations.flatMap((each) => each.op === "remove" ? [each.path] : []);
-    assert.deepEqual(removed.sort(), ["priv/cluster-key", "priv/cluster-key.2"]);
+    assert.deepEqual(removed.sort(), [
+      "priv/cluster-key",
+      "priv/cluster-key.2",
+      "priv/console-logins.json",
+      "priv/console.json",
+    ]);
     const written = operations.flatMap((each) => each.op === "write" ? [each] : []);
     assert.deepEqual(written.map(({ path }) => path), ["priv/authorized_keys"]);
     assert.equal(new TextDecoder().decode(written[0]?.data), `${person}\n`);
