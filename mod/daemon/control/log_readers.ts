@@ -1,7 +1,6 @@
 /** The logs that are open on this host, each with the process that prints it. @module */
 import type { Millis } from "../../base/time.ts";
-import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
-import { commandOf } from "../../host/linux/system/command.ts";
+import { startTied } from "../../host/linux/process/tied_command.ts";
 import type { Answer } from "../../streams.ts";
 
 export const READERS_MAX = 32;
@@ -11,10 +10,6 @@ const PAGE_BYTES = 8 * 1024;
 const READ_MS: Millis = 900;
 /** A log that is not read for this long is closed. It outlasts the API's wait for a slow client. */
 const IDLE_MS: Millis = 90_000;
-
-/** Runs a command until its standard input ends, as it does even if the daemon is killed. */
-const WHILE_WANTED = `${AS_ORDINARY}; exec 2>&1 3<&0 </dev/null; ` +
-  `{ read -r _ <&3; kill 0; } >/dev/null 2>&1 & exec "$@"`;
 
 class Reader {
   readonly #child: Deno.ChildProcess;
@@ -27,15 +22,11 @@ class Reader {
   idle: ReturnType<typeof setTimeout> | undefined;
 
   constructor(command: readonly string[], path: string) {
-    this.#child = commandOf(["sh", "-c", WHILE_WANTED, "sh", ...command], {
+    this.#child = startTied(["sh", "-c", 'exec "$@" 2>&1', "sh", ...command], {
       env: { PATH: path, LC_ALL: "C", SYSTEMD_COLORS: "0" },
       clearEnv: true,
-      cwd: "/",
-      detached: true,
-      stdin: "piped",
-      stdout: "piped",
       stderr: "null",
-    }).spawn();
+    });
     this.#output = this.#child.stdout.getReader();
   }
 

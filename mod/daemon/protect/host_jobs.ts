@@ -1,6 +1,8 @@
 /** Runs the scripts of `protect` and `unprotect` on this host. @module */
 import { messageOf } from "../../base/problem/message_of.ts";
-import { commandOf, resultOf } from "../../host/linux/system/command.ts";
+import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
+import { startTied } from "../../host/linux/process/tied_command.ts";
+import { resultOf } from "../../host/linux/system/command.ts";
 import type { Job, JobState, Script, ScriptResult } from "../../operations/protect/host_calls.ts";
 
 const ENVIRONMENT = { LC_ALL: "C", SYSTEMD_PAGER: "", SYSTEMD_COLORS: "0" };
@@ -13,22 +15,14 @@ const ANSWER_MS = 1000;
 const ABANDONED_MS = 60_000;
 const TAIL_CHARACTERS = 4096;
 
-/**
- * Kills the script with all its processes once standard input is closed, which also happens when the
- * daemon dies. Otherwise a copy would run on next to its own repetition.
- */
-const SUPERVISOR = `exec 3<&0 < /dev/null
-{ cat <&3; kill -KILL -$$; } > /dev/null 2>&1 &
-exec 3<&- sh -euc "$@"`;
-
 /** Runs a script that changes nothing. */
 export async function lookAtHost({ script, args, env }: Script): Promise<ScriptResult> {
   const bounds = { limitMs: LOOK_MS, bytesMax: LOOK_BYTES_MAX, env: { ...ENVIRONMENT, ...env } };
-  return await resultOf(["sh", "-euc", script, "sh", ...args], bounds)
+  return await resultOf(["sh", "-c", `${AS_ORDINARY}; set -eu\n${script}`, "sh", ...args], bounds)
     .catch((error) => ({ code: 1, out: "", err: messageOf(error) }));
 }
 
-/** Runs one job at a time. */
+/** Runs one job at a time. A job dies with its daemon, or a copy would run next to its repetition. */
 export class HostJobs {
   #current: RunningJob | null = null;
   #abandon: ReturnType<typeof setTimeout> | undefined;
@@ -63,13 +57,10 @@ class RunningJob {
 
   constructor({ name, script, args, env }: Job) {
     this.name = name;
-    this.#child = commandOf(["setsid", "sh", "-c", SUPERVISOR, "sh", script, "sh", ...args], {
+    this.#child = startTied(["sh", "-euc", script, "sh", ...args], {
       env: { ...ENVIRONMENT, ...env },
-      cwd: "/",
-      stdin: "piped",
-      stdout: "piped",
       stderr: "piped",
-    }).spawn();
+    });
     this.#ended = this.#watch();
   }
 

@@ -49,3 +49,16 @@ Deno.test("a job dies with its daemon", async () => {
   assert.match(pid, /^\d+$/);
   await untilDead(pid);
 });
+
+Deno.test("a script does not inherit the daemon's standing with the OOM killer", async () => {
+  const script = { script: "cat /proc/self/oom_score_adj >&2", args: [] };
+  const program = `const { HostJobs, lookAtHost } = await import("${MODULE}");
+    const [jobs, script] = [new HostJobs(), ${JSON.stringify(script)}];
+    let state;
+    do state = await jobs.run({ ...script, name: "score" }); while ("progress" in state);
+    console.log(state.err + (await lookAtHost(script)).err);`;
+  // Raising the score needs no privilege, unlike the daemon's exemption.
+  const args = ["-n", "500", "--", Deno.execPath(), "eval", program];
+  const { stdout } = await new Deno.Command("choom", { args }).output();
+  assert.equal(new TextDecoder().decode(stdout), "0\n0\n\n");
+});

@@ -14,6 +14,7 @@
 import { decodeText, encodeText } from "../../../base/codec/bytes.ts";
 import type { Millis } from "../../../base/time.ts";
 import { commandOf } from "../../../host/linux/system/command.ts";
+import { randomBytes } from "../../../host/linux/system/random.ts";
 import { meetHello, sayHello, type SealedStream } from "../../../host/witness/sealed_stream.ts";
 import { lastLineOf, runScript, scriptCommand } from "../script.ts";
 
@@ -77,7 +78,7 @@ export interface Origin {
 export async function sendCopy(meeting: Meeting, origin: Origin): Promise<boolean> {
   const { hostname, port } = meeting;
   using socket = await Deno.connect({ hostname, port, signal: AbortSignal.timeout(HANDSHAKE_MS) });
-  const options = { id: NO_ID, psk: await keyOf(meeting), secret: random(32) };
+  const options = { id: NO_ID, psk: await keyOf(meeting), secret: randomBytes(32) };
   const hello = await within(HANDSHAKE_MS, socket, sayHello(socket, options));
   if (hello.kind !== "open") return false;
   const send = (bytes: Uint8Array) => within(SILENCE_MS, socket, hello.stream.send(bytes));
@@ -106,7 +107,7 @@ export async function awaitWriter(meeting: Meeting): Promise<SealedStream> {
   const timer = setTimeout(() => listener[Symbol.dispose](), WRITER_MS);
   try {
     for await (const socket of listener) {
-      const begun = meetHello(socket, { self: NOBODY, keysOf: () => [key], random })
+      const begun = meetHello(socket, { self: NOBODY, keysOf: () => [key], random: randomBytes })
         .then(async (met) => await met?.stream.receive(0) ? met : null, () => null);
       const met = await within(HANDSHAKE_MS, socket, begun);
       if (met !== null) return met.stream;
@@ -182,8 +183,4 @@ async function complaintOf(messages: ReadableStream<Uint8Array>): Promise<string
 async function keyOf({ password, epoch }: Meeting): Promise<Uint8Array> {
   const text = new TextEncoder().encode(`pentad copy of MariaDB ${epoch} ${password}`);
   return new Uint8Array(await crypto.subtle.digest("SHA-256", text));
-}
-
-function random(length: number): Uint8Array {
-  return crypto.getRandomValues(new Uint8Array(length));
 }

@@ -1,4 +1,4 @@
-/** Decides whether a path that a container mounts is its data, or belongs to the host. Pure. @module */
+/** Tells a container's data from the host's own files, among the paths that it mounts. Pure. @module */
 import { isWithin } from "../directories.ts";
 import type { PathFact } from "./facts.ts";
 
