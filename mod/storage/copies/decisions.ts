@@ -176,8 +176,7 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const isOverdue = Math.abs(now - (this.#since.get(id) ?? now)) >= PATIENCE_MS;
     const lacksProof = disk !== null && needsProof(disk, { self, event, isWriter }) &&
       !this.proofs.isProven(name, disk);
-    // A refusal of `fence-peer` would make DRBD mark the copy as old, although it may yet be proven.
-    if (lacksProof) return isOverdue && event !== "fence-peer" ? ANSWERS.beOld : null;
+    if (lacksProof) return isOverdue && !mustAwaitProof(disk, event) ? ANSWERS.beOld : null;
     const { first, answer } = event === "fence-peer"
       ? judgeAlone(disk, { self, isWriter, now })
       : event === "before-promotion"
@@ -310,6 +309,15 @@ function needsProof(
   if (event === "fence-peer" && isWriter) return false;
   if (event === "before-resync-target") return current.join() === self;
   return current.includes(self) || (current.length === 0 && event === "before-resync-source");
+}
+
+/**
+ * True if a refusal would do lasting harm to a copy that may yet be proven, as when a host that has
+ * just booted is slow to attach it. After `fence-peer`, DRBD would mark the copy as old. After a
+ * promotion, the manager would give this node up, which helps only if the other copy can be used.
+ */
+function mustAwaitProof({ current }: ReplicatedDisk, event: CopyEvent): boolean {
+  return event === "fence-peer" || (event === "before-promotion" && current.length === 1);
 }
 
 /**

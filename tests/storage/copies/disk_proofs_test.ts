@@ -129,7 +129,15 @@ Deno.test("a copy is used only once it is proven, and an answer then reads no me
   assert.equal(node.inspections, 1);
   node.show("Diskless");
   node.show("Consistent");
-  assert.equal(node.ask("before-promotion"), REFUSED, "it may have been exchanged meanwhile");
+  assert.equal(node.ask("before-promotion"), null, "it may have been exchanged meanwhile");
+});
+
+Deno.test("the only current copy is not refused because its host is slow to attach it", () => {
+  const node = new Node({ current: ["a"], generations: { a: OLD } });
+  assert.equal(node.ask("before-promotion"), null);
+  node.show("UpToDate");
+  node.check();
+  assert.equal(node.ask("before-promotion"), 0);
 });
 
 Deno.test("a copy that was emptied or restored is not current, and the newest one is named", () => {
