@@ -91,7 +91,7 @@ async function cancelAndExit(cli: Cli, begun: Promise<OperationDocument>): Promi
   const id = (await begun.catch(() => null))?.id ?? null;
   if (id !== null) {
     const said = await cli.client.send("DELETE", `/v1/operations/${id}`).then(
-      () => `cancelled: see pentad operation show ${id}`,
+      () => `cancelled: see pentad operation show ${id} for whether it could still be undone`,
       (error) => `${error.message}; if it is still open, run pentad operation cancel ${id}`,
     );
     cli.io.err(`${said}\n`);
