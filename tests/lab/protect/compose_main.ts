@@ -1,6 +1,6 @@
 /**
  * Three compose projects are protected with the manual's commands, lose their host while clients
- * write, are updated, and become plain projects again. Too slow for CI. Besides the lab's packages, it
+ * write, move back, are updated, and become plain projects again. Too slow for CI. Besides the lab's packages, it
  * needs podman, podman-compose, containernetworking-plugins and busybox-static.
  *
  * `deno run -A tests/lab/protect/compose_main.ts [SHAPE=ENGINE…]`; by default, podman runs all shapes.
@@ -13,7 +13,7 @@ import { until } from "../../../scripts/lab/shell.ts";
 import { SHAPES } from "../../host/compose/shapes.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import type { LabNode } from "../lab_node.ts";
-import { buildImages, DAEMON_WEIGHT, type Engine, Project, SET_UP } from "./compose_project.ts";
+import { buildImages, type Engine, Project, SET_UP } from "./compose_project.ts";
 import { Site } from "./site.ts";
 
 /** A lab host needs half a minute to start a project, and a takeover starts them all. */
@@ -38,14 +38,15 @@ function stepsOf(site: Site, words: readonly string[]): readonly Step[] {
     ...each("is protected", protect),
     ["their host loses power, and the clients go on", () => takeOver(site, projects)],
     ["the host returns, and starts nothing", () => comeBack(site, projects)],
-    ["there are new images", () => build(site, site.nodes[1], engines, "two")],
+    ...each("moves to the host that has returned", moveBack),
+    ["there are new images", () => build(site, site.nodes[0], engines, "two")],
     ...each("is updated", update),
     ...each("is plain", unprotect),
   ];
 }
 
 async function prepare(site: Site, engines: readonly Engine[]): Promise<void> {
-  const script = [DAEMON_WEIGHT, ...engines.map((engine) => SET_UP[engine])].join("\n");
+  const script = engines.map((engine) => SET_UP[engine]).join("\n");
   await Promise.all(site.nodes.map((node) => site.run(node, script)));
   await build(site, site.nodes[0], engines, "one");
 }
@@ -58,10 +59,10 @@ function addressOf({ lab }: Site, { name }: LabNode): string {
   return lab.network.address(name, 1);
 }
 
-/** Runs a command of the manual on h1, and prints what the user sees. */
-async function type(site: Site, command: string): Promise<string> {
-  const { out, err } = await site.run(site.nodes[0], `${command} --wait ${WORK_SECONDS}`);
-  console.log(`h1# ${command}\n${err}${out}`);
+/** Runs a command of the manual, and prints what the user sees. */
+async function type(site: Site, node: LabNode, command: string): Promise<string> {
+  const { out, err } = await site.run(node, `${command} --wait ${WORK_SECONDS}`);
+  console.log(`${node.name}# ${command}\n${err}${out}`);
   return out;
 }
 
@@ -71,11 +72,12 @@ async function install(site: Site, project: Project): Promise<void> {
 }
 
 async function protect(site: Site, { client, address, name, protect }: Project): Promise<void> {
-  const out = await client.writeDuring(addressOf(site, site.nodes[0]), type(site, protect));
+  const [first] = site.nodes;
+  const out = await client.writeDuring(addressOf(site, first), type(site, first, protect));
   assert.match(out, /survives the loss of any one host/);
   await client.goOn(address);
   // Each check costs a lab host more than a second.
-  await site.run(site.nodes[0], `pentad ha set container:${name} --monitor-interval 60`);
+  await site.run(first, `pentad ha set container:${name} --monitor-interval 60`);
 }
 
 async function takeOver(site: Site, projects: readonly Project[]): Promise<void> {
@@ -108,34 +110,37 @@ async function comeBack(site: Site, projects: readonly Project[]): Promise<void>
   }
 }
 
+/** The power cut has left that host's engine with containers, ports and addresses that are gone. */
+async function moveBack(site: Site, { client, address, name }: Project): Promise<void> {
+  const [first, second] = site.nodes;
+  const move = `pentad ha relocate group:${name} ${first.name}`;
+  await client.writeDuring(address, type(site, second, move));
+  await client.goOn(address);
+  await site.run(second, `pentad ha logs container:${name}`);
+}
+
 async function update(site: Site, project: Project): Promise<void> {
   const { client, address } = project;
-  await client.writeDuring(address, type(site, project.update));
+  await client.writeDuring(address, type(site, site.nodes[1], project.update));
   await client.goOn(address);
   assert.equal(await project.version(address), "two");
 }
 
 async function unprotect(site: Site, project: Project): Promise<void> {
   const { client, engine, running } = project;
-  const [, second] = site.nodes;
-  await client.writeDuring(project.address, type(site, project.unprotect));
-  await client.goOn(addressOf(site, second));
-  assert.equal(await project.version(addressOf(site, second)), "two");
+  const [first, second] = site.nodes;
+  await client.writeDuring(project.address, type(site, second, project.unprotect));
+  await client.goOn(addressOf(site, first));
+  assert.equal(await project.version(addressOf(site, first)), "two");
   const policies = `${engine} inspect --format '{{.HostConfig.RestartPolicy.Name}}' $(${running})`;
-  assert.match((await site.run(second, policies)).out, /always|unless-stopped/);
-  await site.run(second, `systemctl is-enabled ${engine === "podman" ? "podman-restart" : engine}`);
+  assert.match((await site.run(first, policies)).out, /always|unless-stopped/);
+  await site.run(first, `systemctl is-enabled ${engine === "podman" ? "podman-restart" : engine}`);
   console.log(`${client.count} confirmed writes are there`);
 }
 
-const site = await Site.make();
-try {
+await Site.use(async (site) => {
   for (const [what, take] of stepsOf(site, Deno.args)) {
     await take();
-    console.log(what);
+    site.tell(what);
   }
-} catch (error) {
-  for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
-  throw error;
-} finally {
-  await site.close();
-}
+});

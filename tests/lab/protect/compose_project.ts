@@ -8,12 +8,6 @@ import type { Site } from "./site.ts";
 
 export type Engine = "docker" | "podman";
 
-/** As in pentad's own unit. A lab host has one processor, which the engines keep busy. */
-export const DAEMON_WEIGHT = `mkdir -p /etc/systemd/system/lab-boot.service.d
-printf '%s\\n' '[Unit]' After=docker.service '[Service]' CPUWeight=1000 \\
-  >/etc/systemd/system/lab-boot.service.d/weight.conf
-systemctl daemon-reload`;
-
 /** A lab host's kernel has no IPv4 tables for nftables. */
 const LEGACY_TABLES = `for each in iptables ip6tables; do
   ln -sf /usr/sbin/$each-legacy /etc/alternatives/$each

@@ -67,7 +67,7 @@ async function play(site: Site): Promise<void> {
   const all = DEBIAN_SERVERS.map((server) => new Application(pair, server));
   const tell = (what: string) => {
     const counts = all.map(({ server, confirmed }) => `${confirmed.length} in ${server.name}`);
-    console.log(`${what}; confirmed records: ${counts.join(", ")}`);
+    site.tell(`${what}; confirmed records: ${counts.join(", ")}`);
   };
   await Promise.all([0, 1].map((at) => pair.on(at, INSTALL)));
   for (const application of all) {
@@ -87,12 +87,4 @@ async function play(site: Site): Promise<void> {
   tell("the plain servers have started at boot");
 }
 
-const site = await Site.make(MEMORY);
-try {
-  await play(site);
-} catch (error) {
-  for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
-  throw error;
-} finally {
-  await site.close();
-}
+await Site.use(play, MEMORY);

@@ -11,6 +11,7 @@ import { operationPath } from "../../../mod/operations/journal.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { pause } from "../../support/local_cluster.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
+import type { LabNode } from "../lab_node.ts";
 import { Client } from "./case.ts";
 import { NGINX, SITE } from "./nginx.ts";
 import { Site } from "./site.ts";
@@ -48,10 +49,11 @@ const UNPROTECT_TASKS = [
   "starting the service on h2",
 ];
 
-const site = await Site.make();
-const [standby, source] = site.nodes;
-const client = new Client(site, NGINX);
-const home = site.lab.network.address(source.name, 1);
+let site: Site;
+let standby: LabNode;
+let source: LabNode;
+let client: Client;
+let home: string;
 
 async function onBoth(script: string): Promise<void> {
   await Promise.all(site.nodes.map((node) => site.run(node, script)));
@@ -165,7 +167,7 @@ async function interruptions(): Promise<void> {
     const met = await reach(id, PROTECT_TASKS.slice(PROTECT_TASKS.indexOf(task)));
     await source.host.must("kill -INT $(cat /tmp/pid)");
     const status = await outcome(id);
-    console.log(`Ctrl-C in "${met}": ${status}`);
+    site.tell(`Ctrl-C in "${met}": ${status}`);
     if (status === "undone") await mustBeAsBefore();
     else {
       await client.goOn(NGINX.address);
@@ -185,7 +187,7 @@ async function cutInEach(words: string, all: readonly string[]): Promise<void> {
     const task = await reach(id, tasks);
     if (task === null) break;
     await source.host.cut();
-    console.log(`power cut in "${(await positionOf(id)).task}"`);
+    site.tell(`power cut in "${(await positionOf(id)).task}"`);
     tasks = tasks.slice(tasks.indexOf(task) + 1);
     await source.boot();
   }
@@ -206,18 +208,17 @@ async function powerCuts(): Promise<void> {
   await tidyUp();
 }
 
-try {
+await Site.use(async (formed) => {
+  site = formed;
+  [standby, source] = site.nodes;
+  client = new Client(site, NGINX);
+  home = site.lab.network.address(source.name, 1);
   await site.run(source, `${SITE}; mkdir '/srv/my files'; echo mine > '/srv/my files/a'`);
   await onBoth("systemctl --quiet enable --now nginx");
   await client.goOn(home);
   for (const fault of [refusals, fullDisk, failedStart, interruptions, powerCuts]) {
     if (Deno.args.length > 0 && !Deno.args.includes(fault.name)) continue;
     await fault();
-    console.log(`${fault.name}: all ${client.count} confirmed writes are there`);
+    site.tell(`${fault.name}: all ${client.count} confirmed writes are there`);
   }
-} catch (error) {
-  for (const node of site.nodes) console.log(await node.events());
-  throw error;
-} finally {
-  await site.close();
-}
+});

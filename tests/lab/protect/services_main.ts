@@ -31,20 +31,11 @@ interface Served {
 }
 
 if (missing !== null) throw new Error(missing);
-const site = await Site.make();
-try {
-  await play(site);
-} catch (error) {
-  for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
-  throw error;
-} finally {
-  await site.close();
-}
+await Site.use(play);
 
 async function play(site: Site): Promise<void> {
   const all = CASES.map((served) => ({ served, client: new Client(site, served) }));
-  const step = stepper(site);
-  await step("the pair is formed", () => site.whole());
+  const step = (what: string, take: () => Promise<void>) => take().then(() => site.tell(what));
   for (const each of all) await step(`${each.served.name} is protected`, () => protect(site, each));
   await step("their host loses power, and the clients go on", () => takeOver(site, all));
   await step("the host returns", async () => {
@@ -100,15 +91,4 @@ async function unprotect(site: Site, { served, client }: Served): Promise<void> 
 function commandIn(heading: string, { address }: Case): string {
   const [block = ""] = shellBlocks("protect.md", heading);
   return `${block.replace(/192\.0\.2\.\d+/, address).trim()} --yes`;
-}
-
-/** Returns a function that takes a step, and prints its duration and the hosts' processor time. */
-function stepper({ lab }: Site): (what: string, take: () => Promise<void>) => Promise<void> {
-  return async (what, take) => {
-    const began = performance.now();
-    await take();
-    const work = lab.hosts.map((host) => host.workSeconds().toFixed(0)).join(" + ");
-    const seconds = ((performance.now() - began) / 1000).toFixed(0);
-    console.log(`${what} (${seconds} s; the hosts have worked ${work} s since their boot)`);
-  };
 }

@@ -1,4 +1,5 @@
 /** A pair with real systemd and a witness, on which a service is protected as the manual says. @module */
+import { UNIT } from "../../../mod/cli/install/places.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { Lab } from "../../../scripts/lab/lab.ts";
 import { type Ran, until } from "../../../scripts/lab/shell.ts";
@@ -12,16 +13,33 @@ const DISK_BYTES = 4 * 1024 ** 3;
 const PREAMBLE = `set -e; cd /
 pentad() { /lab/pentad.sh --wait ${BEGIN_SECONDS} "$@"; }`;
 
+/** Runs under pentad's own unit, whose weights keep the lease alive next to a busy service. */
+class UnitNode extends LabNode {
+  override async install(options: { local?: boolean }): Promise<void> {
+    await super.install(options);
+    await this.host.must(`mv /disk/boot.sh /disk/daemon.sh
+cat > /etc/systemd/system/pentad.service <<'END'
+${UNIT.replace(/^ExecStart=.*/m, "ExecStart=/disk/daemon.sh")}END
+printf '%s\\n' '#!/bin/sh' 'systemctl start --no-block pentad' > /disk/boot.sh
+chmod +x /disk/boot.sh; systemctl daemon-reload; sync`);
+  }
+}
+
 export class Site {
   readonly lab: Lab;
   readonly nodes: readonly [LabNode, LabNode];
+  readonly #began = performance.now();
 
   private constructor(lab: Lab) {
     this.lab = lab;
-    this.nodes = [new LabNode(lab, 1), new LabNode(lab, 2)];
+    this.nodes = [new UnitNode(lab, 1), new UnitNode(lab, 2)];
   }
 
-  static async make(memory = MEMORY): Promise<Site> {
+  /**
+   * Forms the pair, calls `play`, and removes the lab. With PENTAD_LAB_HOLD, a failure leaves the
+   * hosts running until this process is interrupted.
+   */
+  static async use(play: (site: Site) => Promise<void>, memory = MEMORY): Promise<void> {
     const lab = await Lab.make({
       hosts: 3,
       memory,
@@ -31,11 +49,24 @@ export class Site {
     const site = new Site(lab);
     try {
       await setUp(() => site.#form());
-      return site;
+      site.tell("the pair is formed");
+      await play(site);
     } catch (error) {
-      await site.close();
+      for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
+      if (Deno.env.has("PENTAD_LAB_HOLD")) {
+        console.log(error, `\nheld: PENTAD_LAB=${lab.folder} deno task lab shell h1`);
+        await new Promise<void>((resume) => Deno.addSignalListener("SIGINT", resume));
+      }
       throw error;
+    } finally {
+      for (const node of site.nodes) node.hangUp();
+      await lab.close();
     }
+  }
+
+  /** Prints what has been seen, and when. */
+  tell(what: string): void {
+    console.log(`${((performance.now() - this.#began) / 1000).toFixed(0)} s: ${what}`);
   }
 
   async #form(): Promise<void> {
@@ -74,10 +105,5 @@ export class Site {
   async untilProtected(node: LabNode): Promise<void> {
     const isProtected = ({ protection }: StatusDocument) => protection?.protected === true;
     await node.until("the service is protected", isProtected, BEGIN_SECONDS);
-  }
-
-  async close(): Promise<void> {
-    for (const node of this.nodes) node.hangUp();
-    await this.lab.close();
   }
 }
