@@ -4,7 +4,7 @@ import { surveyProject } from "../../../mod/operations/protect/compose/details.t
 import { renderProject } from "../../../mod/operations/protect/compose/render.ts";
 import { answered, type ComposeWorld, composeWorld, DIGEST, planIn } from "./compose_world.ts";
 
-const PODMAN = "podman-compose version 1.0.3";
+const PODMAN = "podman-composer version  1.0.3";
 const NFS = { type: "nfs", device: ":/shop" };
 
 function mounting(entry: unknown, more: Partial<ComposeWorld> = {}): Partial<ComposeWorld> {
@@ -23,6 +23,8 @@ Deno.test("every mount of a compose project moves, or is needed on the other hos
     paths: { [path]: fs === undefined ? [real, type] as const : [real, type, fs] as const },
   });
   const declaring = (volume: unknown) => ({ more: { volumes: { v: volume } } });
+  const external = (version: string, more = {}) =>
+    mounting("v:/d", { ...declaring({ external: true, ...more }), version });
   const cases: readonly (readonly [Partial<ComposeWorld>, string])[] = [
     [mounting("./data:/d"), ""],
     [mounting("./a.conf:/d", at("/srv/shop/a.conf", "file")), ""],
@@ -43,6 +45,9 @@ Deno.test("every mount of a compose project moves, or is needed on the other hos
     [mounting({ type: "tmpfs", target: "/d" }), ""],
     [mounting("v:/d"), "volume shop_v"],
     [mounting("v:/d", declaring({ external: true })), "volume v"],
+    [external(PODMAN), "volume shop_v"],
+    [external(PODMAN, { name: "own" }), "volume own"],
+    [external("podman-compose version: 1.0.6"), "volume v"],
     [mounting("v:/d", declaring({ external: { name: "old" } })), "volume old"],
     [mounting("v:/d", declaring({ driver_opts: NFS })), ""],
     [

@@ -151,6 +151,15 @@ export function withServices(project: Project, names: readonly string[]): Projec
   return { ...project, services };
 }
 
+/** Gives each external volume without a name of its own that of any other volume of the project. */
+export function withPrefixedVolumes(project: Project): Project {
+  const volumes = Object.entries(fieldsOf(project.document.volumes)).map(([key, volume]) => {
+    const fields = fieldsOf(volume);
+    return [key, fields.external ? { name: `${project.name}_${key}`, ...fields } : volume];
+  });
+  return { ...project, document: { ...project.document, volumes: Object.fromEntries(volumes) } };
+}
+
 /** Returns a service's variables, whether the file has them as a list or as a map. */
 export function variablesOf(value: unknown): Fields {
   if (!Array.isArray(value)) return fieldsOf(value);

@@ -20,8 +20,12 @@ import {
   type Program,
   type Project,
   readComposeProject,
+  withPrefixedVolumes,
   withServices,
 } from "./project.ts";
+
+/** Up to 1.0.3, which Debian 12 has, it puts the project's name even before an external volume. */
+const PREFIXES_ALL = /podman-composer? version +(0\.|1\.0\.[0-3]\b)/;
 
 const CONFIG = `${IN_PROJECT}
 [ -z "$1" ] || export COMPOSE_PROFILES="$1"
@@ -68,7 +72,7 @@ function* config(location: Location, profiles: string): Asking<Project> {
   const [version = "", home = "", output = ""] = (yield* look(CONFIG, ...words)).split("\0");
   const { name, folder } = location;
   const project = readComposeProject(output, { name, folder, home, program: programOf(version) });
-  if (project !== null) return project;
+  if (project !== null) return PREFIXES_ALL.test(version) ? withPrefixedVolumes(project) : project;
   throw cannotProtect(`compose config prints no services for ${location.files.join(" and ")}`);
 }
 
