@@ -25,11 +25,22 @@ const NUMERAL = /^\d{1,15}(\.\d{1,15})?$/;
  */
 export const RESOURCE_PROPERTIES = z.strictObject(Object.fromEntries(
   [...PROPERTIES].map(([key, property]) => {
-    const { description } = property;
-    const schema = schemaOf(property).optional();
-    return [key, description === undefined ? schema : schema.meta({ description })];
+    return [key, schemaOf(property).optional().meta(annotationsOf(key, property))];
   }),
 ));
+
+/** What a client needs to make a form from the schema, and to name the equivalent command. */
+function annotationsOf(key: string, property: Property): z.GlobalMeta {
+  const { option, description = option?.help, appliesAtStart, type } = property;
+  const kinds = KINDS.filter((kind) => Object.hasOwn(kind.properties, key)).map(({ name }) => name);
+  return {
+    ...(description !== undefined && { description }),
+    ...(kinds.length > 0 && { "x-kinds": kinds }),
+    ...(option !== undefined && { "x-option": option.flags.split(" ")[0] }),
+    ...(type === "words" && { "x-words": true }),
+    ...(appliesAtStart && { "x-applies-at-start": true }),
+  };
+}
 
 /** Like the shape of {@link RESOURCE_PROPERTIES}, but null removes a property. */
 export const PROPERTY_CHANGES = Object.fromEntries(

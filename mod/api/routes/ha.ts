@@ -4,7 +4,7 @@ import { isResourceId, resourceIdFault } from "../../base/id.ts";
 import { perNode } from "../../base/instances.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { askMeant } from "../../base/text/resource_names.ts";
-import { PROPERTIES } from "../../ha/kinds.ts";
+import { KINDS, PROPERTIES } from "../../ha/kinds.ts";
 import { COMMANDS_FILE } from "../../base/tree_paths.ts";
 import {
   haFilesOf,
@@ -51,12 +51,18 @@ import { DRY, memberNamed } from "./node_orders.ts";
 import { withDigest } from "../new_container.ts";
 import { readText, removeOnce, updateFile } from "../transact.ts";
 
+const ADDED_KINDS = KINDS.filter(({ hasOwnCommand }) => !hasOwnCommand);
 const ID = z.string().refine(
   isResourceId,
   "must be kind:name, such as exec:web; a name has at most 64 characters from A-Z a-z 0-9 _ . - " +
     '(for an IPv6 address, choose a name, as in ip:NAME, and give the address as "address" or ' +
     "--address)",
-);
+).meta({
+  description: `The ID is kind:name. Kinds: ${
+    ADDED_KINDS.map(({ name, summary }) => summary ? `${name} (${summary})` : name).join(", ")
+  }`,
+  "x-kinds": ADDED_KINDS.map(({ name }) => name),
+});
 const FULL = z.lazy(() =>
   z.strictObject({
     ...RESOURCE.unwrap().shape,
