@@ -28,7 +28,7 @@ import { noticesIn, packagesOf, sourceSeconds } from "./build/packages/packages.
 import { copySources } from "./build/sources.ts";
 import { isVersion, ownTarget, runtimeFault, targetNamed } from "./build/target.ts";
 import { unpackingFile } from "./build/unpacking.ts";
-import { WORKERS } from "./build/workers.ts";
+import { PAGE_ENTRY, WORKERS } from "./build/workers.ts";
 import { DAEMON_V8_FLAGS, V8_FLAGS } from "../mod/host/linux/system/runtime_flags.ts";
 import { parseArguments } from "./usage.ts";
 
@@ -151,7 +151,7 @@ async function build(): Promise<void> {
   if (linker !== undefined) refuseWrong(linker, Deno.readFileSync(linker));
   const named = values.runtime ?? Deno.env.get("DENO_BIN") ?? null;
   if (named !== null || values.unpacking) runtime(named);
-  const packages = await npmPackages(ROOT, ["main.ts", ...WORKERS]);
+  const packages = await npmPackages(ROOT, ["main.ts", PAGE_ENTRY, ...WORKERS]);
   const unlinked = values.unpacking ? "--unpacking" : await compile();
   if (unlinked !== null) {
     const brought = { runtime: runtime(named), machine: target.machine };

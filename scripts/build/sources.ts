@@ -5,17 +5,21 @@
  */
 import { createHash } from "node:crypto";
 import { DIGEST_PREFIX } from "../../mod/base/build/build.ts";
+import { bundlePage } from "../../mod/console/bundle.ts";
 import { listSources } from "../checks/imports.ts";
 
 /** Environment variable that names the commit of sources that are not in a Git checkout. */
 export const COMMIT_VARIABLE = "PENTAD_COMMIT";
 const STAMP_FILE = "mod/base/build/stamp.ts";
+const PAGE_FILE = "mod/console/built_page.ts";
+/** The console's page also has style sheets, and compiler options of its own. */
+const SOURCE_NAMES = /\.(tsx?|css)$|^deno\.json$/;
 const TOP_FILES = ["main.ts", "deno.json", "deno.lock"];
 /** These scripts shape the executable too. */
 const BUILD_SCRIPTS = "scripts/build";
 const ID_DIGITS = 8;
 
-/** Copies the sources at `root` into the directory `copy`, with their build ID. */
+/** Copies the sources at `root` into the directory `copy`, with their build ID and bundled page. */
 export async function copySources(root: string, copy: string): Promise<void> {
   for (const path of [...TOP_FILES, ...sourcesBelow(root, "mod")]) {
     const target = `${copy}/${path}`;
@@ -24,6 +28,8 @@ export async function copySources(root: string, copy: string): Promise<void> {
   }
   const id = await buildIdOf(root, Deno.env.get(COMMIT_VARIABLE) || null);
   await Deno.writeTextFile(`${copy}/${STAMP_FILE}`, `export const BUILD_ID = "${id}";\n`);
+  const page = JSON.stringify(await bundlePage());
+  await Deno.writeTextFile(`${copy}/${PAGE_FILE}`, `export const BUILT_PAGE = ${page};\n`);
 }
 
 /**
@@ -75,5 +81,5 @@ function digestOf(root: string): string {
 
 /** The source files below a directory, as paths from `root`. */
 function sourcesBelow(root: string, folder: string): string[] {
-  return listSources(`${root}/${folder}`).map((path) => path.slice(root.length + 1));
+  return listSources(`${root}/${folder}`, SOURCE_NAMES).map((path) => path.slice(root.length + 1));
 }

@@ -23,3 +23,6 @@ export const STATUS_ENTRY = "mod/cli/status_main.ts";
 
 /** Like {@link WITNESS_ENTRY}, for `daemon`. */
 export const DAEMON_ENTRY = "mod/daemon_main.ts";
+
+/** The entry module of the console's page, whose packages are part of the executable too. */
+export const PAGE_ENTRY = "mod/console/browser/main.tsx";

@@ -94,7 +94,18 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   "daemon_main.ts": ["base", "cli", "daemon", "host"],
   demo: ["base", "node", "host"],
-  console: ["base"],
+  console: ["base", "console/browser/deno.json"],
+  // A client of the API: it has the types of its documents, and words some of them as the command line does.
+  "console/browser": [
+    "base",
+    "console/server/session_document.ts",
+    "node/view.ts",
+    "node/votes.ts",
+    "explain/group_status.ts",
+    "explain/incident_summary.ts",
+    "explain/outlook.ts",
+    "explain/simulation.ts",
+  ],
   "console/state": ["base"],
   // A client of the API: it shares only the helpers for HTTP.
   "console/server": [
@@ -212,13 +223,13 @@ export function readImports(root: string): Imports[] {
   });
 }
 
-/** Returns the paths of all TypeScript files below a directory, sorted. */
-export function listSources(folder: string): string[] {
+/** Returns the paths of all TypeScript files below a directory, sorted; or of those that match `names`. */
+export function listSources(folder: string, names = /\.tsx?$/): string[] {
   const paths: string[] = [];
   for (const entry of Deno.readDirSync(folder)) {
     const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory) paths.push(...listSources(path));
-    else if (entry.name.endsWith(".ts")) paths.push(path);
+    if (entry.isDirectory) paths.push(...listSources(path, names));
+    else if (names.test(entry.name)) paths.push(path);
   }
   return paths.sort();
 }

@@ -27,6 +27,8 @@ const ENTRY_FILES: ReadonlySet<string> = new Set([
   "cli/witness/main.ts",
   "cli/status_main.ts",
   "daemon_main.ts",
+  // Bundled for the browser by console/bundle.ts.
+  "console/browser/main.tsx",
 ]);
 
 /** A source file: its path from the root, and its text. */

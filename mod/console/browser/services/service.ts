@@ -1,0 +1,101 @@
+/** A service is a group, or a resource that is in none. This file finds what is shown about one. @module */
+import { groupStatus } from "../../../explain/group_status.ts";
+import { whenTaken } from "../../../explain/outlook.ts";
+import type { ResourceStatus, StatusDocument } from "../../../node/view.ts";
+import { durationText } from "../ui/format.ts";
+import type { Shown } from "../ui/states.ts";
+
+const GROUP = "group:";
+
+export interface Service extends ResourceStatus {
+  /** In start order; a single resource is its own only member. */
+  readonly members: readonly ResourceStatus[];
+}
+
+export function servicesOf({ resources, groups = [] }: StatusDocument): Service[] {
+  const byId = new Map(resources.map((each) => [each.id, each]));
+  const grouped = new Set(groups.flatMap(({ members }) => members));
+  return [
+    ...groups.map((group) => {
+      const members = group.members.flatMap((id) => byId.get(id) ?? []);
+      const whole = groupStatus(group, members);
+      // A group that is not running has no node, but one that waits for a lost host is still there.
+      const lost = members.find(({ state }) => state === "fence")?.node ?? null;
+      return { ...whole, node: whole.node ?? lost, members };
+    }),
+    ...resources.filter(({ id }) => !grouped.has(id)).map(single),
+  ];
+}
+
+/** Also finds a member of a group. */
+export function serviceNamed(status: StatusDocument, id: string): Service | undefined {
+  if (isGroup(id)) return servicesOf(status).find((each) => each.id === id);
+  const found = status.resources.find((each) => each.id === id);
+  return found && single(found);
+}
+
+function single(resource: ResourceStatus): Service {
+  return { ...resource, members: [resource] };
+}
+
+export function isGroup(id: string): boolean {
+  return id.startsWith(GROUP);
+}
+
+/** A group goes by its bare name, as in the verdict. */
+export function nameOf(id: string): string {
+  return isGroup(id) ? id.slice(GROUP.length) : id;
+}
+
+/** The URL of a resource or a group in the API. */
+export function pathOf(id: string): string {
+  return `/v1/ha/${isGroup(id) ? "groups" : "resources"}/${encodeURIComponent(nameOf(id))}`;
+}
+
+export function hostsOf({ node, instances }: ResourceStatus): string[] {
+  if (instances === undefined) return node === null ? [] : [node];
+  return instances.filter(({ state }) => state === "started").map((each) => each.node);
+}
+
+/** Where clients find it. Mount points are shown only if it has no address. */
+export function endpointsOf({ members }: Service): string[] {
+  const all = members.flatMap(({ endpoint }) => endpoint ?? []);
+  const addresses = all.filter((each) => !each.startsWith("/"));
+  return addresses.length > 0 ? addresses : all;
+}
+
+export function uptimeOf({ state, running_s: seconds = null }: ResourceStatus): string | null {
+  return state === "started" && seconds !== null ? durationText(seconds) : null;
+}
+
+/** The daemon's verdict in a few words, and the outage that it expects. */
+export function verdictOf(
+  { protection, state, node }: Service,
+  { nodes }: StatusDocument,
+): (Shown & { detail: string }) | null {
+  if (protection === undefined) return null;
+  const { code, reason, outage_s: outageS, loss_s: lossS } = protection;
+  switch (code) {
+    case "ha.protected": {
+      const outage = outageS ? `about ${durationText(Math.ceil(outageS))} of outage` : "no outage";
+      const loss = lossS === undefined ? "" : `, loses ${durationText(lossS)} of writes`;
+      return { tone: "good", text: "Protected", detail: outage + loss };
+    }
+    case "ha.unprotected":
+      return { tone: "warn", text: "Not protected", detail: reason };
+    case "ha.protection-unknown":
+      return { tone: "warn", text: "Unknown", detail: reason };
+    case "ha.pinned":
+      return { tone: "idle", text: "Pinned", detail: reason };
+    case "ha.not-running": {
+      const lost = nodes.find(({ name }) => state === "fence" && name === node);
+      return {
+        tone: "bad",
+        text: "Not running",
+        detail: lost ? `takeover ${whenTaken(lost)}` : "",
+      };
+    }
+    default:
+      return null;
+  }
+}
