@@ -9,7 +9,7 @@ const ROOT = new URL("../..", import.meta.url).pathname;
 function serveSources(): Deno.HttpServer<Deno.NetAddr> {
   return Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async ({ url }) => {
     const { pathname } = new URL(url);
-    const type = pathname.endsWith(".ts") ? "application/typescript" : "application/json";
+    const type = pathname.endsWith(".json") ? "application/json" : "text/plain";
     const body = await Deno.readFile(`${ROOT}${pathname}`).catch(() => null);
     return new Response(body, { status: body ? 200 : 404, headers: { "content-type": type } });
   });
@@ -53,7 +53,14 @@ Deno.test("pentad can be installed and run from the URL of its sources", async (
     await run(deno, "install", "-g", "-A", "-n", "pentad", main);
     const installed = `${place.folder}/.deno/bin/pentad`;
     assert.ok((await run(installed, "version")).startsWith(`pentad ${manifest.version} `));
-    // The second check needs two daemons with their Workers and helper processes, and a service.
+    // The console's page is bundled from the same URL.
+    const assets = `const { consoleAssets } = await import("${new URL(
+      "mod/console/assets.ts",
+      main,
+    )}");
+      console.log(new TextDecoder().decode((await consoleAssets()).get("/console.js").bytes));`;
+    assert.match(await run(deno, "eval", assets), /Equivalent command/);
+    // The last check needs two daemons with their Workers and helper processes, and a service.
     await place.cutOff([...bare, `TMPDIR=${place.temporary}`, installed], 2, "SIGINT");
   } finally {
     await server.shutdown();

@@ -1,5 +1,6 @@
 /** The system's Chromium, for tests of the page. @module */
 import { type Browser, chromium } from "playwright-core";
+import { shellWord } from "../../mod/base/text/shell_word.ts";
 
 const NAMES = ["chromium", "chromium-browser", "google-chrome"];
 
@@ -7,15 +8,28 @@ const NAMES = ["chromium", "chromium-browser", "google-chrome"];
 export const CHROMIUM = (Deno.env.get("PATH") ?? "").split(":")
   .flatMap((folder) => NAMES.map((name) => `${folder}/${name}`)).find(isFile) ?? null;
 
-/** Starts Chromium with all features disabled that contact other hosts. */
-export function openBrowser(): Promise<Browser> {
-  return chromium.launch({
-    executablePath: CHROMIUM ?? "",
-    args: [
-      ...["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync"],
-      ...["--disable-background-networking", "--disable-component-update"],
-    ],
-  });
+/** The reason to skip a test that needs Chromium; null if it is installed. */
+export const CHROMIUM_MISSING = CHROMIUM === null ? "not installed: chromium" : null;
+
+/**
+ * Starts Chromium with all features disabled that contact other hosts. `prefix` is a command that
+ * runs it, for example in a network namespace.
+ */
+export async function openBrowser(prefix: readonly string[] = []): Promise<Browser> {
+  const launcher = Deno.makeTempFileSync({ prefix: "pentad-chromium-" });
+  try {
+    const command = [...prefix, CHROMIUM ?? "chromium"].map(shellWord).join(" ");
+    Deno.writeTextFileSync(launcher, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o700 });
+    return await chromium.launch({
+      executablePath: launcher,
+      args: [
+        ...["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync"],
+        ...["--disable-background-networking", "--disable-component-update", "--no-proxy-server"],
+      ],
+    });
+  } finally {
+    Deno.removeSync(launcher);
+  }
 }
 
 function isFile(path: string): boolean {

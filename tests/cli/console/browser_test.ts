@@ -1,0 +1,179 @@
+/** The page of `pentad page` in Chromium, with states that a fake node can show at will. */
+import assert from "node:assert/strict";
+import type { Browser, Route } from "playwright-core";
+import type { FakeNode } from "../../api/fakes/fake_node.ts";
+import { healthy } from "../../api/fakes/healthy.ts";
+import { CHROMIUM_MISSING, openBrowser } from "../../support/browser.ts";
+import { isSkipped } from "../../support/skip.ts";
+import { withDaemon, type World } from "../world.ts";
+import { MARKUP, Visitor } from "./visitor.ts";
+
+const STATUS = "**/v1/status*";
+const VERDICT = "exec:web survives the loss of any one host";
+const PHONE = { viewport: { width: 360, height: 740 }, colorScheme: "dark" } as const;
+
+async function withLink(
+  { cli }: World,
+  words: readonly string[],
+  body: (link: string) => Promise<void>,
+) {
+  const [printed, end] = [Promise.withResolvers<string>(), new AbortController()];
+  const given = { heard: printed.resolve, signal: end.signal };
+  const run = cli(["page", "--listen", "127.0.0.1:0", ...words], given);
+  try {
+    await body(
+      (await Promise.race([printed.promise, run.then(({ err }) => assert.fail(err))])).trim(),
+    );
+  } finally {
+    end.abort();
+    await run;
+  }
+}
+
+function protect(node: FakeNode): void {
+  const protection = {
+    code: "ha.protected",
+    cause: "ready",
+    reason: "nodeB is ready to take over",
+    remedy: "",
+    service: "exec:web",
+    takeover_node: "nodeB",
+    outage_s: 20.2,
+  } as const;
+  node.document = healthy();
+  node.document.resources = node.document.resources.map((each) => ({ ...each, protection }));
+  node.put("ha/resources.cfg", "exec: web\n\tcommand httpd\n");
+}
+
+async function neverStale(browser: Browser, node: FakeNode, link: string): Promise<void> {
+  protect(node);
+  const visitor = await Visitor.of(browser);
+  const { page } = visitor;
+  const verdict = page.getByRole("heading", { level: 1 });
+  const mustDoubt = async (banner: string) => {
+    await visitor.sees(banner, page.getByRole("alert"));
+    await page.locator("main.doubtful").waitFor();
+    assert.ok(await page.getByRole("button", { name: "Add a resource" }).isDisabled());
+  };
+  await page.clock.install();
+  await page.goto(link);
+  await visitor.sees(VERDICT, verdict);
+  await visitor.sees("about 21 s of outage", visitor.row("exec:web"));
+  assert.equal(new URL(page.url()).hash, "", "the token has left the address bar");
+
+  // A connection that falls silent reports no error.
+  await page.route(STATUS, () => {});
+  await mustDoubt("Not live");
+  await visitor.sees("The state of the services is unknown", verdict);
+  await visitor.inspect();
+  await page.unroute(STATUS);
+  await visitor.sees(VERDICT, verdict);
+
+  // While a laptop sleeps, only the time of day moves on. No timeout has fired when it wakes.
+  await page.clock.pauseAt(await page.evaluate<number>("Date.now()") + 60_000);
+  const tick = () => page.clock.runFor(300);
+  do await tick(); while (await page.getByText("Live from nodeA").count() === 0);
+  await page.route(STATUS, () => {});
+  await page.clock.setSystemTime(await page.evaluate<number>("Date.now()") + 8 * 3_600_000);
+  for (let ticks = 0; ticks < 3; ticks++) await tick();
+  await visitor.sees(/Not live.*8 h \d+ min ago/);
+  await page.unroute(STATUS);
+  await page.clock.resume();
+  await visitor.sees(VERDICT, verdict);
+
+  node.document.quorate = false;
+  await mustDoubt("nodeA has no quorum");
+  await visitor.inspect();
+  await page.close();
+}
+
+async function lostAnswer(browser: Browser, node: FakeNode, link: string): Promise<void> {
+  protect(node);
+  const visitor = await Visitor.of(browser, PHONE);
+  const { page, dialog } = visitor;
+  await page.goto(link);
+  await visitor.follow("exec:web");
+  await visitor.press("Edit");
+  await visitor.type("Command", "nginx");
+  await visitor.inspect();
+  await visitor.press("Review");
+  await visitor.sees("+\tcommand nginx", dialog);
+  assert.match(node.text("ha/resources.cfg"), /httpd/, "the review changes nothing");
+  const keys: (string | undefined)[] = [];
+  await page.route("**/v1/ha/resources/*", async (route: Route) => {
+    if (route.request().method() !== "PATCH") return await route.continue();
+    keys.push(route.request().headers()["idempotency-key"]);
+    await (keys.length === 1 ? route.abort() : route.continue());
+  });
+  await visitor.press("Save");
+  await visitor.sees("The change may have been made", dialog);
+  await visitor.inspect();
+  await visitor.confirm("Send again");
+  assert.match(node.text("ha/resources.cfg"), /nginx/);
+  assert.ok(keys.length === 2 && keys[0] !== undefined && keys[0] === keys[1], String(keys));
+  await page.close();
+}
+
+/** The API would refuse some of these names, but a member or a file could still bring them. */
+function withMarkup(node: FakeNode): void {
+  protect(node);
+  const text = JSON.stringify(node.document).replaceAll(/nodeB|prod-a|placed|view 88/g, MARKUP);
+  node.document = JSON.parse(text);
+  node.document.resources = node.document.resources
+    .map((each) => ({ ...each, endpoint: MARKUP, state: "error" }));
+  node.past = node.past.map((each) => ({ ...each, author: MARKUP, reason: MARKUP }));
+  node.recorded = [{
+    seq: 1,
+    at: node.document.at,
+    node: null,
+    stream: "heartbeat",
+    code: "heartbeat.silent",
+    text: `${MARKUP} is DOWN`,
+    args: { node: MARKUP },
+  }];
+}
+
+async function viewerWithMarkup(browser: Browser, node: FakeNode, link: string): Promise<void> {
+  withMarkup(node);
+  const visitor = await Visitor.of(browser, PHONE);
+  const { page } = visitor;
+  const refused: string[] = [];
+  page.on("response", (response) => response.status() === 403 && refused.push(response.url()));
+  await page.goto(link);
+  for (
+    const [name, text] of [
+      ["Services", `Needs attention.*${MARKUP}`],
+      ["exec:web", `Address${MARKUP}`],
+      ["Cluster", `Hosts and links.*${MARKUP}`],
+      ["Incidents", `${MARKUP} is DOWN`],
+      ["History", `Number${MARKUP}`],
+    ] as const
+  ) {
+    await visitor.follow(name);
+    await visitor.sees(new RegExp(text.replaceAll(/[()]/g, "\\$&")), page.getByRole("main"));
+    await visitor.inspect();
+    assert.deepEqual(await page.getByRole("button").allInnerTexts(), [], name);
+  }
+  assert.deepEqual(refused, []);
+  await page.close();
+}
+
+Deno.test({
+  name: "the page in Chromium",
+  ignore: isSkipped("the page in Chromium", CHROMIUM_MISSING),
+  async fn(test) {
+    await using browser = await openBrowser();
+    await withDaemon(async (world) => {
+      await withLink(world, ["--changes"], async (link) => {
+        await test.step("silence, sleep and a lost quorum are never shown as live", () =>
+          neverStale(browser, world.node, link));
+        await test.step("a change without an answer is sent again with the same key", () =>
+          lostAnswer(browser, world.node, link));
+      });
+      await withLink(world, [], async (link) => {
+        await test.step("markup stays text, and a viewer gets no control that cannot work", () =>
+          viewerWithMarkup(browser, world.node, link));
+      });
+    });
+  },
+});
