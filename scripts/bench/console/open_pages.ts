@@ -13,7 +13,7 @@ import type { Pages } from "./pages_main.ts";
 const PAGES = 20;
 const RESOURCES = 50;
 /** The phases alternate, so that other work on the host affects them alike. */
-const ROUNDS = 3;
+const ROUNDS = 4;
 const PHASE_SECONDS = 10;
 const PROFILE = "fast";
 /** The time between two heartbeats may grow by this factor, at its 99th percentile. */
@@ -24,6 +24,8 @@ const LOOKS_MAX = 600;
 /** What the rounds of one phase add up to. */
 class Phase {
   readonly gaps: number[] = [];
+  /** How late a timer of this process is; that much is the host's doing. */
+  readonly timer: number[] = [];
   daemonMs = 0;
   consoleMs = 0;
   seconds = 0;
@@ -35,9 +37,10 @@ class Phase {
     const pids = node.pids(PROCESS);
     const spent = () => [[node.pid], pids].map((all) => sum(all.map((pid) => spentBy(pid).cpuMs)));
     const [began, [daemonBefore = 0, consoleBefore = 0]] = [performance.now(), spent()];
-    const { beats } = await measure(node, cluster.node(1), work());
+    const { beats, timer } = await measure(node, cluster.node(1), work());
     const [daemonAfter = 0, consoleAfter = 0] = spent();
     this.gaps.push(...beats.map((late) => timingOf(PROFILE).beatMs + late));
+    this.timer.push(...timer);
     this.daemonMs += daemonAfter - daemonBefore;
     this.consoleMs += consoleAfter - consoleBefore;
     this.seconds += (performance.now() - began) / 1000;
@@ -53,6 +56,10 @@ class Phase {
     const share = (ms: number) => `${(ms / this.seconds / 10).toFixed(1)} %`;
     const ratio = (this.gap / off.gap).toFixed(2);
     row(`console ${name}: heartbeat interval`, `p99 ${this.gap.toFixed(0)} ms   ${ratio} × off`);
+    row(
+      `console ${name}: a timer here is late by`,
+      `p99 ${percentile(this.timer, 0.99).toFixed(0)} ms`,
+    );
     row(`console ${name}: CPU of the daemon`, share(this.daemonMs));
     row(
       `console ${name}: its own process`,
@@ -79,7 +86,7 @@ export async function benchOpenPages(): Promise<void> {
       await off.add(cluster, rest);
       const pages = await enable(node);
       await idle.add(cluster, rest);
-      await busy.add(cluster, () => open(pages));
+      await busy.add(cluster, await open(pages));
       await node.api("DELETE", "/v1/console");
       await node.until("the console has ended", () => {
         return cluster.nodes.every((each) => each.pids(PROCESS).length === 0);
@@ -124,11 +131,21 @@ async function enable(node: LocalNode): Promise<Pages> {
   throw new Error(`The console does not answer:\n${node.log()}`);
 }
 
-async function open(pages: Pages): Promise<void> {
+/**
+ * Returns once the pages are polling. Starting their process blocks this one, which would be
+ * mistaken for a late heartbeat.
+ */
+async function open(pages: Pages): Promise<() => Promise<void>> {
   const main = new URL("./pages_main.ts", import.meta.url).pathname;
   const args = ["run", "-A", "--no-check", main, JSON.stringify(pages)];
-  const { success } = await new Deno.Command(Deno.execPath(), { args, stderr: "inherit" }).output();
-  if (!success) throw new Error("The pages have failed");
+  const child = new Deno.Command(Deno.execPath(), { args, stdout: "piped" }).spawn();
+  const output = child.stdout.getReader();
+  await output.read();
+  return async () => {
+    const { success } = await child.status;
+    await output.cancel();
+    if (!success) throw new Error("The pages have failed");
+  };
 }
 
 function sum(values: readonly number[]): number {

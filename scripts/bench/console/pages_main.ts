@@ -26,4 +26,5 @@ async function page(at: number): Promise<void> {
   }
 }
 
+console.log("polling");
 await Promise.all(Array.from({ length: count }, (_, at) => page(at)));
