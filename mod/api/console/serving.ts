@@ -103,7 +103,9 @@ function listenFault({ certificate: cert, key }: KeyPair): string | null {
     Deno.listenTls({ hostname: "127.0.0.1", port: 0, cert, key }).close();
     return null;
   } catch (error) {
-    return `a TLS server cannot use it: ${messageOf(error)}`;
+    return `the key must be RSA of at least 2048 bits, P-256, P-384 or Ed25519: ${
+      messageOf(error)
+    }`;
   }
 }
 

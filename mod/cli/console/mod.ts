@@ -50,7 +50,7 @@ function enableCommand(cli: Cli): CommandUnknownOpts {
       };
       const ask = { json, limitMs: cli.waitMs };
       const document = await cli.client.change<ConsoleDocument>("PUT", CONSOLE, ask);
-      const { showConsole } = await import("./status.ts");
+      const { showConsole } = await import("./show.ts");
       await showConsole(cli, document, cli.waits ? cli.waitMs : START_MS);
     });
 }
@@ -70,7 +70,7 @@ function statusCommand(cli: Cli): CommandUnknownOpts {
   return new Command("status")
     .description("show where the console answers, its certificate, and the logins")
     .action(async () => {
-      const { showConsole } = await import("./status.ts");
+      const { showConsole } = await import("./show.ts");
       await showConsole(cli, await cli.client.get<ConsoleDocument>(CONSOLE));
     });
 }

@@ -89,9 +89,15 @@ export function factsOf(pem: string): CertificateFacts {
   return {
     fingerprint: certificate.fingerprint256,
     expires: Date.parse(certificate.validTo),
-    covers: (host) =>
-      (parseIp(host) === null ? certificate.checkHost(host) : certificate.checkIP(host)) !==
-        undefined,
+    covers(host) {
+      if (parseIp(host) !== null) return certificate.checkIP(host) !== undefined;
+      // The runtime's `checkHost` knows no wildcards, and minds the case, which browsers drop.
+      const names = (certificate.subjectAltName ?? "").toLowerCase().split(", ");
+      const name = host.toLowerCase();
+      return [name, name.replace(/^[^.]+(?=\.)/, "*")].some((each) =>
+        names.includes(`dns:${each}`)
+      );
+    },
   };
 }
 

@@ -35,6 +35,12 @@ Deno.test("the console's own certificate stays until it lacks an address or is t
   assert.equal(node.read(CONSOLE_FILE), null);
 });
 
+Deno.test("a certificate covers its names in any case, and one label for a wildcard", () => {
+  const { covers } = factsOf(makeCertificate("x", ["nodeA", "*.ha.test"], 0).certificate);
+  const hosts = ["nodea", "www.HA.test", "ha.test", "a.b.ha.test", "nodea.test", "x"];
+  assert.deepEqual(hosts.filter(covers), ["nodea", "www.HA.test"]);
+});
+
 Deno.test("a user's certificate is checked, is kept, and its key is never shown", async () => {
   const { root } = setUp();
   const folder = Deno.makeTempDirSync();

@@ -5,7 +5,8 @@ import { EXIT } from "../../base/problem/problem.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 
-const PROBE_MS = 3000;
+/** How long a handshake may take; `--wait` allows up to the second value. */
+const [PROBE_MS, PROBE_MS_MAX] = [3000, 30_000];
 const AGAIN_MS = 250;
 /** A certificate that expires sooner than this needs attention. */
 const EXPIRY_WARNING_MS = 30 * 86_400_000;
@@ -40,7 +41,9 @@ export async function showConsole(cli: Cli, document: ConsoleDocument, waitMs = 
   if (logins.length > 0) {
     print.table(["LOGIN", "MAY"], logins.map(({ name, role }) => [name, role]));
   } else print.note("nobody can log in yet; next: pentad console login add NAME --changes");
-  if (waitMs === 0 && urls.some(({ answers }) => !answers)) cli.exit = EXIT.degraded;
+  // A floating address, whose ID has a colon, may be stopped on purpose.
+  const isNodeSilent = urls.some(({ of, answers }) => !answers && !of.includes(":"));
+  if (isNodeSilent) cli.exit = EXIT.degraded;
 }
 
 function certificateNotes({ urls, certificate: { own, expires_at } }: Serving): string[] {
@@ -61,8 +64,9 @@ function certificateNotes({ urls, certificate: { own, expires_at } }: Serving): 
 async function probedUrls(cli: Cli, { urls, certificate }: Serving, waitMs: number) {
   const { nodes } = await cli.client.get<Pick<StatusDocument, "nodes">>("/v1/nodes");
   const end = performance.now() + waitMs;
+  const limitMs = cli.waits ? Math.min(Math.max(cli.waitMs, PROBE_MS), PROBE_MS_MAX) : PROBE_MS;
   const probe = async (url: string, waits: boolean): Promise<boolean> => {
-    if (await fingerprintAt(new URL(url)) === certificate.fingerprint) return true;
+    if (await fingerprintAt(new URL(url), limitMs) === certificate.fingerprint) return true;
     if (!waits || performance.now() >= end) return false;
     await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
     return await probe(url, waits);
@@ -79,7 +83,7 @@ async function probedUrls(cli: Cli, { urls, certificate }: Serving, waitMs: numb
 }
 
 /** The fingerprint of the certificate that a server presents; null if there is no TLS server. */
-function fingerprintAt({ hostname, port }: URL): Promise<string | null> {
+function fingerprintAt({ hostname, port }: URL, limitMs: number): Promise<string | null> {
   return new Promise((resolve) => {
     const host = hostname.replace(/^\[(.*)\]$/, "$1");
     // Nothing is sent, and the caller compares the fingerprint.
@@ -89,7 +93,7 @@ function fingerprintAt({ hostname, port }: URL): Promise<string | null> {
       socket.destroy();
       resolve(fingerprint);
     };
-    const timer = setTimeout(() => end(null), PROBE_MS);
+    const timer = setTimeout(() => end(null), limitMs);
     socket.on("secureConnect", () => end(socket.getPeerCertificate().fingerprint256 ?? null));
     socket.on("error", () => end(null));
   });
