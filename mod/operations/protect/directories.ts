@@ -39,7 +39,8 @@ const MEASURE = String.raw`find "$1" -xdev -ignore_readdir_race -printf '%y %n %
   END { printf "%.0f %.0f\n", bytes, NR; for (owner in owners) print owner }'`;
 
 /** Prints what is in the way of a mount at "$1", with the original at "$2". */
-const STATE = String.raw`[ ! -d "$1" ] || echo "exists"
+const STATE = String
+  .raw`[ ! -d "$1" ] || { echo "exists"; find "$1" -maxdepth 0 -empty -printf 'empty\n'; }
 if [ "$(realpath -m -- "$1")" != "$1" ] || { [ -e "$1" ] && [ ! -d "$1" ]; }; then echo "other"; fi
 if [ -e "$2" ] || [ -L "$2" ]; then echo "original"; fi
 LC_ALL=C.UTF-8 findmnt --list --noheadings --output TARGET | while IFS= read -r target; do
@@ -143,7 +144,9 @@ export function* measure(service: Service, asked: string | undefined): Asking<Me
 /** Says whether a directory exists on this node's host, and what is in the way there. */
 export function* inspectDirectory(
   { path, role }: Directory,
-): Asking<{ readonly exists: boolean; readonly lacks: readonly Lack[] }> {
+): Asking<
+  { readonly exists: boolean; readonly isEmpty: boolean; readonly lacks: readonly Lack[] }
+> {
   const original = originalOf(path);
   const found = yield* lookForLines(STATE, path, original);
   const lacks = found.flatMap((line): Lack[] => {
@@ -162,5 +165,5 @@ export function* inspectDirectory(
     if (line !== "original" || role !== "data") return [];
     return [{ what: `${original} is left from an earlier time`, remedy: "delete or rename it" }];
   });
-  return { exists: found.includes("exists"), lacks };
+  return { exists: found.includes("exists"), isEmpty: found.includes("empty"), lacks };
 }

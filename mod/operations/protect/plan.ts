@@ -55,7 +55,7 @@ export interface UnitFacts {
 export interface HostFacts {
   /** Those of the service's units that are installed. */
   readonly units: readonly UnitFacts[];
-  /** Those of the service's directories that exist. */
+  /** Those of the service's directories that exist; on the standby, only if they are not empty. */
   readonly directories: readonly string[];
   /** The file or logical volume that the host will create for the disk; null if none. */
   readonly volume: string | null;

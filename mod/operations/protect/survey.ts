@@ -73,7 +73,8 @@ export function* survey(
   const directories: string[] = [];
   for (const directory of plan.service.directories) {
     const found = yield* inspectDirectory(directory);
-    if (found.exists) directories.push(directory.path);
+    // An earlier mount leaves an empty directory on the standby, which is not worth keeping.
+    if (found.exists && (node === plan.source || !found.isEmpty)) directories.push(directory.path);
     lacks.push(...found.lacks);
   }
   const volume = yield* volumeOf(plan);

@@ -41,6 +41,13 @@ const PROTECT_TASKS = [
   "copying the last changes",
   "starting the resources",
 ];
+const STANDBY_TASKS = [
+  "creating the disk",
+  "copying the files",
+  "stopping the service on h1",
+  "setting the originals aside on h1",
+  "copying the last changes",
+];
 const UNPROTECT_TASKS = [
   "copying the files",
   "stopping the resources",
@@ -52,6 +59,8 @@ const UNPROTECT_TASKS = [
 let site: Site;
 let standby: LabNode;
 let source: LabNode;
+/** The node that is asked about operations, and keeps its power. */
+let observer: LabNode;
 let client: Client;
 let home: string;
 
@@ -60,7 +69,7 @@ async function onBoth(script: string): Promise<void> {
 }
 
 async function lastOperation(): Promise<{ id: string; status: string } | undefined> {
-  return (await standby.ask("GET", "/v1/operations")).operations.at(-1);
+  return (await observer.ask("GET", "/v1/operations")).operations.at(-1);
 }
 
 /** Starts a command on the source. Returns the ID of its operation. */
@@ -79,11 +88,11 @@ async function begin(words: string): Promise<string> {
   return id as string;
 }
 
-/** The status and the task of an operation. A busy standby may fail to answer. */
+/** The status and the task of an operation. A busy node may fail to answer. */
 async function positionOf(id: string): Promise<{ status: string; task: string }> {
   let stored = { status: "", state: { position: { task: "" } } };
-  await until(`${standby.name} answers`, BEGIN_SECONDS, async () => {
-    const found = await standby.ask("GET", `/v1/config/${operationPath(id)}`).catch(() => null);
+  await until(`${observer.name} answers`, BEGIN_SECONDS, async () => {
+    const found = await observer.ask("GET", `/v1/config/${operationPath(id)}`).catch(() => null);
     stored = found ?? stored;
     return found !== null;
   });
@@ -103,7 +112,7 @@ async function reach(id: string, tasks: readonly string[]): Promise<string | nul
 
 async function outcome(id: string): Promise<string> {
   await reach(id, []);
-  return (await standby.ask("GET", `/v1/operations/${id}`)).status;
+  return (await observer.ask("GET", `/v1/operations/${id}`)).status;
 }
 
 async function mustFail(words: string, why: RegExp): Promise<void> {
@@ -177,8 +186,9 @@ async function interruptions(): Promise<void> {
   }
 }
 
-/** One operation loses the source in each of the tasks, and must still succeed. */
-async function cutInEach(words: string, all: readonly string[]): Promise<void> {
+/** One operation loses a host in each of the tasks, and must still succeed. */
+async function cutInEach(words: string, all: readonly string[], victim = source): Promise<void> {
+  observer = victim === source ? standby : source;
   // nginx confirms an upload without flushing it.
   await source.host.must("sync");
   const id = await begin(words);
@@ -186,17 +196,17 @@ async function cutInEach(words: string, all: readonly string[]): Promise<void> {
   while (tasks.length > 0) {
     const task = await reach(id, tasks);
     if (task === null) break;
-    await source.host.cut();
-    site.tell(`power cut in "${(await positionOf(id)).task}"`);
+    await victim.host.cut();
+    site.tell(`power cut of ${victim.name} in "${(await positionOf(id)).task}"`);
     tasks = tasks.slice(tasks.indexOf(task) + 1);
-    await source.boot();
+    await victim.boot();
   }
   assert.equal(await outcome(id), "done");
   await site.whole();
 }
 
-async function powerCuts(): Promise<void> {
-  await cutInEach(PROTECT, PROTECT_TASKS);
+/** Checks the protected service, and brings it back to the source. */
+async function mustBeProtected(): Promise<void> {
   await client.goOn(NGINX.address);
   console.log("it is protected, with all confirmed writes");
   await site.untilProtected(source);
@@ -204,19 +214,32 @@ async function powerCuts(): Promise<void> {
   if (resources.some(({ node }) => node !== source.name)) {
     await site.run(source, `pentad ha relocate group:nginx ${source.name}`);
   }
+}
+
+async function powerCuts(): Promise<void> {
+  await cutInEach(PROTECT, PROTECT_TASKS);
+  await mustBeProtected();
   await cutInEach("unprotect nginx --yes", UNPROTECT_TASKS);
+  await tidyUp();
+}
+
+async function standbyCuts(): Promise<void> {
+  await cutInEach(PROTECT, STANDBY_TASKS, standby);
+  await mustBeProtected();
+  await site.run(source, "pentad unprotect nginx --yes");
   await tidyUp();
 }
 
 await Site.use(async (formed) => {
   site = formed;
   [standby, source] = site.nodes;
+  observer = standby;
   client = new Client(site, NGINX);
   home = site.lab.network.address(source.name, 1);
   await site.run(source, `${SITE}; mkdir '/srv/my files'; echo mine > '/srv/my files/a'`);
   await onBoth("systemctl --quiet enable --now nginx");
   await client.goOn(home);
-  for (const fault of [refusals, fullDisk, failedStart, interruptions, powerCuts]) {
+  for (const fault of [refusals, fullDisk, failedStart, interruptions, powerCuts, standbyCuts]) {
     if (Deno.args.length > 0 && !Deno.args.includes(fault.name)) continue;
     await fault();
     site.tell(`${fault.name}: all ${client.count} confirmed writes are there`);

@@ -136,6 +136,15 @@ for (const [what, code, why, prepare, input] of REFUSALS) {
   });
 }
 
+Deno.test("an empty directory on the standby is not kept, so it is in no later plan's way", async () => {
+  using pair = new Pair();
+  const { directories = {} } = withHosts(pair.node).hosts.nodeB ?? {};
+  directories["/var/www"] = "";
+  const { result } = await ended(pair, "/v1/protect", REQUEST);
+  assert.match(result.plan.join("\n"), /kept as \/var\/www.before-pentad on nodeA$/m);
+  assert.equal(directories["/var/www.before-pentad"], undefined);
+});
+
 Deno.test("protect does what it has planned, and the same request again changes nothing", async () => {
   using pair = new Pair();
   const { node } = pair;

@@ -105,7 +105,10 @@ function answer(host: FakeHost, { script, args }: Script): string {
   if (script.includes("UnitFileState")) {
     return lines((unit) => `${unit} LoadState=loaded ${file} ${active}`);
   }
-  if (script.includes("findmnt")) return args[0] as string in host.directories ? "exists\n" : "";
+  if (script.includes("findmnt")) {
+    const content = host.directories[args[0] as string];
+    return content === undefined ? "" : `exists\n${content === "" ? "empty\n" : ""}`;
+  }
   if (script.includes('[ ! -d "$')) return lines((path) => path in host.directories ? path : "");
   if (script.includes("dpkg-query --search")) return lines((path) => `nginx: ${path}`);
   if (script.includes("dpkg-query --show")) return "nginx 1.22.1-9\n";
