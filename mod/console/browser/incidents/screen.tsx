@@ -14,6 +14,8 @@ import { spanOf } from "./lanes.ts";
 import { Timeline } from "./timeline.tsx";
 
 const INCIDENTS = get("/v1/explain?list=true&summary=true");
+/** A host that returns adds its own account, which the status does not announce. */
+const RELOAD_MS = 15_000;
 const LISTED_MAX = 50;
 const EVENTS_MAX = 200;
 
@@ -21,6 +23,7 @@ export function IncidentsScreen({ selected }: { readonly selected: string }) {
   const { node, incident } = useConsole().status;
   const loaded = useAnswer<{ incidents: readonly Incident[] }>(INCIDENTS, {
     version: incident?.to,
+    everyMs: RELOAD_MS,
   });
   const self = node?.name ?? "";
   return (

@@ -33,7 +33,8 @@ export function ConnectionBanner({ live }: { readonly live: LiveStatus }) {
       <Icon tone="warn" />
       <p role="alert">
         <strong>{node?.name} has no quorum</strong> ({votes.present} of {votes.expected} votes,{" "}
-        {votes.needed} needed). What it shows of other hosts may be out of date.
+        {votes.needed}{" "}
+        needed). It accepts no change, and what it shows of other hosts may be out of date.
       </p>
     </div>
   );

@@ -1,4 +1,5 @@
 /** The tasks that define services: protect, add, group and edit. @module */
+import { provisionalImage } from "../../../../base/text/image_name.ts";
 import { splitWords } from "../../../../base/text/words.ts";
 import { pathOf } from "../../services/service.ts";
 import { capitalized } from "../../ui/format.ts";
@@ -141,9 +142,11 @@ function asChange({ field, text }: Entry, initial: Texts): Entry {
   return { field, text: [...set, ...removed].join("\n") };
 }
 
-/** The entries as `ha/resources.cfg` has them. */
+/** The entries as `ha/resources.cfg` has them. The simulator looks up no digest of an image. */
 function storedOf(entries: readonly Entry[]): Record<string, string> {
-  const pairs = Object.entries(bodyOf(entries)).map(([name, value]) => [name, String(value)]);
+  const pairs = Object.entries(bodyOf(entries)).map((
+    [name, value],
+  ) => [name, name === "image" ? provisionalImage(String(value)) : String(value)]);
   return Object.fromEntries(pairs);
 }
 
