@@ -7,13 +7,24 @@ import type { Browser } from "playwright-core";
 import { MARKUP, Visitor } from "../../cli/console/visitor.ts";
 import { CHROMIUM_MISSING, openBrowser } from "../../support/browser.ts";
 import { addLogin, PASSWORD } from "../../support/console.ts";
-import { LocalCluster } from "../../support/local_cluster.ts";
+import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
 import { Namespaces, namespacesMissing } from "../../support/namespaces.ts";
+import { pentad } from "../../support/pentad_command.ts";
 import { isSkipped } from "../../support/skip.ts";
 
 const NAME = "the console in Chromium follows a takeover of its own address";
 const COMMAND = `sh -c 'echo "${MARKUP}"; exec sleep 100000'`;
 const WAIT_MS = 120_000;
+/** The namespace after those of the nodes. */
+const BROWSER = 2;
+
+/** The command connects to each node's console, so it must run inside the test's network. */
+async function enableConsole(node: LocalNode, network: Namespaces): Promise<void> {
+  const words = ["--socket", node.socket, "console", "enable", "--wait", "120"];
+  const [program = "", ...args] = [...network.prefix(BROWSER), ...pentad(), ...words];
+  const { success, stderr } = await new Deno.Command(program, { args, stdin: "null" }).output();
+  assert.ok(success, new TextDecoder().decode(stderr));
+}
 
 async function logIn(browser: Browser, address: string, name: string): Promise<Visitor> {
   const visitor = await Visitor.of(browser);
@@ -60,12 +71,15 @@ async function askAboutDeath(viewer: Visitor, home: string, other: string): Prom
   await viewer.inspect();
 }
 
-async function readIncident(admin: Visitor, home: string, other: string): Promise<void> {
+async function readIncident(admin: Visitor, home: string, other: LocalNode): Promise<void> {
   await admin.follow("Incidents");
-  await admin.sees(`${home} is DOWN`, admin.page.locator(".cause"));
+  await admin.sees(`no heartbeat from ${home}`, admin.page.getByRole("row"));
+  // On a busy machine, the daemon may name a stall of its own as the cause.
+  const { incidents } = await (await other.api("GET", "/v1/explain?summary=true")).json();
+  await admin.sees(incidents[0].summary.because, admin.page.locator(".cause"));
   const lanes = admin.page.locator(".lane");
   await admin.sees(new RegExp(`^${home}.*DetectionProof of death`), lanes);
-  await admin.sees(new RegExp(`^${other}.*exec:webStart`), lanes);
+  await admin.sees(new RegExp(`^${other.name}.*exec:webStart`), lanes);
   await admin.page.getByRole("img", { name: /^Lease margin: node. from/ }).locator("canvas")
     .waitFor();
   await admin.inspect();
@@ -86,7 +100,7 @@ async function story(cluster: LocalCluster, network: Namespaces, browser: Browse
   const first = cluster.node(0);
   const floating = network.address(49);
   await first.run("ha", "add", "ip:front", "--address", `${floating}/24`, "--wait", "120");
-  await first.run("console", "enable", "--wait", "120");
+  await enableConsole(first, network);
   await addLogin(first, "alice", "change");
   await addLogin(first, "victor", "view");
   const admin = await logIn(browser, floating, "alice");
@@ -111,13 +125,12 @@ async function story(cluster: LocalCluster, network: Namespaces, browser: Browse
   const viewer = await logIn(browser, network.address(1 - at), "victor");
   await askAboutDeath(viewer, home.name, other.name);
 
+  await admin.page.evaluate(`globalThis.claims = [];
+    new MutationObserver(() => claims.push(document.querySelector(".connection")?.textContent))
+      .observe(document.body, { subtree: true, childList: true, characterData: true })`);
   // With the cable out first, nothing tells the browser that its connections are dead.
   await network.plug(at, false);
   await home.powerCut();
-  await admin.sees("Not live", admin.page.getByRole("alert"));
-  await admin.page.evaluate(`globalThis.claims = new Set();
-    new MutationObserver(() => claims.add(document.querySelector(".connection").textContent))
-      .observe(document.body, { subtree: true, childList: true, characterData: true })`);
   await viewer.sees("Link between nodeA and nodeB: broken");
   await viewer.inspect();
   await viewer.page.close();
@@ -126,13 +139,11 @@ async function story(cluster: LocalCluster, network: Namespaces, browser: Browse
     new RegExp(`Running${floating}/24${other.name}.*Not protected`),
     admin.row("shop"),
   );
-  const claims = await admin.page.evaluate<string[]>("[...claims]");
-  assert.ok(
-    claims.includes(`Live from ${other.name}`) && !claims.includes(`Live from ${home.name}`),
-  );
+  const claims = await admin.page.evaluate<string[]>("claims");
+  assert.equal(claims[claims.indexOf(`Live from ${other.name}`) - 1], "Not live");
   await admin.inspect();
 
-  await readIncident(admin, home.name, other.name);
+  await readIncident(admin, home.name, other);
   await undoEdit(admin);
   assert.doesNotMatch(await other.run("config", "get", "ha/resources.cfg"), /mistake/);
   await other.run("console", "login", "revoke", "alice");
@@ -149,7 +160,7 @@ Deno.test({
     const cluster = new LocalCluster({ names, disk: true, watchdog: "process", network });
     try {
       // Chromium starts first: on a busy machine, its start could be an incident of its own.
-      await using browser = await openBrowser(network.prefix(2));
+      await using browser = await openBrowser(network.prefix(BROWSER));
       await cluster.form("standard");
       await cluster.turnOffPadding();
       await story(cluster, network, browser);

@@ -67,7 +67,6 @@ export interface OperationResult {
   readonly stays?: string | null;
   readonly host?: boolean;
   readonly outcome?: {
-    readonly said: string;
     readonly lessons: readonly Omit<Finding, "level">[];
   } | null;
   readonly findings?: readonly Finding[];

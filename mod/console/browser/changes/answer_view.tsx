@@ -3,7 +3,7 @@ import type { ChangeAnswer, Finding, Operation } from "../api/documents.ts";
 import { Facts, Table } from "../ui/card.tsx";
 import { Copyable } from "../ui/copyable.tsx";
 import { Diffs } from "../ui/diff.tsx";
-import { capitalized, durationText } from "../ui/format.ts";
+import { durationText } from "../ui/format.ts";
 import { Icon, State } from "../ui/icon.tsx";
 import { Notice } from "../ui/notice.tsx";
 import { Instruction } from "../ui/text.tsx";
@@ -52,7 +52,7 @@ export function AnswerView(props: { readonly answer: ChangeAnswer; readonly isDr
 }
 
 function OperationView(props: { readonly operation: Operation; readonly isDryRun: boolean }) {
-  const { notes, result, status, changed } = props.operation;
+  const { kind, notes, result, status, changed } = props.operation;
   const { plan, moves = [], stays, host, outcome, findings, untested } = result ?? {};
   const lines = (props.isDryRun && plan || notes).map((line) => line.replace(/^step: /, ""));
   const lessons = outcome?.lessons.map((each) => ({ ...each, level: "warn" as const }));
@@ -64,7 +64,7 @@ function OperationView(props: { readonly operation: Operation; readonly isDryRun
       {lines.length > 0 && (
         <ul class="steps">{lines.map((line, at) => <li key={at}>{line}</li>)}</ul>
       )}
-      {props.isDryRun && host && (
+      {props.isDryRun && kind === "drill kill" && host && (
         <p>This ends everything on the host, not only pentad's services.</p>
       )}
       {props.isDryRun && stays && <Notice tone="warn" title={`Nothing will move: ${stays}`} />}
@@ -77,7 +77,7 @@ function OperationView(props: { readonly operation: Operation; readonly isDryRun
           }))}
         />
       )}
-      {outcome && <p class="strong">{capitalized(outcome.said)}</p>}
+
       <Findings findings={findings ?? lessons ?? []} />
       {untested && (
         <p class="muted">

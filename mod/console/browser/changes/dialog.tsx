@@ -17,8 +17,10 @@ export function TaskDialog({ task, close }: { readonly task: Task; close(): void
   const title = useRef<HTMLHeadingElement>(null);
   const id = useId();
   useLayoutEffect(() => dialog.current?.showModal(), []);
-  // Each step begins at its top, so a second Enter confirms nothing unread.
-  useLayoutEffect(() => title.current?.focus(), [change, agreed]);
+  // The steps after the form begin at their top, so a second Enter confirms nothing unread.
+  useLayoutEffect(() => {
+    if (change !== null) title.current?.focus();
+  }, [change, agreed]);
   // The element's own method returns the focus to the button that opened it.
   const leave = () => dialog.current?.close();
   const step = () => {

@@ -1,5 +1,5 @@
 /** The first step of a task: its form. @module */
-import { useEffect, useId, useRef } from "preact/hooks";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { Awaited } from "../ui/notice.tsx";
 import { Instruction } from "../ui/text.tsx";
 import { entriesOf, type Field, type Texts } from "./fields.ts";
@@ -49,7 +49,7 @@ function Fields({ fields, texts, setTexts }: Editing & { readonly fields: FormFi
   const { main, more = [] } = fields;
   const first = useRef<HTMLDivElement>(null);
   const folded = useRef<HTMLDetailsElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     first.current?.querySelector<HTMLElement>("input, select, textarea")?.focus();
   }, []);
   const control = (field: Field) => (

@@ -73,7 +73,7 @@ function rowsOf(
     const outcome = runs ? <State tone="good" text={`Runs on ${then}`} /> : (
       <>
         <State tone={isLost(each) ? "bad" : "idle"} text={isLost(each) ? "Down" : "Stopped"} />
-        <p class="detail indented">{why}</p>
+        {isLost(each) && <p class="detail indented">{why}</p>}
       </>
     );
     const after = seconds === undefined ? null : durationText(Math.ceil(seconds));

@@ -1,6 +1,6 @@
 /** The screens before a session. They say nothing about the cluster. @module */
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { SessionDocument } from "../../server/session_document.ts";
 import { send, setToken } from "../api/client.ts";
 import { type Problem, problemOf } from "../api/request.ts";
@@ -25,7 +25,7 @@ export function Login({ hasEnded, done }: { readonly hasEnded: boolean; done(): 
   const [problem, setProblem] = useState<Problem | null>(null);
   const [isBusy, setBusy] = useState(false);
   const first = useRef<HTMLInputElement>(null);
-  useEffect(() => first.current?.focus(), []);
+  useLayoutEffect(() => first.current?.focus(), []);
   const logIn = async (form: HTMLFormElement) => {
     setBusy(true);
     setProblem(null);

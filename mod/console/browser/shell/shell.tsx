@@ -1,5 +1,5 @@
 /** The frame around the screens: navigation, the state of the connection, and the dialog. @module */
-import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { SessionDocument } from "../../server/session_document.ts";
 import { useClocked } from "../api/clock.ts";
 import { type LiveStatus, useLiveStatus } from "../api/live_status.ts";
@@ -103,13 +103,14 @@ function Screen({ screen, rest }: { readonly screen: string; readonly rest: read
   return first === "" ? <Overview /> : <ServiceScreen id={first} />;
 }
 
-/** A new screen gets the focus, as a new document would. */
+/** A new screen gets the focus, as a new document would, unless it has given it to a selection. */
 function useFocusOn(place: string) {
   const element = useRef<HTMLElement>(null);
   const previous = useRef(place);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (previous.current === place) return;
     previous.current = place;
+    if (element.current?.querySelector(":focus")) return;
     element.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [place]);
