@@ -16,7 +16,7 @@
  * a pair of load balancers beside keepalived (further arguments select cases, as in `keepalived cable 3`);
  * `rest`: the processor time of idle clusters with 50 and with 500 resources.
  * `console`: the heartbeats and the processor time of a node with the web console off, on, and with
- * 20 open pages.
+ * 20 open pages; the size of the page, and how soon Chromium shows 10 and 1,000 resources.
  * `protect`: the copies of `pentad protect`, beside rsync; it needs root.
  *
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
