@@ -9,6 +9,7 @@ import { decodeEntry, encodeEntry, type Entry, MESSAGE } from "../config/wire/me
 import { CHECKS_FRAME } from "../ha/checks/wire.ts";
 import { USAGE } from "../ha/load/usage_wire.ts";
 import { NEWS, TRANSFER_NEWS } from "../ha/migration_wire.ts";
+import { EXPIRING } from "../ha/node/expiring_addresses.ts";
 import { RESTARTS } from "../ha/policy/restarts.ts";
 import { READINESS } from "../ha/readiness/wire.ts";
 import { TROUBLE } from "../ha/trouble_wire.ts";
@@ -38,6 +39,7 @@ export const LAYOUTS = {
   "ha-restarts": RESTARTS as Schema<unknown>,
   "ha-usage": USAGE as Schema<unknown>,
   "ha-transfers": TRANSFER_NEWS as Schema<unknown>,
+  "ha-expiring": EXPIRING as Schema<unknown>,
 } as const;
 export type Layout = keyof typeof LAYOUTS;
 
@@ -62,7 +64,7 @@ export function decoded({ form, bytes }: Exchange): Decoded {
 }
 
 /** The layouts of the messages between the HA cores, by their first byte. */
-const HA_LAYOUTS: Readonly<Record<number, Layout>> = {
+export const HA_LAYOUTS: Readonly<Record<number, Layout>> = {
   1: "ha-report",
   2: "ha-moves",
   3: "ha-failure",
@@ -72,6 +74,7 @@ const HA_LAYOUTS: Readonly<Record<number, Layout>> = {
   8: "ha-restarts",
   9: "ha-usage",
   12: "ha-transfers",
+  90: "ha-expiring",
 };
 
 /**

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { toHex } from "../../mod/base/codec/bytes.ts";
 import { encode } from "../../mod/base/codec/schema.ts";
-import { decoded, type Layout, LAYOUTS } from "../../mod/capture/decoded.ts";
+import { decoded, HA_LAYOUTS, type Layout, LAYOUTS } from "../../mod/capture/decoded.ts";
 import { dissector } from "../../mod/capture/dissector.ts";
 import type { Exchange } from "../../mod/capture/exchange.ts";
 import { lineOf } from "../../mod/capture/line.ts";
@@ -13,6 +13,7 @@ import { encodeChecks } from "../../mod/ha/checks/wire.ts";
 import { USAGE } from "../../mod/ha/load/usage_wire.ts";
 import { RESTARTS } from "../../mod/ha/policy/restarts.ts";
 import { encodeReadiness } from "../../mod/ha/readiness/wire.ts";
+import { listSources } from "../../scripts/checks/imports.ts";
 
 const SECRET = new TextEncoder().encode("correct horse battery staple");
 
@@ -122,4 +123,11 @@ Deno.test("the dissector has a field for everything that the nodes send", () => 
     assert.ok(lua.includes(`name = "${layout}"`));
   }
   assert.match(lua, /name = "guard_margin_ms", of = \{ is = "u32" \}/);
+});
+
+Deno.test("every kind of frame between HA cores has a layout", () => {
+  const firstBytes = listSources(new URL("../../mod/ha", import.meta.url).pathname)
+    .flatMap((path) => [...Deno.readTextFileSync(path).matchAll(/^const \w*VERSION = (\d+);/gm)])
+    .map(([, byte]) => Number(byte));
+  assert.deepEqual(firstBytes.toSorted((a, b) => a - b), Object.keys(HA_LAYOUTS).map(Number));
 });

@@ -14,7 +14,7 @@ import type { HaFiles } from "../files/ha_files.ts";
 /** The first byte of the frame. Versions that do not know it drop the frame. */
 const VERSION = 90;
 
-const EXPIRING = struct({
+export const EXPIRING = struct({
   version: u8,
   boot: hex(8),
   /** Version of `ha/manager_status` that the node has applied. */
