@@ -1,5 +1,5 @@
 /** The system's Chromium, for tests of the page. @module */
-import { type Browser, chromium } from "playwright-core";
+import type { Browser } from "playwright-core";
 import { shellWord } from "../../mod/base/text/shell_word.ts";
 
 const NAMES = ["chromium", "chromium-browser", "google-chrome"];
@@ -16,6 +16,8 @@ export const CHROMIUM_MISSING = CHROMIUM === null ? "not installed: chromium" : 
  * runs it, for example in a network namespace.
  */
 export async function openBrowser(prefix: readonly string[] = []): Promise<Browser> {
+  // Loading it takes a second and every permission, which `deno task bench --help` should not need.
+  const { chromium } = await import("playwright-core");
   const launcher = Deno.makeTempFileSync({ prefix: "pentad-chromium-" });
   try {
     const command = [...prefix, CHROMIUM ?? "chromium"].map(shellWord).join(" ");
