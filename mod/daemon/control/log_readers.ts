@@ -10,6 +10,11 @@ const PAGE_BYTES = 8 * 1024;
 const READ_MS: Millis = 900;
 /** A log that is not read for this long is closed. It outlasts the API's wait for a slow client. */
 const IDLE_MS: Millis = 90_000;
+/**
+ * Starting a process blocks the node's thread, and the log of a group needs one for each member. So
+ * each start is followed by a pause of this many times its length, in which heartbeats go out.
+ */
+const PAUSE_FACTOR = 4;
 
 class Reader {
   readonly #child: Deno.ChildProcess;
@@ -19,7 +24,6 @@ class Reader {
   #isOver = false;
   #isFilling = false;
   #onFilled = () => {};
-  idle: ReturnType<typeof setTimeout> | undefined;
 
   constructor(command: readonly string[], path: string) {
     this.#child = startTied(["sh", "-c", 'exec "$@" 2>&1', "sh", ...command], {
@@ -55,53 +59,78 @@ class Reader {
   }
 
   close(): void {
-    clearTimeout(this.idle);
     this.#child.stdin.close().catch(() => {});
     this.#output.cancel().catch(() => {});
   }
 }
 
+interface OpenLog {
+  readonly command: readonly string[];
+  /** Null until its turn has come. */
+  reader: Reader | null;
+  idle?: ReturnType<typeof setTimeout>;
+}
+
 export class LogReaders {
   readonly #path: string;
-  readonly #readers = new Map<string, Reader>();
+  readonly #now: () => Millis;
+  readonly #logs = new Map<string, OpenLog>();
+  #nextStartAt: Millis = 0;
 
   /** `path` is the value of PATH for the commands. */
-  constructor(path: string) {
+  constructor(path: string, now = () => performance.now()) {
     this.#path = path;
+    this.#now = now;
   }
 
   open(name: string, command: readonly string[]): Answer {
     this.close(name);
-    if (this.#readers.size >= READERS_MAX) {
+    if (this.#logs.size >= READERS_MAX) {
       return { outcome: "failed", text: `${READERS_MAX} logs are already being read there` };
     }
-    const reader = new Reader(command, this.#path);
-    this.#readers.set(name, reader);
-    this.#keep(name, reader);
+    const log = { command, reader: null };
+    this.#logs.set(name, log);
+    this.#keep(name, log);
     return { outcome: "done", text: "" };
   }
 
   /** The answer is `absent` if the log is not open, as after a restart of the daemon. */
   async read(name: string): Promise<Answer> {
-    const reader = this.#readers.get(name);
-    if (reader === undefined) return { outcome: "absent", text: "" };
-    this.#keep(name, reader);
-    const answer = await reader.read();
+    const log = this.#logs.get(name);
+    if (log === undefined) return { outcome: "absent", text: "" };
+    this.#keep(name, log);
+    const pauseMs = log.reader === null ? this.#nextStartAt - this.#now() : 0;
+    if (pauseMs > 0) {
+      await new Promise((resolve) => setTimeout(resolve, Math.min(pauseMs, READ_MS)));
+      return { outcome: "pending", text: "" };
+    }
+    log.reader ??= this.#start(log.command);
+    const answer = await log.reader.read();
     if (answer.outcome === "done") this.close(name);
     return answer;
   }
 
   close(name: string): void {
-    this.#readers.get(name)?.close();
-    this.#readers.delete(name);
+    const log = this.#logs.get(name);
+    clearTimeout(log?.idle);
+    log?.reader?.close();
+    this.#logs.delete(name);
   }
 
   closeAll(): void {
-    for (const name of this.#readers.keys()) this.close(name);
+    for (const name of this.#logs.keys()) this.close(name);
   }
 
-  #keep(name: string, reader: Reader): void {
-    clearTimeout(reader.idle);
-    reader.idle = setTimeout(() => this.close(name), IDLE_MS);
+  #start(command: readonly string[]): Reader {
+    const began = this.#now();
+    const reader = new Reader(command, this.#path);
+    const ended = this.#now();
+    this.#nextStartAt = ended + PAUSE_FACTOR * (ended - began);
+    return reader;
+  }
+
+  #keep(name: string, log: OpenLog): void {
+    clearTimeout(log.idle);
+    log.idle = setTimeout(() => this.close(name), IDLE_MS);
   }
 }

@@ -148,3 +148,16 @@ Deno.test("open logs are limited, and closing one ends its processes", UNSANITIZ
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 });
+
+Deno.test("after a slow start of one log's process, the next one waits", UNSANITIZED, async () => {
+  const clock = { ms: 0, step: 10 };
+  const readers = new LogReaders(PATH, () => clock.ms += clock.step);
+  readers.open("reader", ["echo", "first"]);
+  assert.equal(await textOf(readers), "first\n");
+  clock.step = 0;
+  readers.open("reader", ["echo", "second"]);
+  clock.ms += 39;
+  assert.deepEqual(await readers.read("reader"), { outcome: "pending", text: "" });
+  clock.ms += 1;
+  assert.equal(await textOf(readers), "second\n");
+});
