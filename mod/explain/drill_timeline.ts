@@ -199,10 +199,9 @@ export class Timeline {
         add(`${id} did not start on another node`, `pentad explain ${id}`);
         continue;
       }
-      const proof = [this.#deadMs ?? real.startedMs, deadMs] as const;
-      const start = [real.startedMs - proof[0], startedMs - deadMs] as const;
-      if (isSlow(...start)) {
-        const what = `${id} took ${formatMillis(start[0])} to start on ${real.to ?? to}`;
+      const ownMs = real.startedMs - this.#turnOf(real.startedMs, startedMs);
+      if (isSlow(ownMs, startedMs - deadMs)) {
+        const what = `${id} took ${formatMillis(ownMs)} to start on ${real.to ?? to}`;
         add(what, `check what it was waiting for with pentad ha log ${id}`);
       }
     }
@@ -219,6 +218,16 @@ export class Timeline {
       }];
     }
     return [...found, ...this.lessonsAtEnd()];
+  }
+
+  /**
+   * When a resource could begin its start, which ended at `realMs`: after the proof, and after the
+   * resources before it. The members of a group would otherwise each be blamed for all earlier ones.
+   */
+  #turnOf(realMs: Millis, expectedMs: Millis): Millis {
+    const earlier = this.#plan.moves.filter(({ startedMs }) => startedMs <= expectedMs)
+      .map(({ id }) => this.#services.get(id)?.startedMs ?? realMs).filter((ms) => ms < realMs);
+    return Math.max(this.#deadMs ?? realMs, ...earlier);
   }
 
   /** The lessons that the last status shows, even if nobody has watched the takeover. */
@@ -247,7 +256,8 @@ export function stageOf({ phases, services }: Timeline, node: string): string {
   const moved = services.filter(({ to }) => to !== null);
   if (phases.backMs !== null) return `${node} is back`;
   if (moved.length > 0) {
-    return `running again: ${moved.map(({ id, to }) => `${id} on ${to}`).join(", ")}`;
+    const next = moved.length < services.length ? "" : `; waiting for ${node} to come back`;
+    return `running again: ${moved.map(({ id, to }) => `${id} on ${to}`).join(", ")}${next}`;
   }
   if (phases.deadMs !== null) return `${node} is proven dead`;
   return phases.detectedMs === null ? `${node} still counts as online` : `${node} is silent`;

@@ -12,6 +12,7 @@ import {
   type Away,
   type DrillPlan,
   resultOf,
+  stageOf,
   Timeline,
 } from "../../../mod/explain/drill_timeline.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
@@ -132,6 +133,25 @@ Deno.test("Timeline: a takeover that goes as predicted", () => {
   assert.deepEqual(timeline.services, [{ id: "exec:web", to: "nodeA", startedMs: 4400 }]);
   assert.deepEqual(timeline.lessons(), []);
   assert.equal(resultOf(timeline, []), "worked, 4 s");
+});
+
+Deno.test("Timeline: the members of a group are blamed only for their own starts", () => {
+  const ids = ["exec:a", "exec:b", "exec:c"];
+  const plan = { ...PLAN, resources: ids, moves: ids.map((id) => ({ ...MOVE, id })) };
+  const startedAt = (...times: readonly number[]) =>
+    new Timeline(plan, AWAY, {
+      phases: { detectedMs: 1300, deadMs: 4400, backMs: null },
+      services: ids.map((id, at) => ({ id, to: "nodeA", startedMs: times[at] ?? null })),
+      hasRestarted: true,
+    });
+  const slowIn = (timeline: Timeline) =>
+    timeline.lessons().map(({ what }) => what).filter((what) => what.includes("to start"));
+  assert.deepEqual(slowIn(startedAt(6400, 8400, 10_400)), []);
+  assert.deepEqual(slowIn(startedAt(5400, 15_400, 16_400)), [
+    "exec:b took 10.0 s to start on nodeA",
+  ]);
+  assert.equal(stageOf(startedAt(5400), "nodeB"), "running again: exec:a on nodeA");
+  assert.match(stageOf(startedAt(1, 2, 3), "nodeB"), /; waiting for nodeB to come back$/);
 });
 
 Deno.test("Timeline: every failure comes with a remedy", () => {
