@@ -66,7 +66,9 @@ export function ServiceScreen({ id }: { readonly id: string }) {
           <CopiesCard copies={copies} />
         </div>
       </div>
-      {mayChange && <Tail title="Log" path={logs} parse={logLineOf} whenEmpty="No output yet." />}
+      {mayChange && (
+        <Tail title="Log" path={logs} parse={logLineOf} whenEmpty="Waiting for output." />
+      )}
       {mayChange && !isGroup(id) && <StoryCard id={id} />}
     </>
   );
