@@ -104,7 +104,7 @@ function ofOldCopy(disk: DiskStatus): Warning[] {
     : flaws.some(({ flaw }) => flaw === "rolled-back")
     ? `the copy on ${old} is ${FLAW_TEXTS["rolled-back"]}; unless it resynchronizes ` +
       `automatically, run pentad disk replace ${name} --on ${old}`
-    : `bring ${old} back; its copy then resynchronizes automatically`;
+    : `if ${old} is down, bring it back; its copy then resynchronizes automatically`;
   return [{ grade: "warn", code: "storage.copy-old", what, fix }];
 }
 

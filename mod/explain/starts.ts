@@ -7,6 +7,14 @@ import type { Warning } from "./warning.ts";
 /** Matches the reasons `ha.waits-for` and `ha.needs`, which the status has only as sentences. */
 const WAITS = /^\S+ (?:will start after|may run only while) ([^\s,]+)/;
 
+/** Matches the reason `ha.stops-after`. */
+const WAITS_TO_STOP = /^\S+ will stop after /;
+
+/** True if the resource's stop has not failed, but waits for its turn. */
+export function awaitsStop({ detail }: ResourceStatus): boolean {
+  return WAITS_TO_STOP.test(detail);
+}
+
 /** Returns the ID of the resource that this one is waiting for; null if there is none. */
 export function awaitedBy({ state, wanted, reason, detail }: ResourceStatus): string | null {
   if (wanted !== "started") return null;

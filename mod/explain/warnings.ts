@@ -38,7 +38,7 @@ import { warningsOfDatabases } from "./database_warnings.ts";
 import { warningsOfBootTests, warningsOfDisks, warningsOfScheduled } from "./disk_warnings.ts";
 import { warningsOfRecords } from "./record_warnings.ts";
 import { warningsOfHost } from "./host_warnings.ts";
-import { awaitedBy, startsOf, startsUnderWay } from "./starts.ts";
+import { awaitedBy, awaitsStop, startsOf, startsUnderWay } from "./starts.ts";
 import type { Warning } from "./warning.ts";
 import { FORMER, whenTaken, wordOf } from "./outlook.ts";
 import {
@@ -512,7 +512,7 @@ function ofResource(
   const awaited = awaitedBy(resource);
   const log = `see pentad ha log ${awaited ?? id}`;
   const isStopping = state === "request_stop" || state === "relocate";
-  if (isStopping && detail !== "" && !detail.startsWith(PROXMOX_GUEST)) {
+  if (isStopping && detail !== "" && !detail.startsWith(PROXMOX_GUEST) && !awaitsStop(resource)) {
     const what = `${id} failed to stop on ${node}: ${detail}`;
     return [{ grade: "bad", code: "ha.stop-failed", what, fix: `stop it there manually; ${log}` }];
   }
