@@ -427,7 +427,10 @@ export class Daemon implements RunningNode {
         ? [nameOf(spec, late.node), Math.round(late.ms), timingOf(spec.profile).beatMs]
         : undefined,
       role === "leader"
-        ? Object.fromEntries(peers.map(({ node, lag }) => [nameOf(spec, node), lag]))
+        // A new leader does not know how far a peer has got until that peer answers.
+        ? Object.fromEntries(
+          peers.filter(({ match }) => match > 0).map(({ node, lag }) => [nameOf(spec, node), lag]),
+        )
         : undefined,
     );
   }
