@@ -71,7 +71,9 @@ export const PROTECT = operation({
       data: paths.meta({ description: "Directories with the service's data" }),
       config: paths.meta({ description: "Directories with more of its configuration" }),
       address: z.string().max(64).optional().meta({ description: "Such as 192.0.2.10/24" }),
-      size: z.string().max(64).optional().meta({ description: "Default: twice the data" }),
+      size: z.string().max(64).optional().meta({
+        description: "Default: twice the data, and at least 1G",
+      }),
       place: placeText().optional().meta({
         description: "A volume group or directory for the disk",
       }),

@@ -33,7 +33,7 @@ export async function perform(
       answer = await latestOf(answer, signal);
     }
     if (answer.schema === "pentad.operation/1" && answer.problem !== null) {
-      const title = answer.status === "undone" ? "It was undone" : "It has failed";
+      const title = answer.status === "undone" ? "It was not carried out" : "It has failed";
       throw new ApiError({ ...answer.problem, title });
     }
     report({ answer, problem: null, isOver: true });

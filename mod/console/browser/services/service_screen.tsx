@@ -142,7 +142,7 @@ function Members({ service }: { readonly service: Service }) {
   }));
   return (
     <Card title="Members" note="in start order" isFlush>
-      <Table head={["Resource", "State", "Host", "Address"]} rows={rows} />
+      <Table head={["Resource", "State", "Host", "Address or path"]} rows={rows} />
     </Card>
   );
 }

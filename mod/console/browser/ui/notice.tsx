@@ -27,7 +27,7 @@ export function Notice({ tone, title, children }: NoticeProps) {
 export function ProblemNotice({ problem }: { readonly problem: Problem }) {
   return (
     <Notice tone="bad" title={problem.title}>
-      <p>{problem.why}</p>
+      {problem.why.split("\n").map((line, at) => <p key={at}>{line}</p>)}
       <p class="muted small">
         <Instruction text={problem.remedy} />
       </p>

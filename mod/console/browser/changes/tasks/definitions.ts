@@ -43,6 +43,8 @@ export function protectTask(host: string): Task {
         command: ["protect", textOf(entries, "service"), ...options, "--yes"],
         request: post("/v1/protect", body),
         dryRun: post("/v1/protect", { ...body, plan_only: true }),
+        afterwards: "Now test it: open the service, and move it to the other host and back. " +
+          "Only a start shows that it has everything there.",
       };
     },
   };
