@@ -205,8 +205,8 @@ async function cutInEach(words: string, all: readonly string[], victim = source)
   await site.whole();
 }
 
-/** Checks the protected service, and brings it back to the source. */
-async function mustBeProtected(): Promise<void> {
+async function powerCuts(): Promise<void> {
+  await cutInEach(PROTECT, PROTECT_TASKS);
   await client.goOn(NGINX.address);
   console.log("it is protected, with all confirmed writes");
   await site.untilProtected(source);
@@ -214,18 +214,17 @@ async function mustBeProtected(): Promise<void> {
   if (resources.some(({ node }) => node !== source.name)) {
     await site.run(source, `pentad ha relocate group:nginx ${source.name}`);
   }
-}
-
-async function powerCuts(): Promise<void> {
-  await cutInEach(PROTECT, PROTECT_TASKS);
-  await mustBeProtected();
   await cutInEach("unprotect nginx --yes", UNPROTECT_TASKS);
   await tidyUp();
 }
 
 async function standbyCuts(): Promise<void> {
   await cutInEach(PROTECT, STANDBY_TASKS, standby);
-  await mustBeProtected();
+  await client.goOn(NGINX.address);
+  // For ten minutes, the verdict rightly distrusts a standby that has failed so often.
+  await source.until("both copies are current", ({ disks = [] }) => {
+    return disks[0]?.current.length === 2;
+  }, BEGIN_SECONDS);
   await site.run(source, "pentad unprotect nginx --yes");
   await tidyUp();
 }
