@@ -8,7 +8,7 @@ import type { Shown } from "../ui/states.ts";
 const GROUP = "group:";
 
 export interface Service extends ResourceStatus {
-  /** In start order; a single resource is its own only member. */
+  /** A group's members in start order. For a single resource, the list holds only that resource. */
   readonly members: readonly ResourceStatus[];
 }
 
