@@ -33,6 +33,7 @@ case " $* " in
   echo "1 pentad.service restart running" >$here/jobs
   end
   rm $here/jobs
+  if [ -e $here/delay ]; then sleep $(cat $here/delay); rm $here/delay; fi
   begin ;;
 *" disable --now "*) end ;;
 esac
@@ -129,6 +130,11 @@ export class ServedMachines {
       const { out } = await this.run(at, "cat", "/run/stand-in/log");
       throw new Error(`${at}: not in time: ${what}\n${JSON.stringify(status, null, 1)}\n${out}`);
     }
+  }
+
+  /** Makes the next restart of a machine's daemon take that much longer. */
+  async delayNextStart(at: number, seconds: number): Promise<void> {
+    await this.must(at, "sh", "-c", `echo ${seconds} >/run/stand-in/delay`);
   }
 
   /** Process id of the daemon that was started last. */

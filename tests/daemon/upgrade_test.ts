@@ -1,6 +1,7 @@
 /** A cluster of each release is upgraded node by node under write load, and one node is rolled back. */
 import assert from "node:assert/strict";
 import { buildName, FIRST_RELEASE, type Release, RELEASES } from "../../mod/base/build/build.ts";
+import { timingOf } from "../../mod/base/timing.ts";
 import { promised } from "../support/promised.ts";
 import { executable } from "../support/pentad_command.ts";
 import { sshHostsMissing } from "../support/ssh_hosts.ts";
@@ -12,6 +13,9 @@ import { PATIENCE_MS, PENTAD, ServedMachines } from "./served_world.ts";
 const NAMES = ["nodeA", "nodeB", "nodeC"];
 /** How many writes must be acknowledged in each phase, regardless of restarts. */
 const WRITES = 20;
+const PATIENT = `${PENTAD} --wait 60`;
+/** A busy host takes longer than a lease to start a daemon. */
+const START_SECONDS = timingOf("standard").leaseMs / 1000 + 1;
 
 const missing = await sshHostsMissing();
 
@@ -85,8 +89,7 @@ for (const release of RELEASES) {
 }
 
 async function form(machines: ServedMachines): Promise<void> {
-  // The profile that administrators use: a restart within six seconds does not count as a node
-  // failure.
+  // The profile that administrators use.
   await machines.must(0, PENTAD, "init", "prod", "--profile", "standard");
   for (const at of [1, 2]) {
     const ticket = await machines.must(0, PENTAD, "join", "ticket", "new");
@@ -209,10 +212,9 @@ async function upgradeAll(machines: ServedMachines, release: Release, next: stri
   const load = new Load(machines, 3);
   try {
     await load.more(WRITES);
-    const change = async (at: number, name: string, ...words: readonly string[]) => {
+    const change = async (at: number, name: string, script: string) => {
       const [old, from] = [await machines.daemon(at), await versionAt(machines, at)];
-      const told = await machines.run(at, PENTAD, "--wait", "60", ...words);
-      assert.equal(told.code, 0, told.err);
+      await machines.must(at, "sh", "-ec", script);
       assert.notEqual(await machines.daemon(at), old);
       assert.equal(await versionAt(machines, at), name.split("+")[0]);
       const previous = await machines.must(at, "readlink", "/opt/pentad/previous");
@@ -222,9 +224,15 @@ async function upgradeAll(machines: ServedMachines, release: Release, next: stri
       await mustShow(machines, shown);
       await load.more(WRITES);
       assert.deepEqual(await whatRuns(machines), before);
+      assert.equal((await whole(machines, at)).ha.mode, "armed");
     };
-    for (const at of NAMES.keys()) await change(at, newName, "upgrade", next);
-    await change(1, oldName, "rollback");
+    // The manual has two ways from a release: its own command, and that of the new file.
+    const byHand = ["ha disarm", `upgrade ${next}`, "ha arm"].map((words) => `${PATIENT} ${words}`);
+    await change(0, newName, byHand.join("\n"));
+    await machines.delayNextStart(1, START_SECONDS);
+    await change(1, newName, `${next} --wait 60 upgrade ${next}`);
+    await change(2, newName, `${next} --wait 60 upgrade ${next}`);
+    await change(1, oldName, `${PATIENT} rollback`);
   } finally {
     await load.stop();
   }

@@ -6,6 +6,8 @@
  */
 import { type Build, buildName, RELEASES } from "../../base/build/build.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { formatMillis } from "../../base/time.ts";
+import { timingOf } from "../../base/timing.ts";
 import { isThere, profileOf } from "../../explain/mod.ts";
 import { infoAt } from "../../host/linux/fs/files.ts";
 import { systemdRuns } from "../../host/linux/system/systemd.ts";
@@ -26,15 +28,19 @@ export function grantsRestarts({ nodes }: Pick<StatusDocument, "nodes">): boolea
   );
 }
 
-/** True if the resources would not safely outlast a switch of a daemon to the build `next`. */
-export function needsDisarming(status: StatusDocument, next: Build): boolean {
-  if (status.ha.mode !== "armed" || !status.quorate || status.resources.length === 0) return false;
-  if (grantsRestarts(status)) return false;
-  if (profileOf(status) !== "standard") return true;
-  // The usual lease leaves the next daemon enough time, but the addresses keep their lifetimes.
-  const isOwnRelease = status.nodes.some(({ self, version }) => self && isRelease(version));
-  return isRelease(buildName(next)) && !isOwnRelease &&
-    status.resources.some(({ id }) => id.startsWith("ip:"));
+/** `advised`: the lease leaves the next daemon enough time, unless the host is busy. */
+export type Disarming = "needless" | "advised" | "required";
+
+/** Whether the resources depend on a disarmed HA while a daemon switches to the build `next`. */
+export function disarmingFor(status: StatusDocument, next: Build): Disarming {
+  const { ha, quorate, nodes, resources } = status;
+  if (ha.mode !== "armed" || !quorate || resources.length === 0) return "needless";
+  if (grantsRestarts(status)) return "needless";
+  if (profileOf(status) !== "standard") return "required";
+  const isOwnRelease = nodes.some(({ self, version }) => self && isRelease(version));
+  const addressesExpire = isRelease(buildName(next)) && !isOwnRelease &&
+    resources.some(({ id }) => id.startsWith("ip:"));
+  return addressesExpire ? "required" : "advised";
 }
 
 /** A daemon of a released version reports no versions. */
@@ -59,10 +65,20 @@ export async function whileSafe(
 /** Throws if HA must be disarmed, but cannot be now. */
 export async function disarmFor(cli: Cli, next: Build): Promise<void> {
   const status = systemdRuns() ? await statusOf(cli) : null;
-  if (status === null || !needsDisarming(status, next)) return;
-  cli.print.note("HA is disarmed for the restart, because version 0.1.0 takes part in it");
+  const disarming = status === null ? "needless" : disarmingFor(status, next);
+  if (disarming === "needless") return;
   asRoot(() => Deno.writeTextFileSync(REARM_FILE, ""));
-  await cli.client.change("POST", "/v1/ha/disarm", { json: {}, limitMs: cli.waitMs });
+  try {
+    await cli.client.change("POST", "/v1/ha/disarm", { json: {}, limitMs: cli.waitMs });
+  } catch (error) {
+    // The upgrade may be the remedy for whatever keeps HA from being disarmed.
+    if (disarming === "required" || !(error instanceof ProblemError)) throw error;
+    const lease = formatMillis(timingOf("standard").leaseMs);
+    return cli.print.note(
+      `warning: HA cannot be disarmed (${error.problem.why}), so the next daemon has ${lease}`,
+    );
+  }
+  cli.print.note("HA is disarmed for the restart, because version 0.1.0 takes part in it");
   await untilMode(cli, "disarmed");
 }
 

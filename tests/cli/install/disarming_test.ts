@@ -1,7 +1,7 @@
 /** When a switch to another version disarms HA by itself. */
 import assert from "node:assert/strict";
 import { buildName, SECOND_RELEASE, THIS_BUILD } from "../../../mod/base/build/build.ts";
-import { needsDisarming } from "../../../mod/cli/install/disarming.ts";
+import { disarmingFor } from "../../../mod/cli/install/disarming.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
 
@@ -19,20 +19,26 @@ function statusWith(profile: string, versions: readonly string[], id: string): S
   };
 }
 
-Deno.test("needsDisarming() is true only if a released version would cost a resource", () => {
+Deno.test("HA is disarmed only if a released version could cost a resource", () => {
   for (
     const [profile, versions, id, next, expected] of [
-      ["fast", [NEW, NEW], "ip:web", THIS_BUILD, false],
-      ["fast", [], "exec:web", THIS_BUILD, true],
-      ["quiet", [NEW, OLD], "exec:web", THIS_BUILD, true],
-      ["standard", [], "ip:web", THIS_BUILD, false],
-      ["standard", [NEW, OLD], "ip:web", SECOND_RELEASE, true],
-      ["fast", [NEW, NEW], "ip:web", SECOND_RELEASE, false],
+      ["fast", [NEW, NEW], "ip:web", THIS_BUILD, "needless"],
+      ["fast", [], "exec:web", THIS_BUILD, "required"],
+      ["quiet", [NEW, OLD], "exec:web", THIS_BUILD, "required"],
+      ["standard", [], "ip:web", THIS_BUILD, "advised"],
+      ["standard", [NEW, OLD], "exec:web", SECOND_RELEASE, "advised"],
+      ["standard", [NEW, NEW], "exec:web", THIS_BUILD, "needless"],
+      ["standard", [NEW, OLD], "ip:web", SECOND_RELEASE, "required"],
+      ["fast", [NEW, NEW], "ip:web", SECOND_RELEASE, "needless"],
     ] as const
   ) {
     const status = statusWith(profile, versions, id);
-    assert.equal(needsDisarming(status, next), expected, `${profile} ${versions} ${id}`);
+    assert.equal(disarmingFor(status, next), expected, `${profile} ${versions} ${id}`);
     const disarmed = { ...status, ha: { ...status.ha, mode: "disarmed" as const } };
-    assert.ok(!needsDisarming(disarmed, next), "an administrator's choice is left alone");
+    assert.equal(
+      disarmingFor(disarmed, next),
+      "needless",
+      "an administrator's choice is left alone",
+    );
   }
 });

@@ -88,7 +88,7 @@ async function upgradeAll(pair: ReleasedPair): Promise<void> {
   } else assert.equal(await serviceProcesses(writer), processes, "no service was restarted");
 }
 
-/** Disarms HA meanwhile, as the manual advises for a host that is as slow as one in the lab. */
+/** Disarms HA meanwhile, as the manual asks for with a release's own command. */
 async function upgradeNode(pair: ReleasedPair, node: LabNode): Promise<void> {
   await pair.pentad(node, "ha disarm");
   await pair.pentad(node, `upgrade ${FILE}`);
