@@ -246,8 +246,9 @@ export type ConfigFact =
   | { readonly fact: "config.description"; readonly index: number; readonly settled: boolean }
   | { readonly fact: "config.position"; readonly position: Position; readonly because: Reason }
   /**
-   * Published in log order, once for each log entry that changed the configuration file tree. At
-   * startup it is published once with the whole tree.
+   * Published in log order, once for each log entry that changed the configuration file tree. It is
+   * published with the whole tree at startup, after a snapshot, and when a new member has caught up
+   * with its own admission.
    */
   | {
     readonly fact: "config.applied";

@@ -330,6 +330,16 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     this.#tellTree();
   }
 
+  /**
+   * Files refer to a node by its name, which a new member lacks while it applies the entries from
+   * before its admission. So it reports the tree again as soon as it has one.
+   */
+  #tellSpec(): void {
+    const wasNamed = this.#standing.isNamed;
+    this.#standing.tellSpec();
+    if (this.#standing.isNamed && !wasNamed) this.#tellTree();
+  }
+
   #tellTree(): void {
     const index = this.#replica.applied;
     const { changes } = this.#replica.tree.all();
@@ -486,7 +496,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
       // would then need a majority of both the old and the new voters.
       raft.persist({ applied }, { lazy: !described });
       if (described) {
-        this.#standing.tellSpec();
+        this.#tellSpec();
         if (raft.role === "leader") raft.alignProgress();
       }
       if (changes.length > 0) raft.tell({ fact: "config.applied", index, whole: false, changes });

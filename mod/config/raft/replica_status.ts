@@ -22,6 +22,7 @@ export class Standing {
   #position: Position | null = null;
   #hasCaughtUp = false;
   #specIndex = -1;
+  #isNamed = false;
   #open: readonly ClusterSpec[] = [];
   #description = { index: -1, settled: false };
   #blocked: string | null = null;
@@ -73,6 +74,11 @@ export class Standing {
     if (this.#raft.committedSpec.index < this.#specIndex) this.tellSpec();
   }
 
+  /** True if the cluster spec that was reported last contains this node. */
+  get isNamed(): boolean {
+    return this.#isNamed;
+  }
+
   /** Reports the committed cluster spec if it has changed. */
   tellSpec(): void {
     const raft = this.#raft;
@@ -83,9 +89,10 @@ export class Standing {
     // newest spec.
     if (this.#specIndex < 0) this.#tellOpen();
     this.#specIndex = index;
+    this.#isNamed = memberOf(spec, raft.self) !== undefined;
     raft.tell({ fact: "config.spec", spec, index, ...(forced && { forced }) });
     // A new member that is catching up may see a spec from before it joined: that is not a removal.
-    if (memberOf(spec, raft.self) !== undefined || raft.self > highest) return;
+    if (this.#isNamed || raft.self > highest) return;
     const because = reason("config.removed", { node: raft.name(raft.self), index });
     raft.say("removed", because);
   }

@@ -5,6 +5,8 @@ import {
   type ReplicatedDatabase,
 } from "../../../mod/base/cluster/replicated_database.ts";
 import { decodeText } from "../../../mod/base/codec/bytes.ts";
+import { APPEND_BYTES_MAX } from "../../../mod/config/wire/messages.ts";
+import { infoAt } from "../../../mod/host/linux/fs/files.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { DATABASE, DISK, printed } from "../../operations/samples.ts";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
@@ -119,6 +121,32 @@ Deno.test("only an accepted loss makes an old copy current", async (test) => {
       assert.deepEqual((await stored(a)).current, ["nodeA"]);
       assert.equal((await a.status())?.record_faults, undefined);
     });
+  } finally {
+    await cluster.close();
+  }
+});
+
+Deno.test("a new member keeps the copies whose records it receives before its own name", async () => {
+  const names = ["nodeA", "nodeB", "nodeC"];
+  const cluster = new LocalCluster({ names, disk: false, watchdog: "none", direct: true });
+  const [a, c] = [cluster.node(0), cluster.node(2)];
+  const headers = { "If-None-Match": "*" };
+  try {
+    await cluster.form("standard");
+    await c.run("leave");
+    for (const folder of ["ha", "ha/databases"]) {
+      await a.api("PUT", `/v1/config/${folder}?type=directory`, { headers });
+    }
+    await a.run("config", "set", PATH, recordText("nodeA"), ...ACCEPTED);
+    // The record and the admission then reach the new member in different messages.
+    const body = "x".repeat(APPEND_BYTES_MAX);
+    assert.equal((await a.api("PUT", "/v1/config/large", { headers, body })).status, 201);
+    await c.run("join", "--ticket", await a.run("join", "ticket", "new"));
+    await c.until(
+      "it votes",
+      ({ nodes }) => nodes.some(({ self, role }) => self && role === "voter"),
+    );
+    assert.ok(infoAt(`${c.folder}/run/databases`) !== null, "it looks after its instance");
   } finally {
     await cluster.close();
   }
