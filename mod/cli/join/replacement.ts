@@ -171,19 +171,18 @@ export class Replacement {
   /** Waits until the host's copies are current. That may take hours, so it is no error if they are not. */
   async untilFilled(): Promise<string> {
     const { client, waitMs, waits } = this.#cli;
-    const look = async () => copiesOn(await client.get<StatusDocument>("/v1/status"), this.#node);
-    let copies = await look();
-    if (copies.length === 0) return "there are none";
+    const look = () => client.get<StatusDocument>("/v1/status");
+    let status = await look();
+    const all = copiesOn(status, this.#node);
+    if (all.length === 0) return "there are none";
     // Snapshots are sent over SSH, and a ticket exchanges no keys.
-    if (copies.some(({ needsSsh }) => needsSsh)) {
-      await this.#work.far(["join", "trust", "--members"]);
-    }
-    for (const end = performance.now() + waitMs;; copies = await look()) {
-      const open = copies.filter(({ isFilled }) => !isFilled);
-      if (open.length === 0) return `"${this.#node}" has ${titlesOf(copies)}`;
+    if (all.some(({ needsSsh }) => needsSsh)) await this.#work.far(["join", "trust", "--members"]);
+    for (const end = performance.now() + waitMs;; status = await look()) {
+      const open = copiesOn(status, this.#node).filter(({ isFilled }) => !isFilled);
+      if (open.length === 0) return `"${this.#node}" has ${titlesOf(all)}`;
       if (performance.now() > end) {
-        const faults = open.flatMap(({ title, fault }) => fault ? [`${title}: ${fault}`] : []);
-        if (faults.length > 0) throw deployFault(`on "${this.#node}", ${faults.join("; ")}`);
+        const obstacle = whyNotFilling(status, this.#node);
+        if (obstacle !== null) throw deployFault(obstacle);
         const note = `copying ${titlesOf(open)} continues in the background; see pentad status`;
         if (waits) throw new ProblemError("node.timeout", note);
         return note;
@@ -191,6 +190,17 @@ export class Replacement {
       await pause();
     }
   }
+}
+
+/** Why the copies on a new host cannot become current by themselves; null if they can. */
+export function whyNotFilling(status: StatusDocument, node: string): string | null {
+  const open = copiesOn(status, node).filter(({ isFilled }) => !isFilled);
+  const state = status.nodes.find(({ name }) => name === node)?.state ?? "no member";
+  const lacks = `"${node}" still lacks ${titlesOf(open)}`;
+  if (!isThere(state)) return `${lacks}, and is ${state}; see pentad explain`;
+  if (!status.config.writable) return `${lacks}, and the configuration cannot be changed`;
+  const faults = open.flatMap(({ title, fault }) => fault ? [`${title}: ${fault}`] : []);
+  return faults.length === 0 ? null : `on "${node}", ${faults.join("; ")}`;
 }
 
 /** A copy of a disk or database on the new host. */

@@ -85,13 +85,25 @@ async function replace(shop: Shop, at: number): Promise<void> {
   if (at === 0) await refuseOldData(shop, command);
   const servers = "pgrep --oldest --exact postgres";
   const [server, rows] = [await survivor.host.must(servers), customer.rows.length];
-  const { err } = await shop.run(1 - at, command);
+  const { code, err } = await shop.try(1 - at, command);
+  if (code !== 0) assert.fail(`${command}: exit ${code}: ${err}${await lastSigns(shop)}`);
   console.log(err);
   assert.match(err, /copies: "h\d" has the disk data, the database shop/);
   assert.equal(await survivor.host.must(servers), server, "the database was not restarted");
   assert.ok(customer.rows.length > rows, "the database served meanwhile");
   await shop.untilProtected();
   await customer.goOn(BEGIN_SECONDS);
+}
+
+/** The report of a long run may keep only the error, so this goes into its message. */
+async function lastSigns({ machines }: Shop): Promise<string> {
+  const tail = (text: string, lines: number) => text.trimEnd().split("\n").slice(-lines).join("\n");
+  const signs = machines.nodes.slice(0, 2).map(async (node) => {
+    const { host } = node;
+    if (host.pid() === null) return `${node.name} is off:\n${tail(host.console(), 6)}`;
+    return tail((await node.events()).replace(/^.* (txn_id|ack)=.*\n/gm, ""), 6);
+  });
+  return (await Promise.all(signs)).join("\n");
 }
 
 /** A host with a file in the place of its copy is refused before pentad is installed there. */
