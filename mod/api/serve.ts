@@ -1,5 +1,5 @@
 /** Serves the API on its Unix socket and, if the settings say so, on TCP. @module */
-import { parseAddress } from "../base/address.ts";
+import { formatHost, parseAddress } from "../base/address.ts";
 import { toHex } from "../base/codec/bytes.ts";
 import { ProblemError } from "../base/problem/problem.ts";
 import { TOKEN_CHARACTERS_MIN } from "../base/settings.ts";
@@ -182,7 +182,7 @@ class Doors {
     };
     this.#openInner();
     const certificate = tls === undefined ? null : new CertificateWatch(tls);
-    const host = place.hostname.includes(":") ? `[${place.hostname}]` : place.hostname;
+    const host = formatHost(place.hostname);
     // If the system chose the port (port 0), reuse it when the listener is reopened after a
     // certificate renewal, because clients already know it.
     let { port } = place;

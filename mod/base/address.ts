@@ -46,6 +46,11 @@ export function hostOf(address: string): string {
   return parseAddress(address)?.hostname ?? address;
 }
 
+/** Returns a host as it is written before a colon: an IPv6 address in brackets. */
+export function formatHost(host: string): string {
+  return host.includes(":") ? `[${host}]` : host;
+}
+
 function isIpv4(text: string): boolean {
   const parts = text.split(".");
   return parts.length === 4 && parts.every((part) => /^\d{1,3}$/.test(part) && Number(part) <= 255);

@@ -1,6 +1,6 @@
 /** Network addresses as users write them. */
 import assert from "node:assert/strict";
-import { isWildcard, parseAddress } from "../../mod/base/address.ts";
+import { formatHost, isWildcard, parseAddress } from "../../mod/base/address.ts";
 
 Deno.test("parseAddress() accepts host names and IP addresses, and rejects lookalikes", () => {
   const fine = ["a.example:1", "10.0.0.1:65535", "[fd00::1]:5405", "[::]:5405", "[10.0.0.1]:5405"];
@@ -15,6 +15,12 @@ Deno.test("parseAddress() accepts host names and IP addresses, and rejects looka
       ...["[....]:5405", "[abc]:5405", "[fe80::1%eth0]:5405", "fd00::1:5405", "1.2.3:5405", "a:0"],
     ]
   ) assert.equal(parseAddress(text), null, text);
+});
+
+Deno.test("parseAddress() reads back what formatHost() writes", () => {
+  for (const hostname of ["a.example", "10.0.0.1", "fd00::1", "::"]) {
+    assert.deepEqual(parseAddress(`${formatHost(hostname)}:1`), { hostname, port: 1 });
+  }
 });
 
 Deno.test("isWildcard() recognizes a wildcard however its zeros are written", () => {

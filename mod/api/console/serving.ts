@@ -1,5 +1,5 @@
 /** Where the console is served, and with which certificate. @module */
-import { hostOf } from "../../base/address.ts";
+import { formatHost, hostOf } from "../../base/address.ts";
 import { encodeText } from "../../base/codec/bytes.ts";
 import { parseIp } from "../../base/ip.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
@@ -145,7 +145,7 @@ function servingOf(settings: ConsoleSettings, hosts: Hosts): ConsoleDocument["se
     listen,
     urls: places.map(({ of, host }) => ({
       of,
-      url: `https://${host.includes(":") ? `[${host}]` : host}:${port}/`,
+      url: `https://${formatHost(host)}:${port}/`,
       covered: covers(host),
     })),
     certificate: { own, fingerprint, expires_at: new Date(expires).toISOString(), pem },

@@ -1,6 +1,6 @@
 /** `pentad page`: shows the cluster in a browser. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
-import { parseAddress } from "../../base/address.ts";
+import { formatHost, parseAddress } from "../../base/address.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 
@@ -25,7 +25,7 @@ export function pageCommand(cli: Cli): CommandUnknownOpts {
       const { serveConsole } = await import("../console/serve.ts");
       const gate = new LinkGate(changes ? "change" : "view");
       const listener = await serveConsole(cli, gate, { ...place, tls: pair });
-      const host = place.hostname.includes(":") ? `[${place.hostname}]` : place.hostname;
+      const host = formatHost(place.hostname);
       cli.print.line(
         `${pair === null ? "http" : "https"}://${host}:${listener.port}/#${gate.token}`,
       );

@@ -5,6 +5,7 @@
  * @module
  */
 import { MAN_MARK } from "../man/man_mark.ts";
+import { formatHost } from "../../base/address.ts";
 import { isNodeName } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 
@@ -258,7 +259,7 @@ export function settingsOf(
       "this host has no address that other hosts could reach",
     );
   }
-  const host = address.includes(":") ? `[${address}]` : address;
+  const host = formatHost(address);
   const settings = {
     name,
     state: "/var/lib/pentad",

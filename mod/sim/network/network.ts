@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { parseAddress } from "../../base/address.ts";
+import { formatHost, parseAddress } from "../../base/address.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
 import { draw, type Range } from "../options.ts";
@@ -225,5 +225,5 @@ export class SimNetwork {
 }
 
 function keyOf(name: string, port: number): string {
-  return name.includes(":") ? `[${name}]:${port}` : `${name}:${port}`;
+  return `${formatHost(name)}:${port}`;
 }

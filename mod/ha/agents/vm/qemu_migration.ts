@@ -13,6 +13,7 @@
  *
  * @module
  */
+import { formatHost } from "../../../base/address.ts";
 import { toHex } from "../../../base/codec/bytes.ts";
 import type { ResourceId } from "../../../base/id.ts";
 import { after, type Instant, type Millis } from "../../../base/time.ts";
@@ -146,7 +147,7 @@ export class QemuMigration {
       const commands = [
         command("migrate-set-capabilities", { capabilities: [on("late-block-activate")] }),
         command("migrate-set-parameters", { "tls-creds": ARRIVAL_OBJECT }),
-        command("migrate-incoming", { uri: `tcp:${printHost(host)}:0` }),
+        command("migrate-incoming", { uri: `tcp:${formatHost(host)}:0` }),
         command("query-migrate"),
       ];
       this.#start.talk(id, commands, (result) => {
@@ -364,14 +365,10 @@ function sending(folder: string, id: string, { host, port }: MigrationTarget): Q
       ...{ "tls-creds": id, "max-bandwidth": BANDWIDTH },
       ...{ "downtime-limit": DOWNTIME_MS },
     }),
-    command("migrate", { uri: `tcp:${printHost(host)}:${port}` }),
+    command("migrate", { uri: `tcp:${formatHost(host)}:${port}` }),
   ];
 }
 
 function command(execute: string, args?: Readonly<Record<string, unknown>>): QmpCommand {
   return args === undefined ? { execute } : { execute, arguments: args };
-}
-
-function printHost(host: string): string {
-  return host.includes(":") ? `[${host}]` : host;
 }

@@ -1,5 +1,5 @@
 /** Converts addresses between the form that users write and the form that Deno expects. @module */
-import { type Address, parseAddress } from "../../../base/address.ts";
+import { type Address, formatHost, parseAddress } from "../../../base/address.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 
 /**
@@ -14,7 +14,7 @@ export function listenAddress(text: string): Address {
 
 /** Formats an address as `HOST:PORT`, with an IPv6 host in brackets. */
 export function formatAddress({ hostname, port }: Address): string {
-  return hostname.includes(":") ? `[${hostname}]:${port}` : `${hostname}:${port}`;
+  return `${formatHost(hostname)}:${port}`;
 }
 
 /** Explains why this program cannot listen on an address; `cause` is what was thrown. */

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { formatHost } from "../../../base/address.ts";
 import { encodeText } from "../../../base/codec/bytes.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
@@ -165,8 +166,7 @@ export class Ssh {
     const { user, host, port } = this.#target;
     const ports = port === null ? [] : ["-p", String(port)];
     const shell = ["ssh", ...this.#options, ...ports, "-l", user].map(shellWord).join(" ");
-    // An IPv6 address needs brackets, because it contains colons.
-    const place = host.includes(":") ? `[${host}]` : host;
+    const place = formatHost(host);
     const silence = `--timeout=${COPY_SILENCE_SECONDS}`;
     const args = ["-rt", "--delete", silence, "-e", shell, `${place}:${from}/`, `${to}/`];
     const { code, stderr } = await runProgram("rsync", args, { cwd: this.#folder });
