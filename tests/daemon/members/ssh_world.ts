@@ -13,7 +13,7 @@ export interface World {
   pentad(at: number, words: readonly string[], until?: RegExp): Promise<Ran>;
   /** Runs `pentad join` on host 1 with host 0. */
   join(words?: readonly string[], until?: RegExp): Promise<Ran>;
-  /** The same with a short timeout; calls `then` when the progress output matches `when`. */
+  /** The same with a short timeout; pauses it for `then` when its progress output matches `when`. */
   joinCut(when: RegExp, then: () => Promise<void>): Promise<Ran>;
   /** Runs `pentad WORDS HOST` on host 1 against host 0, whose host key it knows. */
   about(words: readonly string[]): Promise<Ran>;
@@ -109,8 +109,10 @@ export async function runAt(
   let happened: Promise<void> | null = null;
   for await (const chunk of child.stderr) {
     stderr += DECODER.decode(chunk, { stream: true });
-    if (then !== undefined && happened === null && until?.test(stderr)) happened = then();
-    else if (then === undefined && until?.test(stderr)) {
+    if (then !== undefined && happened === null && until?.test(stderr)) {
+      child.kill("SIGSTOP");
+      happened = then().finally(() => child.kill("SIGCONT"));
+    } else if (then === undefined && until?.test(stderr)) {
       // nsenter and env both exec the program, so the signal reaches the program itself.
       child.kill("SIGKILL");
       break;
