@@ -11,16 +11,21 @@ import { put } from "../formed.ts";
 /** Identifies the process of these tests. */
 const SLEEP_SECONDS = 100_000 + Deno.pid;
 
+/**
+ * The size of the disk. Without its filler, it must have room for a restart, although each
+ * {@link untilOut} makes the node's own files grow by up to 20 MiB.
+ */
+const MEGABYTES = 96;
+
 const ROOT = Deno.uid() === 0;
 if (!ROOT) console.log("skipped: daemons on a full disk: not root");
 
 /** Runs a test on a cluster whose first node has its state directory on a small disk. */
 function onSmallDisk(
   body: (cluster: LocalCluster, solo: LocalNode, state: string) => Promise<void>,
-  { names = ["solo"], mount = false, megabytes = 32 }: {
+  { names = ["solo"], mount = false }: {
     readonly names?: readonly string[];
     readonly mount?: boolean;
-    readonly megabytes?: number;
   } = {},
 ): () => Promise<void> {
   return async () => {
@@ -30,7 +35,7 @@ function onSmallDisk(
     const state = `${solo.folder}/state`;
     Deno.mkdirSync(state);
     await new Deno.Command("mount", {
-      args: ["-t", "tmpfs", "-o", `size=${megabytes}m,mode=0700`, "none", state],
+      args: ["-t", "tmpfs", "-o", `size=${MEGABYTES}m,mode=0700`, "none", state],
     })
       .output();
     try {
@@ -137,7 +142,7 @@ Deno.test({
     assert.equal(failed, null);
     // The write-ahead log uses part of the reserve until its next checkpoint.
     assert.ok((free_bytes ?? 0) > 2e6, `${free_bytes} bytes are left`);
-  }, { megabytes: 96 }),
+  }),
 });
 
 for (const names of [["nodeA", "nodeB"], ["nodeA", "nodeB", "nodeC"]]) {
