@@ -274,6 +274,27 @@ function isFromLoss(
     );
 }
 
+/**
+ * True if a node's silence cost no resource, and had ended before another node fell silent whose
+ * resources were taken over.
+ */
+function isHarmless(
+  { code, args, ms }: TimedEvent,
+  early: readonly TimedEvent[],
+  all: readonly TimedEvent[],
+): boolean {
+  const hasLostResources = (node: unknown) =>
+    all.some((other) => other.code === "ha.takeover" && other.args.from === node);
+  if (code !== "heartbeat.silent" || hasLostResources(args.node)) return false;
+  const back = all.find((other) =>
+    other.code === "heartbeat.heard" && other.args.node === args.node && other.ms >= ms
+  );
+  return back !== undefined &&
+    early.some((other) =>
+      other.code === "heartbeat.silent" && other.ms > back.ms && hasLostResources(other.args.node)
+    );
+}
+
 /** Returns the problem events that are candidates for the root cause. */
 function firstOf(trouble: readonly TimedEvent[]): readonly TimedEvent[] {
   const begin = trouble[0]?.ms ?? 0;
@@ -300,7 +321,7 @@ function incidentOf(events: readonly TimedEvent[]): Incident {
   const trouble = events.filter((event) => troubleIn(event) !== null);
   const early = beforeTakeover(events, trouble) ?? firstOf(trouble);
   const serious = early.filter((event) =>
-    !isAside(event, early) && !isFromLoss(event, early, events)
+    !isAside(event, early) && !isFromLoss(event, early, events) && !isHarmless(event, early, events)
   );
   const first = serious.filter((event) => !serious.some((other) => isEffectOf(event, other)));
   // If two events are equally likely to be the root cause, prefer the one that this node observed

@@ -124,6 +124,19 @@ Deno.test("a node that is slow to send its first heartbeat is no incident", () =
   assert.deepEqual(causes(events(...joins, [60, "heartbeat.heard", node])), ["heartbeat.silent"]);
 });
 
+Deno.test("a node that was back in time does not explain the takeover from another", () => {
+  const blamed = (backAt: number, from: string) =>
+    incidentsIn(events(
+      [0, "heartbeat.silent", { node: "nodeC" }],
+      [backAt, "heartbeat.heard", { node: "nodeC" }],
+      [7, "heartbeat.silent", { node: "nodeA" }],
+      [10, "ha.takeover", { id: "exec:web", from, node: "nodeB" }],
+    )).map(({ cause }) => cause.args.node);
+  assert.deepEqual(blamed(1, "nodeA"), ["nodeA"]);
+  assert.deepEqual(blamed(8, "nodeA"), ["nodeC"], "both were silent at once");
+  assert.deepEqual(blamed(1, "nodeC"), ["nodeC"]);
+});
+
 Deno.test("a long-standing problem does not explain a later takeover", () => {
   const lossy = [0, 100, 200, 300].map((at): [number, string] => [at, "heartbeat.lossy"]);
   const died = [350, "heartbeat.silent", { node: "nodeB" }] as [number, string, TimedEvent["args"]];
