@@ -64,13 +64,11 @@ Deno.test(
         await hosts.isolate(1);
         await nodeB.until("it cannot write", ({ config }) => !config.writable);
       };
-      for (const step of ["host-key", "member"]) {
+      for (
+        const [step, code] of [["host-key", "join.no-way"], ["member", "node.timeout"]] as const
+      ) {
         const cut = await joinCut(new RegExp(`\\] ${step}: `), isolate);
         assert.notEqual(cut.code, 0);
-        // The command may have got one step further before it was paused. Only the step after
-        // "member" waits for the daemon; those around it need SSH.
-        const lastDone = [...cut.stderr.matchAll(/^\[\d+\/\d+\] ([\w-]+): /gm)].at(-1)?.[1];
-        const code = lastDone === "member" ? "node.timeout" : "join.no-way";
         assert.ok(cut.stderr.includes(`code   ${code}`), `after ${step}: ${cut.stderr}`);
         await hosts.heal();
         await nodeA.until("it writes", ({ config, quorate }) => quorate && config.writable);
