@@ -267,11 +267,12 @@ function isFromLoss(
   const isLossy = early.some((other) =>
     other.code === "heartbeat.lossy" && other.args.from === args.node && other.ms <= ms
   );
-  return isLossy &&
-    !all.some((other) =>
-      (other.code === "ha.takeover" && other.args.from === args.node) ||
-      (other.code === "heartbeat.rebooted" && other.args.node === args.node)
-    );
+  return isLossy && !hasLostResources(args.node, all) &&
+    !all.some((other) => other.code === "heartbeat.rebooted" && other.args.node === args.node);
+}
+
+function hasLostResources(node: unknown, all: readonly TimedEvent[]): boolean {
+  return all.some(({ code, args }) => code === "ha.takeover" && args.from === node);
 }
 
 /**
@@ -283,15 +284,14 @@ function isHarmless(
   early: readonly TimedEvent[],
   all: readonly TimedEvent[],
 ): boolean {
-  const hasLostResources = (node: unknown) =>
-    all.some((other) => other.code === "ha.takeover" && other.args.from === node);
-  if (code !== "heartbeat.silent" || hasLostResources(args.node)) return false;
+  if (code !== "heartbeat.silent" || hasLostResources(args.node, all)) return false;
   const back = all.find((other) =>
     other.code === "heartbeat.heard" && other.args.node === args.node && other.ms >= ms
   );
   return back !== undefined &&
     early.some((other) =>
-      other.code === "heartbeat.silent" && other.ms > back.ms && hasLostResources(other.args.node)
+      other.code === "heartbeat.silent" && other.ms > back.ms &&
+      hasLostResources(other.args.node, all)
     );
 }
 
