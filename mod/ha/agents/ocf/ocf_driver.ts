@@ -15,8 +15,7 @@ import { agentPath, failureOf, forcedParameters, healthOf, isCertainlyDown } fro
 import { isNeverStarted, isRefusal, type OcfCall, ocfEnvironment, verdictOf } from "./ocf.ts";
 import { advisedTimeout, isPromotable, type OcfMetadata, parameterDoubts } from "./metadata.ts";
 import { misspelled, parseMetadata, pidFileOf } from "./metadata.ts";
-import { POSTGRESQL_METADATA } from "./postgresql.ts";
-import { agentCommand, engineOf, ENGINES, pidFile } from "./promotable.ts";
+import { agentCommand, engineOf, ENGINES, findBuiltInAgent, pidFile } from "./promotable.ts";
 import { showUnits } from "../systemd/systemd_driver.ts";
 
 /**
@@ -215,9 +214,10 @@ export class OcfDriver implements KindDriver<OcfAction> {
     const { id, action } = spec;
     const name = `ocf:${action.provider}:${action.type}`;
     const call = { ...spec, operation: "meta-data", timeoutMs: METADATA_TIMEOUT_MS } as const;
+    const builtIn = findBuiltInAgent(action);
     const read = (done: Operate) =>
-      engineOf(action) === "postgresql"
-        ? done({ status: 0, failure: null, output: POSTGRESQL_METADATA })
+      builtIn !== null
+        ? done({ status: 0, failure: null, output: builtIn.metadata })
         : this.#run(call, "look", done);
     read((result) => {
       const { status, failure, output } = result;

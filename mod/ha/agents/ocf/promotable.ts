@@ -9,9 +9,10 @@
 import { INSTANCES_MAX } from "../../../base/cluster/replicated_database.ts";
 import type { AgentPlaces } from "../../../host/ports.ts";
 import type { OcfAction } from "../action.ts";
+import type { BuiltInAgent } from "./built_in.ts";
 import { mariadbParameters } from "./mariadb.ts";
 import { agentPath, type OcfCall, ocfEnvironment } from "./ocf.ts";
-import { POSTGRESQL_AGENT } from "./postgresql.ts";
+import { POSTGRESQL_AGENT, POSTGRESQL_METADATA } from "./postgresql.ts";
 
 /**
  * The database servers whose replication pentad supports, each with its agent, package and maximum
@@ -44,6 +45,16 @@ export type Engine = keyof typeof ENGINES;
 export function engineOf({ provider, type }: Pick<OcfAction, "provider" | "type">): Engine | null {
   const found = Object.entries(ENGINES).find(([, { agent }]) => agent === `${provider}:${type}`);
   return found === undefined ? null : found[0] as Engine;
+}
+
+const BUILT_IN_AGENTS: Readonly<Partial<Record<Engine, BuiltInAgent>>> = {
+  postgresql: { metadata: POSTGRESQL_METADATA, script: POSTGRESQL_AGENT },
+};
+
+/** Returns null for an agent that has to be installed. */
+export function findBuiltInAgent(action: OcfAction): BuiltInAgent | null {
+  const engine = engineOf(action);
+  return engine === null ? null : BUILT_IN_AGENTS[engine] ?? null;
 }
 
 /** The arguments of a call to a promotable agent, in addition to the operation itself. */
@@ -98,20 +109,21 @@ export function promotableEnvironment(
 const NOTIFY = "notify() { OCF_RESKEY_CRM_meta_notify_type=$1 " +
   'OCF_RESKEY_CRM_meta_notify_operation=$2 "$agent" notify; }; ';
 
-/** The command that runs one operation of any OCF agent. That of PostgreSQL is built in. */
+/** The command that runs one operation of any OCF agent. */
 export function agentCommand(
   action: OcfAction,
   places: AgentPlaces,
   operation: string,
 ): readonly string[] {
-  return engineOf(action) === "postgresql"
-    ? ["sh", "-c", POSTGRESQL_AGENT, "sh", operation]
-    : [agentPath(action, places), operation];
+  const builtIn = findBuiltInAgent(action);
+  return builtIn === null
+    ? [agentPath(action, places), operation]
+    : ["sh", "-c", builtIn.script, "sh", operation];
 }
 
 /** The command that makes a running follower the writer. */
 export function promoteCommand(action: OcfAction, places: AgentPlaces): readonly string[] {
-  if (engineOf(action) === "postgresql") return agentCommand(action, places, "promote");
+  if (findBuiltInAgent(action) !== null) return agentCommand(action, places, "promote");
   const script = `agent=$1; ${NOTIFY}notify pre promote; "$agent" promote || exit; ` +
     "notify post promote; exit 0";
   return ["sh", "-c", script, "sh", agentPath(action, places)];

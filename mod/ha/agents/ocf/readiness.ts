@@ -15,7 +15,7 @@ import { exclusiveMount } from "../systemd/boot.ts";
 import { needNoBootMount } from "../systemd/readiness.ts";
 import { isPromotable, misspelled, type OcfMetadata, parseMetadata } from "./metadata.ts";
 import { agentPath, healthOf, ocfEnvironment } from "./ocf.ts";
-import { engineOf } from "./promotable.ts";
+import { engineOf, findBuiltInAgent } from "./promotable.ts";
 
 const CALL_MS: Millis = 20_000;
 /** By convention, these parameters name a program or a file that must exist before the start. */
@@ -44,7 +44,7 @@ export function providedByAgent({ type, parameters }: OcfAction): readonly strin
 
 export function inspectAgent(action: OcfAction, host: Inspection): void {
   const engine = engineOf(action);
-  if (engine === "postgresql") return;
+  if (findBuiltInAgent(action) !== null) return;
   const { places } = host.ports.process;
   const path = agentPath(action, places);
   const name = `ocf:${action.provider}:${action.type}`;
