@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { buildName, RELEASES } from "../base/build/build.ts";
+import { predates } from "../base/build/build.ts";
 import { ownProofTimes, type ProofTime, proofTimes } from "../base/cluster/death_outlook.ts";
 import { profileNamed, type Timing, timingOf } from "../base/timing.ts";
 import type { NodeStatus, Overview } from "./view.ts";
@@ -35,9 +35,9 @@ export function takeoverTimes(
 }
 
 function ownTimesOf({ proofs = [], version }: NodeStatus, timing: Timing): readonly ProofTime[] {
-  const isReleased = RELEASES.some((each) => buildName(each) === version);
+  const isRecent = version !== undefined && !predates(version, "0.2.0");
   const isArmed = proofs.some(({ proof }) => proof === "wait");
-  return isArmed && version !== undefined && !isReleased ? ownProofTimes(timing) : [];
+  return isArmed && isRecent ? ownProofTimes(timing) : [];
 }
 
 function timesOf(

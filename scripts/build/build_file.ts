@@ -19,7 +19,11 @@ export const UNPACKING: readonly string[] = ["--unpacking"];
  */
 export async function buildFile(
   file: string,
-  { root = ROOT, flags = [] }: { readonly root?: string; readonly flags?: readonly string[] } = {},
+  { root = ROOT, flags = [], env = {} }: {
+    readonly root?: string;
+    readonly flags?: readonly string[];
+    readonly env?: Readonly<Record<string, string>>;
+  } = {},
 ): Promise<string> {
   const built = Deno.env.get(BUILT_VARIABLE);
   if (built !== undefined && root === ROOT && flags === UNPACKING) {
@@ -30,6 +34,7 @@ export async function buildFile(
   const script = ["run", "-A", "--no-check", `${root}/scripts/build.ts`];
   const { success, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [...script, ...flags, "--output", file],
+    env,
   }).output();
   if (!success) throw new Error(new TextDecoder().decode(stderr));
   return file;

@@ -8,6 +8,7 @@ import { buildName, type Release } from "../../mod/base/build/build.ts";
 import { infoAt } from "../../mod/host/linux/fs/files.ts";
 import { must } from "../../scripts/lab/shell.ts";
 import { buildFile, UNPACKING } from "../../scripts/build/build_file.ts";
+import { COMMIT_VARIABLE } from "../../scripts/build/sources.ts";
 
 const ROOT = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
 
@@ -55,7 +56,9 @@ export async function builtRelease({ build: commit }: Release): Promise<string> 
   try {
     const script = 'set -o pipefail; git -C "$1" archive "$2" | tar -x -C "$3"';
     await must("bash", "-c", script, "bash", ROOT, commit, tree);
-    Deno.renameSync(await build(`${tree}/dist/pentad`, tree), file);
+    // An archive has no repository from which the build could learn its commit.
+    const options = { root: tree, flags: UNPACKING, env: { [COMMIT_VARIABLE]: commit } };
+    Deno.renameSync(await buildFile(`${tree}/dist/pentad`, options), file);
     return file;
   } finally {
     Deno.removeSync(tree, { recursive: true });

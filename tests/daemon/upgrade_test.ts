@@ -1,6 +1,13 @@
 /** A cluster of each release is upgraded node by node under write load, and one node is rolled back. */
 import assert from "node:assert/strict";
-import { buildName, FIRST_RELEASE, type Release, RELEASES } from "../../mod/base/build/build.ts";
+import {
+  buildName,
+  FIRST_RELEASE,
+  type Release,
+  RELEASES,
+  SECOND_RELEASE,
+  THIRD_RELEASE,
+} from "../../mod/base/build/build.ts";
 import { timingOf } from "../../mod/base/timing.ts";
 import { promised } from "../support/promised.ts";
 import { executable } from "../support/pentad_command.ts";
@@ -79,7 +86,8 @@ for (const release of RELEASES) {
       try {
         await form(machines);
         await upgradeAll(machines, release, next);
-        if (release !== FIRST_RELEASE) await refusesControl(machines, next);
+        if (release === SECOND_RELEASE) await refusesControl(machines, next);
+        if (release === THIRD_RELEASE) await takesControl(machines);
         await goesBackIfPossible(machines, release);
       } finally {
         await machines.close();
@@ -176,6 +184,12 @@ async function refusesControl(machines: ServedMachines, next: string): Promise<v
     assert.match((await machines.run(0, PENTAD, "ha", verb, ...words)).err, /ha\.node-too-old/);
     assert.match((await machines.run(1, next, "ha", verb, ...words)).err, /operation\.old-daemon/);
   }
+}
+
+/** What came with version 0.2.0 is not refused beside a node that runs it. */
+async function takesControl(machines: ServedMachines): Promise<void> {
+  await machines.must(0, PENTAD, "ha", "logs", "exec:of-nodeB", "--node", "nodeB");
+  await machines.must(0, PENTAD, "ha", "set", "exec:of-nodeB", "--on-stop", "true");
 }
 
 /** The first release does not run cleanup commands, so there is no way back to it with one. */

@@ -25,9 +25,10 @@ export const THIS_BUILD: Build = { version: manifest.version, build: BUILD_ID };
 /** This release does not report its build ID, and neither does {@link SECOND_RELEASE}. */
 export const FIRST_RELEASE = { version: "0.1.0", build: "dbb31b94" } as const;
 export const SECOND_RELEASE = { version: "0.1.0", build: "1da4955c" } as const;
+export const THIRD_RELEASE = { version: "0.2.0", build: "7b807da8" } as const;
 
 /** All releases, oldest first. Their interfaces must keep working, and their clusters upgrade. */
-export const RELEASES = [FIRST_RELEASE, SECOND_RELEASE] as const;
+export const RELEASES = [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE] as const;
 export type Release = typeof RELEASES[number];
 
 /** True if `value` is a valid ID for {@link Build.build}. */
@@ -38,4 +39,16 @@ export function isBuildId(value: unknown): value is string {
 /** The version with the build ID as its SemVer build metadata, such as `0.1.0+1da4955c`. */
 export function buildName({ version, build }: Build): string {
   return build === null ? version : `${version}+${build}`;
+}
+
+/**
+ * True if `name`, a version with or without a build ID, is earlier than `version`. False if the
+ * name is not known, as for a member that has never been heard from.
+ */
+export function predates(name: string | undefined, version: string): boolean {
+  if (name === undefined) return false;
+  const parse = (text: string) => text.split(".", 3).map((part) => parseInt(part));
+  const other = parse(version);
+  const differences = parse(name).map((number, at) => number - (other[at] ?? 0));
+  return (differences.find((each) => each !== 0) ?? 0) < 0;
 }

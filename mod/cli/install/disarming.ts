@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { type Build, buildName, RELEASES } from "../../base/build/build.ts";
+import { type Build, predates } from "../../base/build/build.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { formatMillis } from "../../base/time.ts";
 import { timingOf } from "../../base/timing.ts";
@@ -24,7 +24,7 @@ const LOOK_MS = 250;
 /** True if a daemon can announce its restart: every member that may be the manager grants one. */
 export function grantsRestarts({ nodes }: Pick<StatusDocument, "nodes">): boolean {
   return nodes.every(({ self, state, version }) =>
-    !(self || isThere(state)) || (version !== undefined && !isRelease(version))
+    !(self || isThere(state)) || (version !== undefined && !lacksRestarts(version))
   );
 }
 
@@ -37,15 +37,15 @@ export function disarmingFor(status: StatusDocument, next: Build): Disarming {
   if (ha.mode !== "armed" || !quorate || resources.length === 0) return "needless";
   if (grantsRestarts(status)) return "needless";
   if (profileOf(status) !== "standard") return "required";
-  const isOwnRelease = nodes.some(({ self, version }) => self && isRelease(version));
-  const addressesExpire = isRelease(buildName(next)) && !isOwnRelease &&
+  const isOwnOld = nodes.some(({ self, version }) => self && lacksRestarts(version));
+  const addressesExpire = lacksRestarts(next.version) && !isOwnOld &&
     resources.some(({ id }) => id.startsWith("ip:"));
   return addressesExpire ? "required" : "advised";
 }
 
-/** A daemon of a released version reports no versions. */
-function isRelease(version: string | undefined): boolean {
-  return version === undefined || RELEASES.some((each) => buildName(each) === version);
+/** Version 0.1.0 neither announces nor grants a restart, and reports no versions. */
+function lacksRestarts(version: string | undefined): boolean {
+  return version === undefined || predates(version, "0.2.0");
 }
 
 /** Calls `restart`, which switches daemons to the build `next`, with HA disarmed if need be. */

@@ -1,5 +1,5 @@
 /** Edits the health checks in `ha/checks.cfg`. Pure. @module */
-import { buildName, RELEASES } from "../../base/build/build.ts";
+import { predates } from "../../base/build/build.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { spelledIn } from "../../base/text/node_names.ts";
 import { askMeant } from "../../base/text/resource_names.ts";
@@ -114,10 +114,9 @@ function changed(old: Section, properties: CheckProperties): Section {
   throw new ProblemError("ha.bad-check", `check "${old.id}": ${fault}`);
 }
 
-/** A released daemon runs no checks, and as the manager it ignores the results of the others. */
+/** Version 0.1.0 runs no checks, and as the manager it ignores the results of the others. */
 function mustRunChecks({ status }: CheckGround): void {
-  const released = RELEASES.map(buildName);
-  const old = status.nodes.find(({ version = "" }) => released.includes(version));
+  const old = status.nodes.find(({ version }) => predates(version, "0.2.0"));
   if (old === undefined) return;
   throw new ProblemError("ha.checks-unsupported", `"${old.name}" runs pentad ${old.version}`);
 }

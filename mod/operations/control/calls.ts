@@ -1,5 +1,5 @@
 /** What one member may ask of another about the resources there. Pure. @module */
-import { buildName, RELEASES } from "../../base/build/build.ts";
+import { predates } from "../../base/build/build.ts";
 import { bool, type Infer, list, option, struct, text } from "../../base/codec/schema.ts";
 import { u32, union } from "../../base/codec/schema.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -32,8 +32,8 @@ export const MEMBER_CALL = union({
 export type MemberCall = Infer<typeof MEMBER_CALL>;
 
 /** True for a node whose version would not answer. */
-export function isTooOld({ version = "" }: Pick<NodeStatus, "version">): boolean {
-  return RELEASES.map(buildName).includes(version);
+export function isTooOld({ version }: Pick<NodeStatus, "version">): boolean {
+  return predates(version, "0.2.0");
 }
 
 /** Throws if a node is not a member, or runs a version that would not answer. */

@@ -1,5 +1,5 @@
 /** Refuses hooks that some member would silently ignore. Pure. @module */
-import { buildName, RELEASES } from "../../base/build/build.ts";
+import { predates } from "../../base/build/build.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { readResources, RESOURCES_FILE } from "../../ha/mod.ts";
 import type { NodeStatus } from "../../node/view.ts";
@@ -7,14 +7,13 @@ import type { NodeStatus } from "../../node/view.ts";
 /** Returns the text of a file in the tree. */
 type Texts = (path: string) => string;
 
-/** Throws if a change gives a resource its first hook while a member runs a released version. */
+/** Throws if a change gives a resource its first hook while a member runs version 0.1.0. */
 export function checkHooks(
   { before, after }: { readonly before: Texts; readonly after: Texts },
   members: () => readonly Pick<NodeStatus, "name" | "version">[],
 ): void {
   if (!/on_st(art|op)\s/i.test(after(RESOURCES_FILE))) return;
-  const released = RELEASES.map(buildName);
-  const node = members().find(({ version = "" }) => released.includes(version));
+  const node = members().find(({ version }) => predates(version, "0.2.0"));
   if (node === undefined) return;
   const [added] = withHooks(after).difference(withHooks(before));
   if (added === undefined) return;

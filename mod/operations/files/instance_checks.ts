@@ -1,5 +1,5 @@
 /** Refuses instances and rules that would not work as they are written. Pure. @module */
-import { buildName, RELEASES } from "../../base/build/build.ts";
+import { predates } from "../../base/build/build.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { tiedIn } from "../../ha/instances/tied.ts";
 import { readResources, readRules, RESOURCES_FILE, RuleBook, RULES_FILE } from "../../ha/mod.ts";
@@ -25,8 +25,7 @@ export function checkInstances(
   const tied = now.tied.find(({ id }) => !old.tied.some((each) => each.id === id));
   if (tied !== undefined) throw new ProblemError("ha.rule-conflict", tied.why);
   const [added] = now.users.difference(old.users);
-  const released = RELEASES.map(buildName);
-  const node = nodes.find(({ version = "" }) => released.includes(version));
+  const node = nodes.find(({ version }) => predates(version, "0.2.0"));
   if (added === undefined || node === undefined) return;
   const why = `"${node.name}" runs pentad ${node.version}, which would ignore ${added}`;
   throw new ProblemError("ha.instances-unsupported", why);

@@ -69,7 +69,7 @@ Deno.test("ha check refuses what would not work, and writes nothing", async () =
     assert.equal(node.text(FILE), text);
     node.put("ha/checks.good", text);
     node.put(FILE, "");
-    setNode(node, "nodeB", { version: "0.2.0" });
+    setNode(node, "nodeB", { version: "0.2.0+7b807da8" });
     refused(await run(link), "ha.bad-file", /check "port" stays in force/);
     done(await run("ha check remove port"));
     assert.match(node.text(FILE), /^#/);

@@ -97,7 +97,7 @@ Deno.test("a change is refused if it ties instances, or if a released member wou
   const code = (code: string) => (error: { problem: { code: string } }) =>
     error.problem.code === code;
   assert.throws(check([SINGLES, GROUP], [MIXED, GROUP], "0.2.0"), code("ha.rule-conflict"));
-  check([SINGLES, ""], [MIXED, section(FOLLOWS)], "0.2.0")();
+  check([SINGLES, ""], [MIXED, section(FOLLOWS)], "0.2.0+7b807da8")();
   for (const version of ["0.1.0+dbb31b94", "0.1.0+1da4955c"]) {
     const unsupported = code("ha.instances-unsupported");
     assert.throws(check([SINGLES, ""], [MIXED, ""], version), unsupported);
