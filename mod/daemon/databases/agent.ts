@@ -21,6 +21,10 @@ import { smallText } from "../../host/linux/fs/files.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { maskSecrets } from "../../base/text/secrets.ts";
 import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
+import { readProcFile, UNREAD } from "../../host/linux/process/proc_file.ts";
+import { outputOf } from "../../host/linux/system/command.ts";
+import { canUseUnits, startServerUnit } from "./unit/server_unit.ts";
+import type { ServerCommand } from "./unit/unit_text.ts";
 
 /** Prefix of the line in which an agent reports why it failed. */
 const REASON = "ocf-exit-reason:";
@@ -36,6 +40,10 @@ const LOG_BYTES_MAX = 1024 * 1024;
 const INTO_LOG = `${AS_ORDINARY}; exec >>"$0" 2>&1; ` +
   `echo "${BEGINS}$OCF_RESKEY_CRM_meta_name"; exec "$@"`;
 
+/** Runs a server as the user `$1` and the group `$2`, with the log `$0`, and prints its ID. */
+const DETACH = `${AS_ORDINARY}; user=$1 group=\${2:-$(id -g "$1")}; shift 2
+setsid setpriv --reuid "$user" --regid "$group" --init-groups -- "$@" >>"$0" 2>&1 & echo $!`;
+
 export interface DatabaseAgentParts {
   readonly id: ResourceId;
   readonly action: OcfAction;
@@ -49,6 +57,8 @@ export interface DatabaseAgentParts {
 
 export class DatabaseAgent {
   readonly parts: DatabaseAgentParts;
+  /** The process that {@link startServer} has started last. */
+  #started = 0;
 
   constructor(parts: DatabaseAgentParts) {
     this.parts = parts;
@@ -105,6 +115,30 @@ export class DatabaseAgent {
   async launch(command: readonly string[], limitMs: Millis, reason: RegExp): Promise<void> {
     const status = await this.#run(command, { operation: "start", limitMs, writer: null });
     if (status !== 0) throw new Error(`Its server does not start: ${this.lastLine(reason)}`);
+  }
+
+  /** Starts the server, whose output goes to the log. Does not wait until it is ready. */
+  async startServer(server: ServerCommand): Promise<void> {
+    const { id, log, places } = this.parts;
+    boundLog(log);
+    inMemory(log, (path) => Deno.writeTextFileSync(path, `${BEGINS}start\n`, { append: true }));
+    if (canUseUnits()) {
+      this.#started = await startServerUnit(id.slice(id.indexOf(":") + 1), server, log);
+      return;
+    }
+    const { command, user, group = "", environment } = server;
+    const { out } = await outputOf(["sh", "-c", DETACH, log, user, group, ...command], {
+      env: { PATH: places.path, ...environment },
+      clearEnv: true,
+      cwd: "/",
+    });
+    this.#started = Number(out);
+  }
+
+  /** False once the process of {@link startServer} has exited. */
+  async isServerStarted(): Promise<boolean> {
+    const stat = await readProcFile(`/proc/${this.#started}/stat`);
+    return stat === UNREAD || (stat !== null && !/\) [ZX] /.test(stat));
   }
 
   /** Returns the last line since the last operation that matches, from the match; empty if none. */
