@@ -10,6 +10,7 @@ export type { OcfAction } from "./agents/action.ts";
 export {
   DATABASE_ANSWERS,
   DATABASE_EVENTS,
+  DATABASE_MONITOR,
   type DatabaseEvent,
 } from "./agents/ocf/database_events.ts";
 export { readNote } from "./agents/agent_driver.ts";

@@ -104,3 +104,4 @@ export {
   WRITE_EXCLUSIVE_REGISTRANTS,
 } from "./reservation_keys.ts";
 export { REOPEN_BEATS } from "./disk/enrol.ts";
+export { FollowerProgress } from "./databases/progress.ts";

@@ -10,10 +10,17 @@ import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../ha/mod.ts";
-import { nextOfWriter, refusalByRecord, withSent, type WriterStep } from "../../storage/mod.ts";
-import { ServerRestarts } from "../control/server_restarts.ts";
+import {
+  FollowerProgress,
+  nextOfWriter,
+  refusalByRecord,
+  withSent,
+  type WriterStep,
+} from "../../storage/mod.ts";
+import { serverProcess, ServerRestarts } from "../control/server_restarts.ts";
 import { claimWriter } from "./claim.ts";
 import { FollowerWork } from "./follower.ts";
+import { ServerMonitor } from "./monitor.ts";
 import {
   type DatabaseParts,
   type DatabaseQuestion,
@@ -43,7 +50,11 @@ const POSITION_MS: Millis = 300_000;
 
 export class DatabaseKeeper {
   readonly restarts = new ServerRestarts();
+  readonly monitor = new ServerMonitor();
   readonly #parts: DatabaseParts;
+  readonly #progress = new FollowerProgress();
+  /** The instance that was last worked on; its server may hold connections. */
+  #local: LocalDatabase | null = null;
   readonly #follower: FollowerWork;
   #work: Promise<void> | null = null;
   /** Set if {@link work} was called during the work in progress, which may have missed the cause. */
@@ -81,6 +92,8 @@ export class DatabaseKeeper {
     while (this.#again !== null && this.#work === null && !this.#isClosed) {
       const next = this.#again;
       this.#again = null;
+      if (next !== this.#local) this.#local?.server.close?.();
+      this.#local = next;
       this.#work = this.#goOn(next).finally(() => this.#work = null);
       await this.#work;
     }
@@ -89,6 +102,7 @@ export class DatabaseKeeper {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#work?.catch(() => {});
+    this.#local?.server.close?.();
   }
 
   /**
@@ -167,8 +181,22 @@ export class DatabaseKeeper {
         await this.restarts.onDemoted(local);
         return "yes";
       case "find":
-        this.#isInCharge = (await local.server.look()).role === "writer";
+        this.#isInCharge = await this.#findWriter(local);
         return this.#isInCharge ? "yes" : "no";
+    }
+  }
+
+  /** A server that refuses pentad's login is the writer if the record names this very process. */
+  async #findWriter(local: LocalDatabase): Promise<boolean> {
+    try {
+      return (await this.monitor.look(local)).role === "writer";
+    } catch (error) {
+      const { self, read } = this.#parts;
+      const [found, { database }] = [await serverProcess(local.agent), read()];
+      const isRecorded = database?.writer === self && found !== null &&
+        notesOf(database, self).proven === found.run;
+      if (isRecorded && await local.server.answers?.()) return true;
+      throw error;
     }
   }
 
@@ -184,7 +212,7 @@ export class DatabaseKeeper {
   /** Records the promotion, and returns once the writer no longer waits for absent followers. */
   async #begin(local: LocalDatabase): Promise<boolean> {
     for (;;) {
-      const instance = await local.server.look();
+      const instance = await this.monitor.look(local);
       const { database, version } = this.#parts.read();
       if (instance.role !== "writer") throw new Error("The server has stopped");
       if (database === null || this.#isClosed) return false;
@@ -269,7 +297,7 @@ export class DatabaseKeeper {
         this.#isDemoted = false;
         await local.server.prepare(false);
       }
-      const instance = await local.server.look();
+      const instance = await this.monitor.look(local);
       const isWriter = instance.role === "writer";
       // The server was already running when its resource was added, or the record was replaced.
       if (isWriter && database.writer === null && this.#isInCharge) return await this.#claim(local);
@@ -336,6 +364,11 @@ export class DatabaseKeeper {
 
   #nextOfWriter(database: ReplicatedDatabase, instance: Instance): WriterStep | null {
     const { self, isAlive } = this.#parts;
+    const { epoch, index } = instance.position ?? UNMARKED;
+    const followers = this.#progress.selectResponsive(
+      { at: performance.now(), epoch, index, followers: instance.followers },
+      Object.keys(database.current),
+    );
     return nextOfWriter(database, {
       ...instance,
       self,
@@ -344,7 +377,7 @@ export class DatabaseKeeper {
       isPositionDue: performance.now() - this.#storedAt >= POSITION_MS,
       isUncertain: this.#isUncertain,
       runs: this.#runs,
-      followers: new Map([...instance.followers].filter(([node]) => isAlive(node))),
+      followers: new Map([...followers].filter(([node]) => isAlive(node))),
     });
   }
 

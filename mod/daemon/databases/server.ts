@@ -1,5 +1,6 @@
 /** What the daemon needs from the server of a replicated database on this host. @module */
 import type { Position } from "../../base/cluster/database_lineage.ts";
+import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Engine, ENGINES } from "../../ha/mod.ts";
 import { capacity } from "../../host/ffi/statvfs.ts";
@@ -62,6 +63,19 @@ export interface DatabaseServer {
   readonly isSynchronous: boolean;
   /** Returns the instance's current state. Throws if the server is running but does not respond. */
   look(): Promise<Instance>;
+  /** True if the server reacts to a connection, even with a refusal. Needs no login. */
+  answers?(): Promise<boolean>;
+  /**
+   * Returns what the running server needs besides its replicated data. It is called beside the other
+   * methods, and must not hold them up.
+   */
+  inspect?(role: "writer" | "follower"): Promise<readonly Requirement[]>;
+  /**
+   * Throws if the server would not start with its configuration as it is now. Changes nothing.
+   */
+  checkConfig?(): Promise<void>;
+  /** Ends pentad's connections. The server keeps running. */
+  close?(): void;
   /** Returns why the instance cannot take part in replication, with the remedy; null if it can. */
   fault(isFirst: boolean): Promise<string | null>;
   /**

@@ -24,6 +24,7 @@ import type { Settings } from "../../base/settings.ts";
 import {
   DATABASE_ANSWERS,
   DATABASE_EVENTS,
+  DATABASE_MONITOR,
   engineOf,
   fileText,
   type OcfAction,
@@ -110,6 +111,7 @@ export class ReplicatedDatabases {
   ask([word, name = ""]: readonly string[], limitMs: Millis): Promise<number | null> {
     const event = DATABASE_EVENTS.find((each) => each === word);
     const kept = this.#kept.get(name);
+    if (word === DATABASE_MONITOR && kept !== undefined) return this.#monitor(name, kept, limitMs);
     if (event === undefined || kept === undefined) {
       const { database, version } = this.#read(name);
       const isElsewhere = database === null ? version === 0 : !(this.#self in database.checks);
@@ -118,6 +120,16 @@ export class ReplicatedDatabases {
     const answer = kept.questions.ask(event, limitMs);
     this.#work(name);
     return answer;
+  }
+
+  async #monitor(name: string, kept: Kept, limitMs: Millis): Promise<number> {
+    const { failed, silent } = DATABASE_ANSWERS;
+    const local = this.#local(name, kept);
+    if (local === null) return failed;
+    const { promise, resolve } = Promise.withResolvers<number>();
+    const timer = setTimeout(() => resolve(silent), limitMs);
+    kept.keeper.monitor.check(local).then(resolve, () => resolve(failed));
+    return await promise.finally(() => clearTimeout(timer));
   }
 
   /** Returns this host's instance of a database; null if it has none. */

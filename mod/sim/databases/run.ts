@@ -15,7 +15,7 @@ import {
 import { decodeText } from "../../base/codec/bytes.ts";
 import { resourceId } from "../../base/id.ts";
 import type { Millis } from "../../base/time.ts";
-import { DATABASE_EVENTS, ENGINES } from "../../ha/mod.ts";
+import { DATABASE_ANSWERS, DATABASE_EVENTS, DATABASE_MONITOR, ENGINES } from "../../ha/mod.ts";
 import type { Fact, MemberState } from "../../streams.ts";
 import { Admin, RULES_FILE } from "../admin.ts";
 import { Checks, type Violation } from "../checks.ts";
@@ -31,8 +31,6 @@ import { DATABASE, type Server, SimServers } from "./servers.ts";
 const ID = databaseResource(DATABASE);
 const COMPANIONS = { address: resourceId("ip:10.9.0.1"), program: resourceId("exec:program") };
 const PROMOTE_MS: Range = [5, 200];
-/** The exit statuses of an agent's `monitor`. */
-const MONITOR = { writer: 8, follower: 0, down: 7 } as const;
 const LIVENESS_MS: Millis = 90_000;
 const LOOK_MS: Millis = 500;
 
@@ -173,6 +171,11 @@ class DatabaseRun {
     const { processes } = this.#cluster.node(server.at).host;
     const prng = world.prng(`agent ${server.name}`);
     const ask: Program = ([word], answer) => {
+      if (word === DATABASE_MONITOR) {
+        const { yes, no } = DATABASE_ANSWERS;
+        world.after(draw(prng, PROMOTE_MS), () => answer(server.role === "writer" ? yes : no));
+        return () => {};
+      }
       const event = DATABASE_EVENTS.find((each) => each === word) ?? "find";
       const question = { event, answer };
       questions.add(question);
@@ -180,10 +183,9 @@ class DatabaseRun {
       if (trap?.during === event) this.#linger(server.at, trap);
       return () => questions.delete(question);
     };
-    const agent: Program = (words, done) => {
+    const agent: Program = (_words, done) => {
       const proc = processes.get(ID);
       world.after(draw(prng, PROMOTE_MS), () => {
-        if (words.at(-1) === "monitor") return done(MONITOR[server.role]);
         if (proc !== null && processes.get(ID) === proc) server.promote();
         done(server.role === "writer" ? 0 : 1);
       });

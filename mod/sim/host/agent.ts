@@ -38,7 +38,6 @@ const UNSURE = "/Unsure";
 /** Exit statuses of OCF agents. */
 const CONFIGURED = 6;
 const NOT_RUNNING = 7;
-const PROMOTED = 8;
 /** The container engine's output for the containers of a running resource. */
 const CONTAINERS = JSON.stringify([{ Name: "simulated", State: { Running: true } }]);
 
@@ -65,7 +64,8 @@ export function answerOf(
   if (program === "lxc-info") return ended(0, proc === null ? "STOPPED" : "RUNNING");
   if (program === DATABASE_COMMAND) {
     // Every simulated instance is current, but only the one with the resource is the writer.
-    const isFollower = action === "find" && proc === null;
+    if (action === "monitor" && proc?.sick) return ended(DATABASE_ANSWERS.silent);
+    const isFollower = ["find", "monitor"].includes(action) && proc === null;
     return ended(isFollower ? DATABASE_ANSWERS.no : DATABASE_ANSWERS.yes);
   }
   if (command.join() === roleOf(command.at(-1) ?? "").join()) {
@@ -85,7 +85,7 @@ export function answerOf(
   if (program.endsWith(UNSURE)) return ended(1, "the server is not responding");
   if (proc === null) return ended(NOT_RUNNING);
   if (proc.sick !== null) return ended(1, proc.sick);
-  return ended(environment.OCF_RESKEY_CRM_meta_promotable === "true" ? PROMOTED : 0);
+  return ended(0);
 }
 
 /** A host's IP addresses, as one daemon sees them. A probe never finds a holder. */

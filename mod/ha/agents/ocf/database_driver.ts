@@ -27,15 +27,9 @@ import {
   unchecked,
   undoHeld,
 } from "../agent_driver.ts";
-import { DATABASE_ANSWERS, type DatabaseEvent } from "./database_events.ts";
-import { type Failure, failureOf, healthOf } from "./ocf.ts";
-import {
-  agentCommand,
-  type Engine,
-  killCommand,
-  promotableEnvironment,
-  promoteCommand,
-} from "./promotable.ts";
+import { DATABASE_ANSWERS, DATABASE_MONITOR, type DatabaseEvent } from "./database_events.ts";
+import { type Failure, failureOf } from "./ocf.ts";
+import { type Engine, killCommand, promotableEnvironment, promoteCommand } from "./promotable.ts";
 
 /**
  * How long to wait for permission to become the writer. A database server may have a long log to
@@ -47,11 +41,6 @@ const HAND_OVER_MS: Millis = 60_000;
 const FLUSH_MS: Millis = 60_000;
 const FIND_MS: Millis = 20_000;
 const KILL_MS: Millis = 10_000;
-
-/** Monitor exit statuses that mean that the instance is the writer. */
-const PROMOTED: readonly (number | null)[] = [8, 191];
-/** Exit statuses that mean that the instance is a follower or is not running. */
-const NOT_PROMOTED: readonly (number | null)[] = [0, 7, 9, 190];
 
 type Spec = StartSpec<OcfAction>;
 
@@ -111,17 +100,13 @@ export class DatabaseDriver {
     spec: MonitorSpec<OcfAction> & { readonly timeoutMs: Millis },
     done: (health: ProcessHealth) => void,
   ): void {
-    const { id, action, timeoutMs } = spec;
-    const { places } = this.#processes;
-    this.#processes.operate({
-      ...{ id, timeoutMs, role: "look", output: "all" },
-      command: agentCommand(action, places, "monitor"),
-      environment: promotableEnvironment({ ...spec, operation: "monitor", writer: null }, places),
-    }, (result) => {
-      const { status, failure } = result;
-      if (failure?.unstarted) return done(unchecked(`cannot run here: ${failure.why}`));
-      if (PROMOTED.includes(status)) return done({ state: "running" });
-      done(NOT_PROMOTED.includes(status) ? { state: "stopped" } : healthOf(result));
+    this.#ask(DATABASE_MONITOR, spec, spec.timeoutMs, ({ status, failure }) => {
+      const { yes, no, silent } = DATABASE_ANSWERS;
+      if (status === yes) return done({ state: "running" });
+      if (status === no) return done({ state: "stopped" });
+      const isSilent = status === silent || (status === null && !failure?.unstarted);
+      if (isSilent) return done({ state: "failed", ...once("its server does not answer") });
+      done(unchecked("cannot examine the server"));
     });
   }
 
@@ -135,8 +120,8 @@ export class DatabaseDriver {
   }
 
   #ask(
-    event: DatabaseEvent,
-    { id }: Spec,
+    event: DatabaseEvent | typeof DATABASE_MONITOR,
+    { id }: Pick<Spec, "id">,
     timeoutMs: Millis,
     done: (result: OperationResult) => void,
   ): void {

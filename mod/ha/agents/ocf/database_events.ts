@@ -17,5 +17,8 @@ export const DATABASE_EVENTS = [
 ] as const;
 export type DatabaseEvent = typeof DATABASE_EVENTS[number];
 
+/** Asks whether the instance is still the writer. The answer does not wait for other requests. */
+export const DATABASE_MONITOR = "monitor";
+
 /** The exit statuses with which the daemon replies to the database driver's requests. */
-export const DATABASE_ANSWERS = { yes: 0, no: 6, failed: 1, noInstance: 5 } as const;
+export const DATABASE_ANSWERS = { yes: 0, no: 6, failed: 1, noInstance: 5, silent: 4 } as const;

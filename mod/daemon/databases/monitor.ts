@@ -1,0 +1,40 @@
+/**
+ * Tells the resource's driver whether this host's server is still the writer. It needs neither a
+ * login nor the keeper, which may be busy for minutes.
+ *
+ * @module
+ */
+import type { Millis } from "../../base/time.ts";
+import { DATABASE_ANSWERS } from "../../ha/mod.ts";
+import { serverProcess } from "../control/server_restarts.ts";
+import type { LocalDatabase } from "./parts.ts";
+import type { Instance } from "./server.ts";
+
+/** A server that has answered the keeper this recently is not asked again. */
+const FRESH_MS: Millis = 5000;
+
+export class ServerMonitor {
+  #last: { readonly instance: Instance; readonly at: number } | null = null;
+
+  /** What the keeper last saw; null before its first look. */
+  get instance(): Instance | null {
+    return this.#last?.instance ?? null;
+  }
+
+  /** Looks at the server for the keeper, and remembers the result. */
+  async look({ server }: LocalDatabase): Promise<Instance> {
+    const instance = await server.look();
+    this.#last = { instance, at: performance.now() };
+    return instance;
+  }
+
+  /** Returns the driver's answer. A server that refuses pentad's login is alive. */
+  async check({ server, agent }: LocalDatabase): Promise<number> {
+    const { yes, no, silent } = DATABASE_ANSWERS;
+    if (await serverProcess(agent) === null) return no;
+    const last = this.#last;
+    if (last !== null && last.instance.role !== "writer") return no;
+    if (last !== null && performance.now() - last.at < FRESH_MS) return yes;
+    return await server.answers?.() ?? true ? yes : silent;
+  }
+}
