@@ -6,6 +6,7 @@
  * @module
  */
 import * as z from "zod";
+import { FINDING_KINDS } from "../base/requirements/record.ts";
 import { CHECK_RESULT } from "./checks/result.ts";
 import { VERIFIED_PARTS } from "../base/cluster/verify_report.ts";
 import type { StoryLine } from "../ha/mod.ts";
@@ -359,6 +360,14 @@ function copyFields() {
       since: z.string(),
       kept_apart: z.array(z.string()),
       refusals: z.array(z.strictObject({ node: z.string(), why: z.string() })).optional(),
+      findings: z.array(z.strictObject({
+        kind: z.enum(FINDING_KINDS),
+        key: z.string(),
+        what: z.string(),
+        remedy: z.string(),
+        node: z.string().nullable(),
+        waived: z.boolean(),
+      })).optional().meta({ description: "What a move would lose, or a node lacks" }),
       faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
     })).optional().meta({
       description: "Replicated databases, each with its writer and the nodes that have every " +

@@ -27,8 +27,25 @@ export function warningsOfDatabases(
 ): Warning[] {
   return databases.flatMap((database) => {
     const refusals = ofRefusals(database);
-    return [...refusals.length > 0 ? refusals : ofLast(database), ...ofFaults(database)];
+    return [
+      ...refusals.length > 0 ? refusals : ofLast(database),
+      ...ofFaults(database),
+      ...warnOfFindings(database),
+    ];
   });
+}
+
+/** The findings that endanger a takeover are part of the verdict, which has a warning of its own. */
+function warnOfFindings({ name, writer, faults, findings = [] }: DatabaseStatus): Warning[] {
+  return findings.filter(({ kind, node, waived }) => {
+    if (waived || faults.some((fault) => fault.node === node)) return false;
+    return kind === "advice" || kind === "doubt" || (node !== null && node === writer);
+  }).map(({ what, remedy }) => ({
+    grade: "warn",
+    code: "storage.database-finding",
+    what: `database ${name}: ${what}`,
+    fix: remedy,
+  }));
 }
 
 /** Returns warnings for data that is not what the record says, naming the copies that are left. */

@@ -7,6 +7,7 @@
 import { type NodeId, nodeId, type ResourceId } from "../base/id.ts";
 import { formatMillis, type Millis } from "../base/time.ts";
 import type { Gap, HaView, Surroundings, Verdict } from "../ha/mod.ts";
+import { findRequirementGap } from "./findings.ts";
 import type { NodeStatus, Overview, ResourceStatus } from "./view.ts";
 import { isThere, THIRD_VOTE, votesWithout } from "./votes.ts";
 
@@ -36,7 +37,8 @@ export function groundsOf(ha: HaView, overview: Overview): string | null {
   const { lossOf, leaseGap } = surroundingsOf(overview, ha.fenceDevices);
   const hosts = overview.nodes.map(({ id }) => nodeId(id))
     .map((id) => [lossOf(id, false), lossOf(id, true), leaseGap(id)]);
-  return JSON.stringify([whyBlind(overview), overview.failed_boot_tests, hosts]);
+  const findings = overview.databases?.map((database) => database.findings);
+  return JSON.stringify([whyBlind(overview), overview.failed_boot_tests, findings, hosts]);
 }
 
 /** For each guest, the age of its oldest replica in seconds: a takeover may choose any. */
@@ -95,7 +97,8 @@ export function surroundingsOf(overview: Overview, devices: HaView["fenceDevices
       return leases.get(host) ?? null;
     },
     copyGap: (id, node, outageMs) =>
-      snapshotGap(overview, { id, node, outageMs }) ?? bootGap(overview, id, node),
+      snapshotGap(overview, { id, node, outageMs }) ?? bootGap(overview, id, node) ??
+        findRequirementGap(overview, id, node),
   };
 }
 

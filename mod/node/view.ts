@@ -6,6 +6,7 @@
  */
 import type { OwnProofAhead, ProofAhead } from "../base/cluster/death_outlook.ts";
 import type { ProblemCode } from "../base/problem/problem.ts";
+import type { ServiceFinding } from "../base/requirements/record.ts";
 import type { Verdict } from "../ha/mod.ts";
 import type { StreamName } from "../streams.ts";
 
@@ -225,6 +226,8 @@ export interface DatabaseStatus {
   readonly kept_apart: readonly string[];
   /** Why the data on a node was refused as the writer's, or was set aside. */
   readonly refusals?: readonly { readonly node: string; readonly why: string }[] | undefined;
+  /** What the standing inspection has found; absent if nothing. */
+  readonly findings?: readonly ServiceFinding[] | undefined;
   /** Errors that prevent nodes from running their instances. */
   readonly faults: readonly { readonly node: string; readonly why: string }[];
 }

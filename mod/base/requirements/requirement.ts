@@ -15,8 +15,8 @@ export type Requirement =
   /** A file or directory that the standby needs too. */
   | { readonly kind: "file"; readonly path: string; readonly usedBy: string }
   | { readonly kind: "locale"; readonly name: string; readonly usedBy: string }
-  /** The server's program, in the version that the next start would run. */
-  | { readonly kind: "program"; readonly path: string; readonly version: string }
+  /** The package of the server's program, in the version that the next start would run. */
+  | { readonly kind: "package"; readonly name: string; readonly version: string }
   /** State that a move would lose. The service is not protected, unless its owner waives this. */
   | Finding & { readonly kind: "unreplicated" }
   /** Worth a warning, but no danger to a takeover. */

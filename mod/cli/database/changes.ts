@@ -64,6 +64,15 @@ export async function chooseInstance(
   await runOperation(cli, { method: "POST", path: `${addressOf(name)}/${verb}`, input, dryRun });
 }
 
+export async function waiveFinding(
+  cli: Cli,
+  { name, key }: { readonly name: string; readonly key: string },
+  { revoke, dryRun }: DryRun & { readonly revoke?: true | undefined },
+): Promise<void> {
+  const input = { key, revoke };
+  await runOperation(cli, { method: "POST", path: `${addressOf(name)}/waive`, input, dryRun });
+}
+
 export async function removeDatabase(cli: Cli, name: string, { dryRun }: DryRun): Promise<void> {
   await runOperation(cli, { method: "DELETE", path: addressOf(name), dryRun });
 }

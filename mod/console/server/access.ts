@@ -83,6 +83,7 @@ const CHANGE = `
   POST /v1/databases/{name}/switchover
   POST /v1/databases/{name}/use
   POST /v1/databases/{name}/overwrite
+  POST /v1/databases/{name}/waive
   POST /v1/drills/kill
   POST /v1/drills/cut
   POST /v1/drills/hang

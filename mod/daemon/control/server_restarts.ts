@@ -59,6 +59,7 @@ export class ServerRestarts {
       if (run === asked.run) {
         // Without a writer to follow, this server may hold the only copy that can take over.
         if (!isFollowing) throw new Error("It is not following a writer");
+        await local.server.checkConfig?.();
         await stop(local);
         await local.server.prepare(false);
       }

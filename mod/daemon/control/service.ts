@@ -17,6 +17,7 @@ import { runBounded } from "../../host/linux/system/command.ts";
 import { LOG_LINES_MAX, type MemberCall } from "../../operations/control/calls.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
 import type { Answer, Request, Tag } from "../../streams.ts";
+import { reasonOf } from "../databases/parts.ts";
 import type { ReplicatedDatabases } from "../databases/service.ts";
 import type { NodeRequests } from "../requests.ts";
 import { logCommand, type LogRange } from "./log_commands.ts";
@@ -108,6 +109,10 @@ export class ResourceControl {
 
   async #restart(ids: readonly ResourceId[], key: string): Promise<Answer> {
     const writers = ids.filter((id) => this.#instanceOf(id) !== null);
+    for (const id of writers) {
+      const why = await this.#checkRestart(id);
+      if (why !== null) return { outcome: "failed", text: `${id} would not start again: ${why}` };
+    }
     // As before a planned move, the slow part of the shutdown is done while the server still serves.
     await Promise.all(
       writers.map((id) => this.#parts.databases.ask(["flush", nameIn(id)], KEEPER_MS)),
@@ -116,6 +121,12 @@ export class ResourceControl {
     if (answer.outcome !== "done") return answer;
     for (const id of writers) this.#instanceOf(id)?.restarts.ofWriter();
     return answer;
+  }
+
+  async #checkRestart(id: ResourceId): Promise<string | null> {
+    const local = this.#instanceOf(id)?.local;
+    if (local === undefined) return null;
+    return await local.server.checkConfig?.().catch((error) => reasonOf(error, local)) ?? null;
   }
 
   async #restartFollower(id: ResourceId, run: string): Promise<Answer> {

@@ -18,6 +18,16 @@ import {
   type ReplicatedDatabase,
   sharedConfigPath,
 } from "../../base/cluster/replicated_database.ts";
+import { equalBytes } from "../../base/codec/bytes.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import {
+  NO_REQUIREMENTS,
+  parseRequirements,
+  printRequirements,
+  REQUIREMENTS_FOLDER,
+  requirementsPath,
+  type RequirementsRecord,
+} from "../../base/requirements/record.ts";
 import { CONFIG_BACKUPS } from "../../base/shell/database_functions.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Settings } from "../../base/settings.ts";
@@ -39,10 +49,12 @@ import type { Fact } from "../../streams.ts";
 import type { ServerRestarts } from "../control/server_restarts.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
 import { Peers } from "../copies/peers.ts";
-import { replaceFile, type TreeParts } from "../members/edit_tree_file.ts";
+import { editFile, replaceFile, type TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import type { DatabaseStatus } from "../../node/view.ts";
+import { Packages } from "../requirements/packages.ts";
 import { DatabaseAgent } from "./agent.ts";
+import { DatabaseInspector } from "./inspector.ts";
 import { DatabaseKeeper } from "./keeper.ts";
 import { MariaDb } from "./mariadb/server.ts";
 import type { DatabaseParts, LocalDatabase } from "./parts.ts";
@@ -65,6 +77,7 @@ export interface DatabasesParts extends TreeParts {
 
 interface Kept {
   readonly keeper: DatabaseKeeper;
+  readonly inspector: DatabaseInspector;
   readonly questions: Questions;
   /**
    * The local server and OCF agent, with the serialized resource definition that they were built
@@ -77,6 +90,7 @@ export class ReplicatedDatabases {
   readonly #parts: DatabasesParts;
   readonly #folder: string;
   readonly #kept = new Map<string, Kept>();
+  readonly #packages = new Packages();
   readonly #peers: Peers;
   readonly #faults: RepeatedFaults;
   /** The most recently read resource definitions, with the versions of their files. */
@@ -96,7 +110,9 @@ export class ReplicatedDatabases {
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     this.#peers.onFact(fact);
-    if (fact.fact !== "config.applied" || !touches(fact, DATABASES_FOLDER)) return;
+    if (fact.fact !== "config.applied") return;
+    if (touches(fact, REQUIREMENTS_FOLDER)) this.#kept.forEach(({ inspector }) => inspector.wake());
+    if (!touches(fact, DATABASES_FOLDER)) return;
     const changed = fact.whole
       ? this.#parts.runtime.node.config.list(DATABASES_FOLDER) ?? []
       : fact.changes;
@@ -145,7 +161,8 @@ export class ReplicatedDatabases {
     return entries.flatMap(({ path }) => {
       const name = databaseAt(path);
       const database = name === null ? null : this.#read(name).database;
-      return name === null || database === null ? [] : [databaseStatus(name, database)];
+      if (name === null || database === null) return [];
+      return [databaseStatus(name, database, this.#readRequirements(name))];
     });
   }
 
@@ -169,14 +186,50 @@ export class ReplicatedDatabases {
     }
     const questions = new Questions();
     const keeper = new DatabaseKeeper(this.#partsOf(name, questions));
-    this.#kept.set(name, { keeper, questions, local: null });
+    const inspector = new DatabaseInspector({
+      name,
+      node: this.#self,
+      packages: this.#packages,
+      instance: () => keeper.monitor.instance,
+      read: () => this.#readRequirements(name),
+      update: (edit) => this.#updateRequirements(name, edit),
+    });
+    this.#kept.set(name, { keeper, inspector, questions, local: null });
     inMemory(this.#folder, (path) => Deno.mkdirSync(path, { recursive: true, mode: 0o700 }));
     this.#timer ??= setInterval(() => this.#kept.forEach((_, each) => this.#work(each)), TICK_MS);
   }
 
   #work(name: string): void {
     const kept = this.#kept.get(name);
-    kept?.keeper.work(this.#local(name, kept)).catch((error) => this.#faults.report(error));
+    if (kept === undefined) return;
+    const local = this.#local(name, kept);
+    kept.keeper.work(local).catch((error) => this.#faults.report(error));
+    if (local !== null) kept.inspector.tend(local).catch((error) => this.#faults.report(error));
+  }
+
+  #readRequirements(name: string): RequirementsRecord {
+    const bytes = this.#parts.runtime.node.config.read(requirementsPath(databaseResource(name)));
+    return parseRequirements(bytes) ?? NO_REQUIREMENTS;
+  }
+
+  async #updateRequirements(
+    name: string,
+    edit: (record: RequirementsRecord) => RequirementsRecord,
+  ): Promise<void> {
+    await editFile(this.#parts, {
+      path: requirementsPath(databaseResource(name)),
+      folder: REQUIREMENTS_FOLDER,
+      reason: `database ${name}: ${this.#self} has inspected its instance`,
+      edit: (bytes) => {
+        const record = parseRequirements(bytes);
+        if (record === null || !this.#kept.has(name)) return null;
+        const next = printRequirements(edit(record));
+        return equalBytes(next, printRequirements(record)) ? null : next;
+      },
+    }).catch((error) => {
+      // Without a majority nothing can be stored, and the next inspection tries again.
+      if (!(error instanceof ProblemError)) throw error;
+    });
   }
 
   /** Returns the server and agent of this host's instance; null if its resource is not defined. */

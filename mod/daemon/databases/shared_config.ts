@@ -133,7 +133,9 @@ export class SharedConfig implements LocalConfig {
   }
 
   async #store(own: Version): Promise<void> {
-    const { write, agent } = this.#parts;
+    const { write, agent, server } = this.#parts;
+    // A mistake must not reach the followers, or no node could start.
+    await server.checkConfig?.();
     const [digest, archive = ""] = (await this.#run(PACK)).split("\n");
     if (archive.length > ARCHIVE_MAX) throw new Error("It is too large; move some files elsewhere");
     const stored: Stored = { ...own, from: agent.parts.node, archive };

@@ -1,11 +1,14 @@
 /** Describes replicated databases for `pentad status`. @module */
 import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
+import { listFindings, NO_REQUIREMENTS } from "../../base/requirements/record.ts";
 import type { DatabaseStatus } from "../../node/view.ts";
 
 export function databaseStatus(
   name: string,
   { writer, current, at, rejected, checks, instances = {} }: ReplicatedDatabase,
+  requirements = NO_REQUIREMENTS,
 ): DatabaseStatus {
+  const findings = listFindings(requirements, Object.keys(checks));
   return {
     ...{ name, writer, nodes: Object.keys(checks).toSorted() },
     ...{ current: Object.keys(current).toSorted(), since: new Date(at).toISOString() },
@@ -13,5 +16,6 @@ export function databaseStatus(
     refusals: Object.entries(instances)
       .flatMap(([node, { refusal }]) => refusal ? [{ node, why: refusal }] : []),
     faults: Object.entries(checks).flatMap(([node, why]) => why ? [{ node, why }] : []),
+    ...(findings.length > 0 && { findings }),
   };
 }

@@ -25,6 +25,8 @@ export interface TreeParts {
  */
 export interface FileEdit {
   readonly path: string;
+  /** The file's folder, if the edit may have to create it. */
+  readonly folder?: string;
   readonly edit: (bytes: Uint8Array) => Uint8Array | null;
   readonly reason: string;
 }
@@ -32,14 +34,18 @@ export interface FileEdit {
 /** Edits a file in the configuration tree. Throws a ProblemError if it cannot be written. */
 export async function editFile(
   { runtime, member }: TreeParts,
-  { path, edit, reason }: FileEdit,
+  { path, folder, edit, reason }: FileEdit,
 ): Promise<void> {
   for (let tries = 1;; tries++) {
     const entry = member.entry(path);
     const data = edit(runtime.node.config.read(path) ?? new Uint8Array(0));
     if (data === null) return;
-    const operations = writeWhole(path, data, entry !== null);
+    const operations = [...writeWhole(path, data, entry !== null)];
     const expect = [{ path, version: entry?.version ?? 0 }];
+    if (folder !== undefined && member.entry(folder) === null) {
+      operations.unshift({ op: "mkdir", path: folder });
+      expect.push({ path: folder, version: 0 });
+    }
     const outcome = await member.change({ expect, operations, author: "root", reason });
     if (outcome.ok) return;
     const { code, why } = outcome.problem;

@@ -27,6 +27,12 @@ export const DATABASES: Explanations = {
     "the other nodes are down, or have not yet received all transactions",
     "bring those nodes back; they catch up automatically (check with pentad database list)",
   ],
+  "storage.database-finding": [
+    "the database keeps running, and pentad changes nothing by itself",
+    "an update, a setting or a difference between its nodes needs attention",
+    "do what the message says, or accept it with pentad database waive; pentad database list " +
+    "shows its key",
+  ],
   "storage.database-aside": [
     "the instance is stopped and its data is left untouched, because following the writer would " +
     "overwrite transactions that may have been confirmed",

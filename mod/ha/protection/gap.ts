@@ -13,7 +13,7 @@ export interface Gap {
   readonly remedy: string;
   /** Set if the takeover may well work, but this node cannot tell. */
   readonly isUnknown?: true;
-  /** Set if only a sudden loss of the host is affected, and a planned move would work. */
+  /** Set if the resource would still run after a planned move. */
   readonly isSudden?: true;
 }
 

@@ -7,6 +7,7 @@ import {
 } from "../../base/cluster/replicated_database.ts";
 import { isResourceId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { requirementsPath } from "../../base/requirements/record.ts";
 import {
   defineResource,
   dropOwnRule,
@@ -108,6 +109,7 @@ export function dropDatabase(cluster: Ground, name: string, hasAddress: boolean)
   dropResource(cluster, writer);
   cluster.files.remove(databasePath(name));
   cluster.files.remove(sharedConfigPath(name));
+  cluster.files.remove(requirementsPath(writer));
 }
 
 /** Throws unless a database can have its instances on these nodes. */

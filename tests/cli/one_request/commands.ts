@@ -213,6 +213,7 @@ export const CHANGES: readonly Change[] = [
   operation("database add", "shop --agent heartbeat:redis --on nodeA,nodeB --address 10.0.0.5/24"),
   operation("database use", "shop --on nodeB --accept-loss"),
   operation("database overwrite", "shop --on nodeB --accept-loss"),
+  operation("database waive", "shop unlogged:cache"),
   operation("database remove", "shop"),
   operation("protect", "nginx --data /var/www --yes", { prepare: withHostsInTurn }),
   operation("unprotect", "nginx --yes"),

@@ -39,6 +39,12 @@ function existing(node: FakeNode): void {
   );
 }
 
+function withFinding(node: FakeNode): void {
+  existing(node);
+  const finding = { kind: "unreplicated", key: "unlogged:cache", what: "lost", remedy: "log it" };
+  node.put("ha/requirements/ocf-shop", JSON.stringify({ version: 1, requirements: [finding] }));
+}
+
 const ON_B = { node: "nodeB", accept_loss: true };
 
 export const DATABASE_ROWS: readonly Row[] = [
@@ -59,6 +65,11 @@ export const DATABASE_ROWS: readonly Row[] = [
     kind: "database overwrite",
     request: ["POST", "/v1/databases/shop/overwrite", ON_B],
     prepare: existing,
+  },
+  {
+    kind: "database waive",
+    request: ["POST", "/v1/databases/shop/waive", { key: "unlogged:cache" }],
+    prepare: withFinding,
   },
   { kind: "database remove", request: ["DELETE", "/v1/databases/shop"], prepare: existing },
 ];

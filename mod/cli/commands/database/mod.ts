@@ -2,7 +2,12 @@
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../../cli.ts";
 import { DRY_RUN_HELP, IF_MISSING_HELP } from "../../client/operation.ts";
-import { addDatabase, chooseInstance, removeDatabase } from "../../database/changes.ts";
+import {
+  addDatabase,
+  chooseInstance,
+  removeDatabase,
+  waiveFinding,
+} from "../../database/changes.ts";
 
 export function databaseCommand(cli: Cli): CommandUnknownOpts {
   const add = new Command("add")
@@ -49,6 +54,13 @@ export function databaseCommand(cli: Cli): CommandUnknownOpts {
     .option("--accept-loss", "also discard data that pentad has set aside, and allow a new copy")
     .option("--dry-run", DRY_RUN_HELP)
     .action((name, options) => chooseInstance(cli, { name, verb: "overwrite" }, options));
+  const waive = new Command("waive")
+    .description("accept a finding, such as a table that a move would empty")
+    .argument("<name>")
+    .argument("<key>", "as database list shows it; KEY* means all that begin with KEY")
+    .option("--revoke", "let the finding count again")
+    .option("--dry-run", DRY_RUN_HELP)
+    .action((name, key, options) => waiveFinding(cli, { name, key }, options));
   const remove = new Command("remove")
     .description("stop managing a stopped database; all nodes keep their data")
     .argument("<name>")
@@ -56,6 +68,6 @@ export function databaseCommand(cli: Cli): CommandUnknownOpts {
     .action((name, options) => removeDatabase(cli, name, options));
   const command = new Command("database")
     .description("manage replicated databases: one node writes, and the others follow");
-  for (const each of [add, list, use, overwrite, remove]) command.addCommand(each);
+  for (const each of [add, list, use, overwrite, waive, remove]) command.addCommand(each);
   return command;
 }

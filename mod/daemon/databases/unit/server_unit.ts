@@ -14,6 +14,7 @@ import {
   writeDurably,
 } from "../../../host/linux/fs/off_thread.ts";
 import { readableText } from "../../../host/linux/fs/readable.ts";
+import { readProcFile } from "../../../host/linux/process/proc_file.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import { systemdRuns } from "../../../host/linux/system/systemd.ts";
 import { formatServerUnit, formatStartFile, type ServerCommand } from "./unit_text.ts";
@@ -32,7 +33,7 @@ const UNIT_FOLDERS = [
 /** A start may have to wait for a mount, or for the previous server to write its buffers. */
 const SYSTEMCTL_MS: Millis = 300_000;
 
-export function nameServerUnit(database: string): string {
+function nameServerUnit(database: string): string {
   return `pentad-database-${database}.service`;
 }
 
@@ -68,11 +69,24 @@ export async function startServerUnit(
   return Number(await runSystemctl("show", "--value", "--property=MainPID", unit));
 }
 
+/** Returns the drop-ins that apply to a server which runs in its unit. */
+export async function findDropIns(name: string): Promise<string[]> {
+  const text = await readSmallText(`${RUNTIME_UNITS}/${nameServerUnit(name)}`) ?? "";
+  const files = await findPackageFiles(/^X-PackageUnit=(.+)$/m.exec(text)?.[1] ?? null);
+  return files.filter((file) => file.endsWith(".conf"));
+}
+
+/** True for a server that an older version has started, and that a restart would put in a unit. */
+export async function runsOutsideUnit(name: string, pid: string): Promise<boolean> {
+  const groups = canUseUnits() ? await readProcFile(`/proc/${pid}/cgroup`) : null;
+  return typeof groups === "string" && !groups.includes(`/${nameServerUnit(name)}`);
+}
+
 /**
  * Returns the package's unit file and its drop-ins, if `protect` has masked that unit. A server
  * that was added by hand may never have run in its sandbox.
  */
-export async function findPackageFiles(unit: string | null): Promise<string[]> {
+async function findPackageFiles(unit: string | null): Promise<string[]> {
   const link = unit && await offThread(`${ADMIN_UNITS}/${unit}`, Deno.readLink).catch(() => null);
   if (unit === null || link !== "/dev/null") return [];
   const names = [...new Set([unit, unit.replace(/@.*\./, "@.")])];

@@ -46,6 +46,7 @@ export function formatServerUnit(
     "# pentad writes this file whenever it starts the server.",
     "[Unit]",
     `Description=Server of the database ${name}`,
+    `X-PackageUnit=${packageUnit ?? ""}`,
     ...inherit("Unit", (key) => DEPENDENCIES.test(key)),
     "After=network.target",
     // At a shutdown, the server must outlive the daemon that hands its role over.

@@ -1,0 +1,135 @@
+/**
+ * `ha/requirements/KIND-NAME`: what a service was seen to need where it runs, what each node has found
+ * about itself, and what the service's owner has waived. It feeds the verdict, and never decides a
+ * takeover. Older versions ignore the file. Pure.
+ *
+ * @module
+ */
+import { isRecord } from "../cluster/database_lineage.ts";
+import { decodeText, encodeText } from "../codec/bytes.ts";
+import type { ResourceId } from "../id.ts";
+import type { Finding, Requirement } from "./requirement.ts";
+
+export const REQUIREMENTS_FOLDER = "ha/requirements";
+const VERSION = 1;
+/** Maximum length of each list in the record. */
+export const ENTRIES_MAX = 100;
+const TEXT_MAX = 400;
+
+/** `lack`: a node does not meet a requirement. `doubt`: the inspection fails. */
+export const FINDING_KINDS = ["unreplicated", "lack", "doubt", "advice"] as const;
+
+export interface HostFinding extends Finding {
+  readonly kind: (typeof FINDING_KINDS)[number];
+}
+
+export interface RequirementsRecord {
+  /** As last seen where the service ran, so they still count while it moves. */
+  readonly requirements: readonly Requirement[];
+  readonly hosts: Readonly<Record<string, readonly HostFinding[]>>;
+  /** Keys of findings; one that ends with `*` stands for all that begin like it. */
+  readonly waived: readonly string[];
+}
+
+/** A finding as `status` shows it. */
+export interface ServiceFinding extends HostFinding {
+  /** Null if it concerns the service on any node. */
+  readonly node: string | null;
+  readonly waived: boolean;
+}
+
+export const NO_REQUIREMENTS: RequirementsRecord = { requirements: [], hosts: {}, waived: [] };
+
+const FINDING_FIELDS = ["key", "what", "remedy"];
+const REQUIREMENT_FIELDS: Readonly<Record<Requirement["kind"], readonly string[]>> = {
+  file: ["path", "usedBy"],
+  locale: ["name", "usedBy"],
+  package: ["name", "version"],
+  unreplicated: FINDING_FIELDS,
+  advice: FINDING_FIELDS,
+};
+const HOST_FIELDS = Object.fromEntries(FINDING_KINDS.map((kind) => [kind, FINDING_FIELDS]));
+
+export function requirementsPath(id: ResourceId): string {
+  return `${REQUIREMENTS_FOLDER}/${id.replace(":", "-")}`;
+}
+
+/**
+ * Returns null for the record of a later version, which must be left alone. Damaged entries are
+ * dropped: the next inspection restores them.
+ */
+export function parseRequirements(bytes: Uint8Array | null): RequirementsRecord | null {
+  let value: unknown;
+  try {
+    value = JSON.parse(bytes === null ? "{}" : decodeText(bytes) ?? "");
+  } catch {
+    return NO_REQUIREMENTS;
+  }
+  const { version, requirements, hosts, waived } = Object(value);
+  if (typeof version === "number" && version > VERSION) return null;
+  return {
+    requirements: readEntries<Requirement>(requirements, REQUIREMENT_FIELDS),
+    hosts: Object.fromEntries(
+      Object.entries(isRecord(hosts) ? hosts : {})
+        .map(([node, findings]) => [node, readEntries<HostFinding>(findings, HOST_FIELDS)]),
+    ),
+    waived: Array.isArray(waived) ? waived.filter((key) => typeof key === "string") : [],
+  };
+}
+
+export function printRequirements({ requirements, hosts, waived }: RequirementsRecord): Uint8Array {
+  const record = {
+    version: VERSION,
+    requirements: limitEntries(readEntries<Requirement>(requirements, REQUIREMENT_FIELDS)),
+    hosts: Object.fromEntries(
+      Object.entries(hosts).filter(([, findings]) => findings.length > 0)
+        .map(([node, each]) => [node, limitEntries(readEntries<HostFinding>(each, HOST_FIELDS))]),
+    ),
+    waived,
+  };
+  return encodeText(`${JSON.stringify(record, null, 2)}\n`);
+}
+
+/** Names come from a database's users, and reach terminals, so control characters are replaced. */
+function readEntries<T>(list: unknown, fields: Readonly<Record<string, readonly string[]>>): T[] {
+  return (Array.isArray(list) ? list : []).map(Object).flatMap((entry) => {
+    const { kind } = entry;
+    const names = typeof kind === "string" && Object.hasOwn(fields, kind) && fields[kind];
+    if (!names || !names.every((name) => typeof entry[name] === "string")) return [];
+    const clean = (name: string) => entry[name].slice(0, TEXT_MAX).replace(/\p{Cc}/gu, "?");
+    return [{ kind, ...Object.fromEntries(names.map((name) => [name, clean(name)])) } as T];
+  });
+}
+
+/** Stands for the entries that do not fit, so that waiving the others hides nothing. */
+const OVERFLOW = {
+  kind: "unreplicated",
+  key: "more",
+  what: `it has more than ${ENTRIES_MAX} requirements, and the others are not checked`,
+  remedy: "resolve the findings that pentad database list shows",
+} as const;
+
+function limitEntries<T>(entries: readonly T[]): readonly (T | typeof OVERFLOW)[] {
+  return entries.length > ENTRIES_MAX ? [...entries.slice(0, ENTRIES_MAX), OVERFLOW] : entries;
+}
+
+export function isFinding(requirement: Requirement): requirement is Extract<Requirement, Finding> {
+  return "key" in requirement;
+}
+
+export function matchesWaiver(key: string, waiver: string): boolean {
+  return waiver.endsWith("*") ? key.startsWith(waiver.slice(0, -1)) : key === waiver;
+}
+
+/** Returns the findings about the service and about those of its hosts that are in `nodes`. */
+export function listFindings(
+  { requirements, hosts, waived }: RequirementsRecord,
+  nodes: readonly string[],
+): ServiceFinding[] {
+  const common = requirements.filter(isFinding).map((each) => ({ ...each, node: null }));
+  const own = Object.entries(hosts).filter(([node]) => nodes.includes(node))
+    .flatMap(([node, findings]) => findings.map((each) => ({ ...each, node })))
+    .filter(({ key }) => !common.some((each) => each.key === key));
+  return [...common, ...own]
+    .map((each) => ({ ...each, waived: waived.some((one) => matchesWaiver(each.key, one)) }));
+}

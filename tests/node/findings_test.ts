@@ -1,0 +1,71 @@
+/** From the record of a database's requirements to its verdict and its warnings. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { newDatabase } from "../../mod/base/cluster/replicated_database.ts";
+import { encodeText } from "../../mod/base/codec/bytes.ts";
+import {
+  ENTRIES_MAX,
+  NO_REQUIREMENTS,
+  parseRequirements,
+  printRequirements,
+  type RequirementsRecord,
+} from "../../mod/base/requirements/record.ts";
+import { databaseStatus } from "../../mod/daemon/databases/status.ts";
+import { warningsOfDatabases } from "../../mod/explain/database_warnings.ts";
+import { findRequirementGap } from "../../mod/node/findings.ts";
+
+const DATABASE = {
+  ...newDatabase(["a", "b"], 0),
+  writer: "a",
+  current: { a: "durable", b: "durable" },
+};
+
+function found<Kind extends string>(kind: Kind, key = "table:t") {
+  return { kind, key, what: `${key} is amiss`, remedy: "mend it" };
+}
+
+function judge(change: Partial<RequirementsRecord>) {
+  const record = parseRequirements(printRequirements({ ...NO_REQUIREMENTS, ...change }));
+  const databases = [databaseStatus("shop", DATABASE, record ?? assert.fail())];
+  return {
+    gap: findRequirementGap({ databases }, "ocf:shop", "b"),
+    warnings: warningsOfDatabases({ databases }),
+  };
+}
+
+const LOST = [found("unreplicated")];
+const MANY = Array.from({ length: ENTRIES_MAX + 1 }, (_, at) => found("unreplicated", `t${at}`));
+const CASES: readonly (readonly [string, Partial<RequirementsRecord>, string | null, number])[] = [
+  ["a need that is met", { requirements: [{ kind: "file", path: "/x", usedBy: "y" }] }, null, 0],
+  ["unreplicated state", { requirements: LOST }, "unreplicated", 0],
+  ["a waiver", { requirements: LOST, waived: ["table:t"] }, null, 0],
+  ["a waiver of a kind", { requirements: LOST, waived: ["table:*"] }, null, 0],
+  ["another waiver", { requirements: LOST, waived: ["table:", "slot:*"] }, "unreplicated", 0],
+  ["more than fits", { requirements: MANY, waived: ["t*"] }, "unreplicated", 0],
+  ["a lack on the standby", { hosts: { b: [found("lack")] } }, "requirement", 0],
+  ["a lack on the writer", { hosts: { a: [found("lack")] } }, null, 1],
+  ["a former node", { hosts: { c: [found("advice")] } }, null, 0],
+  ["advice", { requirements: [found("advice")], hosts: { b: [found("advice")] } }, null, 1],
+  ["a failing inspection", { hosts: { a: [found("doubt")] } }, "uninspected", 1],
+];
+
+for (const [name, record, cause, count] of CASES) {
+  Deno.test(`the verdict and the warnings on ${name}`, () => {
+    const { gap, warnings } = judge(record);
+    assert.deepEqual([gap?.cause ?? null, warnings.length], [cause, count]);
+  });
+}
+
+Deno.test("a table's name stays text in the terminal and in the printed command", () => {
+  const { gap } = judge({ requirements: [found("unreplicated", "$(id)\x1b[2J")] });
+  assert.equal(gap?.remedy, "mend it; or accept that with pentad database waive shop '$(id)?[2J'");
+});
+
+Deno.test("a damaged record of requirements is read, and a later one is left alone", () => {
+  assert.equal(parseRequirements(encodeText('{"version":2}')), null);
+  assert.deepEqual(parseRequirements(encodeText("{")), NO_REQUIREMENTS);
+  const any = fc.jsonValue();
+  fc.assert(fc.property(fc.record({ requirements: any, hosts: any, waived: any }), (value) => {
+    assert.deepEqual(parseRequirements(encodeText(JSON.stringify(value)))?.requirements, []);
+  }));
+});
