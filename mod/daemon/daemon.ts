@@ -82,7 +82,8 @@ import { PathWatch } from "./network/path_watch.ts";
 import { endings, outlast } from "./lifecycle/disk_space.ts";
 import { DirectoryWatch } from "./lifecycle/directory_watch.ts";
 import { whyMakeWay } from "./lifecycle/hung_disk.ts";
-import { lieDead } from "./drill/play_dead.ts";
+import { takeDowntime } from "./drill/downtime.ts";
+import { lieDead, stayDown } from "./drill/play_dead.ts";
 import { BootTests } from "./boot_tests/service.ts";
 import { ConsoleService } from "./console/service.ts";
 import { Rehearsals, runRehearsal } from "./drill/rehearsals.ts";
@@ -243,7 +244,9 @@ export class Daemon implements RunningNode {
     const identity = withoutLease(() => readIdentity(state));
     if (identity === null) return;
     onDisk(() => claimMachine(state, identity, { accepted: acceptMachine }));
-    await this.#begin(identity);
+    const downtimeMs = await takeDowntime(state, Date.now());
+    if (downtimeMs > 0) this.#outlasting = this.#finishDrill(identity, downtimeMs);
+    else await this.#begin(identity);
   }
 
   /**
@@ -769,6 +772,19 @@ export class Daemon implements RunningNode {
     } catch (error) {
       this.#onEnd(1, messageOf(error));
     }
+  }
+
+  /** Starts the node when the drill that has reset its host is over. Never rejects. */
+  async #finishDrill(identity: Identity, ms: number): Promise<void> {
+    const why = `it will start after ${Math.ceil(ms / 1000)} s, or when pentad is restarted`;
+    this.#failed = { code: "node.drill", why };
+    this.#belonging.begins(identity.spec);
+    const text = `a drill keeps this node down: ${why}`;
+    this.#recorder.write({ stream: "node", text, routine: false, code: "node.drill" });
+    await stayDown(this.#going, ms);
+    if (this.#going.isUnderWay) return;
+    this.#failed = null;
+    await this.#begin(identity).catch((error) => this.#onEnd(1, messageOf(error)));
   }
 
   async #halt(): Promise<void> {

@@ -205,6 +205,16 @@ export class Timeline {
         add(what, `check what it was waiting for with pentad ha log ${id}`);
       }
     }
+    const wasMeantToMove = this.#away.restarts &&
+      moves.some(({ id, deadMs }) =>
+        !this.#services.has(id) && (this.#backMs ?? Infinity) < deadMs && deadMs <= this.#away.ms
+      );
+    if (wasMeantToMove) {
+      add(
+        `${node} was back before its death was proven, so the takeover was not tried`,
+        `run pentad drill kill ${node} --keep-host`,
+      );
+    }
     const [first] = moves;
     if (first !== undefined && this.#deadMs !== null && isSlow(this.#deadMs, first.deadMs)) {
       const what = `proving that ${node} is dead took ${formatMillis(this.#deadMs)} instead of ` +

@@ -80,6 +80,12 @@ export async function lieDead(
   const end = performance.now() + ms;
   runtime.stop();
   await new Promise<void>((resolve) => endServices({ ...ports, watchdog }, resolve));
+  await stayDown(going, end - performance.now());
+}
+
+/** Resolves after `ms` milliseconds, or sooner if the daemon is told to stop. */
+export async function stayDown(going: Pick<Going, "isUnderWay">, ms: Millis): Promise<void> {
+  const end = performance.now() + ms;
   // deno-lint-ignore no-await-in-loop -- polls until the drill ends or the daemon stops
   while (performance.now() < end && !going.isUnderWay) await pause(LOOK_MS);
 }

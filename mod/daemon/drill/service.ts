@@ -23,9 +23,11 @@ import type { Fact } from "../../streams.ts";
 import type { Running } from "../lifecycle/running.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import { NodeCable } from "./cable.ts";
+import { saveDowntime } from "./downtime.ts";
 import { ArmedWatchdog } from "./play_dead.ts";
 import { refusalOf } from "./refusal.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
+import { settledIn } from "../../host/linux/fs/off_thread.ts";
 
 const SYSRQ = "/proc/sysrq-trigger";
 /** Any watchdog resets a hung host within this time. */
@@ -33,7 +35,7 @@ const RESET_MS = 30_000;
 
 /** What {@link Drills} needs from the daemon. */
 export interface DrillParts {
-  readonly settings: Pick<Settings, "watchdog">;
+  readonly settings: Pick<Settings, "watchdog" | "state" | "proxmox">;
   readonly running: () => Pick<Running, "member" | "runtime"> | null;
   readonly overview: () => Overview;
   readonly recorder: Pick<Recorder, "write">;
@@ -126,6 +128,20 @@ export class Drills {
     if (kind === "cut") return this.cable.cut();
     if (kind === "hang") return hang(ms);
     if (!host) return this.#parts.playDead(ms);
+    void this.#reset(ms);
+  }
+
+  /** Never rejects. */
+  async #reset(ms: number): Promise<void> {
+    const { state, proxmox } = this.#parts.settings;
+    // Proxmox VE cannot finish its boot without the tree that this node mounts.
+    if (!proxmox) {
+      saveDowntime(state, Date.now(), ms).catch((error) =>
+        this.#say(`this node will return as soon as its host has booted: ${error}`, "ha.drill")
+      );
+      // A disk that hangs must not postpone the reset to a time when it is no longer safe.
+      await settledIn(state, DRILL_NOTICE_MS);
+    }
     try {
       (this.#parts.resetHost ?? resetHost)();
     } catch (error) {

@@ -174,7 +174,9 @@ Deno.test("Timeline: every failure comes with a remedy", () => {
     onNodeB(status);
     restarted(status);
   };
-  const quick = followed({}, [1300, silent], [3000, returned]);
+  const early = followed({}, [1300, silent], [3000, returned]);
+  assert.match(said(early), /back before its death was proven, so the takeover was not tried/);
+  const quick = followed({ ms: 3000 }, [1300, silent], [3000, returned]);
   assert.equal(said(quick), "");
   assert.match(resultOf(quick, []), /back after 3 s, and nothing had to move/);
   const idler = followed({ restarts: false }, [100, onNodeB], [15_100, onNodeB]);
