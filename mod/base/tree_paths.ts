@@ -14,6 +14,9 @@ export const RESOURCES_FILE = "ha/resources.cfg";
 /** The definitions of all health checks. */
 export const CHECKS_FILE = "ha/checks.cfg";
 
+/** The plans of the services that `pentad protect` has set up. */
+export const PROTECTED_FILE = "ha/protected.json";
+
 export const DISKS_FOLDER = "ha/disks";
 export const SCHEDULED_FOLDER = "ha/copies";
 export const DATABASES_FOLDER = "ha/databases";

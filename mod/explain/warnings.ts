@@ -553,6 +553,13 @@ function ofResource(
         `notice a failure only if the main process exits`;
     return [{ grade: "warn", code: "ha.unchecked", what: `${id}: ${detail}`, fix }];
   }
+  if (state === "freeze" && node !== null && !isThere(host)) {
+    const what = `${id} is not running: it is waiting for ${node}, which was shut down`;
+    const fix = quorate
+      ? `start ${node}; if it stays off, run pentad node confirm-dead ${wordOf(node)}`
+      : `start ${node}`;
+    return [{ grade: "warn", code: "ha.frozen", what, fix }];
+  }
   const isDown = state === "error" || state === "recovery" || state === "fence";
   return isDown ? ofDown(resource, { ha, nodes }) : [];
 }

@@ -882,7 +882,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const busy = !this.#agent.ready || !this.#agent.empty || this.#lease.dirty;
     if (!this.#departure.draining || this.#reports.leaving || busy) return;
     if (this.#agent.runsHooks) return;
-    if (this.#quorate && !this.#departure.isSettled()) return;
+    if (this.#quorate && !this.#departure.isSettled(this.#knowledge.present)) return;
     this.#reports.leaving = true;
     this.#manager.resign();
     this.#arming.close();

@@ -429,7 +429,8 @@ export const HA: Explanations = {
   "ha.frozen": [
     "the resource is not being moved; it is waiting for its node to return",
     "the node's daemon or host is restarting, and a short outage is better than a move",
-    "start that node; shutdown_policy in datacenter.cfg decides whether resources move instead",
+    "start that node, or run pentad node confirm-dead NODE if it stays off; " +
+    "shutdown_policy in datacenter.cfg decides whether resources move instead",
   ],
   "ha.thawed": ["the resource is running on its original node again", "that node is back", NORMAL],
   "ha.waits-for": [

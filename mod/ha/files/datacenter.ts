@@ -51,6 +51,8 @@ export interface Rebalancing {
 /** The HA settings in `datacenter.cfg`, and the errors in them. */
 export interface Datacenter {
   readonly shutdownPolicy: ShutdownPolicy;
+  /** False if the file sets no valid policy, so that the default applies. */
+  readonly hasShutdownPolicy: boolean;
   readonly scheduling: Scheduling;
   readonly rebalancing: Rebalancing;
   /**
@@ -84,7 +86,7 @@ const SCHEDULINGS: readonly Scheduling[] = ["basic", "static", "dynamic"];
 
 /** Parses `datacenter.cfg`. Settings that are missing or invalid get their default values. */
 export function readDatacenter(text: string): Datacenter {
-  let shutdownPolicy: ShutdownPolicy = "conditional";
+  let shutdownPolicy: ShutdownPolicy | null = null;
   let scheduling: Scheduling = "dynamic";
   let rebalancing = NO_REBALANCING;
   let migrationNetwork: OwnNetwork | null = null;
@@ -128,7 +130,15 @@ export function readDatacenter(text: string): Datacenter {
       else refuse("max_workers", value, [`a number from 1 to ${WORKERS_MAX}`]);
     }
   }
-  return { shutdownPolicy, scheduling, rebalancing, migrationNetwork, maxWorkers, faults };
+  return {
+    shutdownPolicy: shutdownPolicy ?? "conditional",
+    hasShutdownPolicy: shutdownPolicy !== null,
+    scheduling,
+    rebalancing,
+    migrationNetwork,
+    maxWorkers,
+    faults,
+  };
 }
 
 /** Reads the rebalancing settings in `crs`; `refuse` reports an invalid value. */

@@ -6,10 +6,10 @@
  * @module
  */
 import { isPaddingOff, PADDING_FILE } from "../../base/padding.ts";
-import { COMMANDS_FILE } from "../../base/tree_paths.ts";
+import { COMMANDS_FILE, PROTECTED_FILE } from "../../base/tree_paths.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { type ClusterSpec, memberOf, nameOf } from "../../base/cluster/cluster.ts";
-import { NODE_ID_MAX, type NodeId, nodeId } from "../../base/id.ts";
+import { NODE_ID_MAX, type NodeId, nodeId, type ResourceId } from "../../base/id.ts";
 import type { Instant } from "../../base/time.ts";
 import type { Change, Fact } from "../../streams.ts";
 import { DataRecords, isDataRecordPath } from "../readiness/data_records.ts";
@@ -25,6 +25,11 @@ import { isMachinePath, Machines } from "./vm_definitions.ts";
 import { LockDirectories } from "../ownership/stale_locks.ts";
 import { meantPath, type MisnamedFile } from "./misnamed.ts";
 import { DISARM_FILE, type Mode, modeIn } from "./mode.ts";
+import {
+  indexProtectedServices,
+  parseProtectedServices,
+  type ProtectedService,
+} from "./protected_services.ts";
 import type { Definitions } from "./resources.ts";
 import type { RuleBook } from "../rules/lookup.ts";
 import { RemovedResources } from "./removed_resources.ts";
@@ -98,6 +103,12 @@ export class HaFiles {
   modeVersion = 0;
   /** The version that `ha/manager_status` had when it was created; 0 if that is not known. */
   #createdAt = 0;
+  #protectedServices: readonly ProtectedService[] = [];
+  #protectedIndex: {
+    readonly services: readonly ProtectedService[];
+    readonly rules: RuleBook;
+    readonly index: ReadonlyMap<ResourceId, ProtectedService>;
+  } | null = null;
   readonly #directories = new Set<string>();
   /** Files that are ignored because of their names, each with the path that was probably meant. */
   readonly #misnamed = new Map<string, string>();
@@ -128,6 +139,21 @@ export class HaFiles {
 
   get rules(): RuleBook {
     return this.sections.rules;
+  }
+
+  /** The resources that `pentad protect` has set up, each with its service. */
+  get protectedResources(): ReadonlyMap<ResourceId, ProtectedService> {
+    const [services, rules] = [this.#protectedServices, this.rules];
+    if (this.#protectedIndex?.services !== services || this.#protectedIndex.rules !== rules) {
+      const index = indexProtectedServices(services, this.sections);
+      this.#protectedIndex = { services, rules, index };
+    }
+    return this.#protectedIndex.index;
+  }
+
+  /** The resources that go to another node at every shutdown, even at a reboot. */
+  get handedOver(): { has(id: ResourceId): boolean } {
+    return this.datacenter.hasShutdownPolicy ? new Set() : this.protectedResources;
   }
 
   /** All errors in the files that the HA core reads. */
@@ -180,6 +206,7 @@ export class HaFiles {
     this.records.clear();
     this.datacenter = readDatacenter("");
     this.isPaddingOff = false;
+    this.#protectedServices = [];
     this.fenceDevices = NO_DEVICES;
     this.status = EMPTY_STATUS;
     this.statusVersion = 0;
@@ -214,6 +241,9 @@ export class HaFiles {
         return;
       case PADDING_FILE:
         this.isPaddingOff = isPaddingOff(bytes);
+        return;
+      case PROTECTED_FILE:
+        this.#protectedServices = parseProtectedServices(fileText(bytes).text);
         return;
       case FENCE_FILE:
         this.fenceDevices = readDevices(bytes);
@@ -266,6 +296,7 @@ export const DIRECTORIES: readonly string[] = ["ha", "priv", "priv/lock"];
 const FILES: ReadonlySet<string> = new Set([
   DATACENTER_FILE,
   PADDING_FILE,
+  PROTECTED_FILE,
   FENCE_FILE,
   POWER_FILE,
   STATUS_FILE,

@@ -11,6 +11,7 @@ import { CheckBook } from "../checks/lookup.ts";
 import { type Definitions, readResources, RESOURCES_FILE, resourcesInSlices } from "./resources.ts";
 import { tiedIn, untied } from "../instances/tied.ts";
 import { RuleBook } from "../rules/lookup.ts";
+import { groupsIn, type ResourceGroup } from "../rules/resource_groups.ts";
 import { type NodeRule, readRules, type RuleFile, RULES_FILE } from "../rules/rules.ts";
 import { type Groups, GROUPS_FILE, readGroups, withGroups } from "./groups.ts";
 import type { FileFault, FileText } from "./last_good.ts";
@@ -92,6 +93,10 @@ export class SectionFiles {
   /** The HA rules currently in effect. */
   get rules(): RuleBook {
     return this.#rules;
+  }
+
+  get resourceGroups(): readonly ResourceGroup[] {
+    return groupsIn(this.#ruleFile.rules);
   }
 
   /** The health checks currently in effect, and the errors in their file. */

@@ -415,6 +415,8 @@ export class Manager {
       ...(this.#files.isPaddingOff && { isPaddingOff: true }),
       ...(rebalancing.onStart && { rebalanceOnStart: true }),
       ...{ ...knowledge, ...files, self, spec, timing, machines, removed, mode, out },
+      protectedResources: this.#files.protectedResources,
+      handedOver: this.#files.handedOver,
       goneFor: (node) => this.#context.goneFor(node),
       leaseless: (node) => this.#leaseless.for(node, now),
       unsteady: (node) => this.#leaseless.isUnsteady(node, now),

@@ -217,19 +217,23 @@ export function idleOrders(situation: Situation): Reason[] {
  * already moving there.
  */
 function immovable(
-  { status, definitions }: Situation,
+  { status, definitions, spec }: Situation,
   { id, node }: { readonly id: ResourceId; readonly node: NodeId },
 ): string | null {
   if (isUnread(definitions, id)) return "its definition cannot be read";
   const wanted = definitions.resources.get(id)?.wanted;
   if (wanted === undefined) return "it is not defined";
-  const { state, target, instances } = status.services.get(id) ?? {};
+  const { state, target, instances, node: holder = null } = status.services.get(id) ?? {};
   if (instances !== undefined) return "it has instances, which do not move";
   // The definition of a virtual machine can move even while it is stopped.
   if (wanted !== "ignored" && vmidOf(id) !== null && state === "stopped") return null;
   if (wanted !== "started") return `its wanted state is ${wanted}`;
   if (state === "started" || state === "request_start") return null;
   if (state === "relocate" && target === node) return null;
+  if (state === "freeze" && holder !== null) {
+    const name = nameOf(spec, holder);
+    return `its state is freeze; if ${name} stays off, run pentad node confirm-dead ${name}`;
+  }
   return state === undefined ? "it has not been placed yet" : `its state is ${state}`;
 }
 

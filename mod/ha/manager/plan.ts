@@ -297,7 +297,8 @@ class Planner {
     const follows = resource?.wanted === "started" && this.#draft.isOnline(node);
     const left = follows ? afterLeader(this.#situation, this.#draft, { id, node, old }) : null;
     if (left !== null) return this.#say(id, left.next, left.because);
-    const frozen = this.#draft.nodes.get(node)?.shutdown?.how === "freeze";
+    const frozen = this.#draft.nodes.get(node)?.shutdown?.how === "freeze" &&
+      !this.#isHandedOver(id);
     if (frozen && resource?.wanted === "started") {
       return this.#say(id, { ...old, state: "freeze" }, reason("ha.frozen", { id, node: name }));
     }
@@ -393,7 +394,9 @@ class Planner {
   ): ServiceEntry | null {
     if (state !== "stopping" && state !== "stopped") return null;
     const ends = this.#situation.present(node)?.departure === "begun";
-    if (!ends || this.#draft.nodes.get(node)?.shutdown !== null) return null;
+    const { shutdown } = this.#draft.nodes.get(node) ?? {};
+    const failsOver = shutdown === null || (shutdown?.how === "freeze" && this.#isHandedOver(id));
+    if (!ends || !failsOver) return null;
     if (whyPostponed(this.#situation, this.#draft, { id, old, asked: null }) !== null) return null;
     const { node: target } = choose(this.#situation, this.#draft, {
       id,
@@ -497,6 +500,8 @@ class Planner {
       return isDead || isGone(this.#situation, id, node) ? this.#rest(id, old, resource) : old;
     }
     if (isDead && entry?.confirmed === true) return this.#place(id, old, { proof: "confirmed" });
+    // A manager of an older version, or a policy that has been removed since, has frozen it.
+    if (isDead && this.#isHandedOver(id)) return this.#fenced(id, old, resource);
     if (entry?.state !== "online" || entry.shutdown !== null) return old;
     const because = reason("ha.thawed", { id, node: nameOf(this.#situation.spec, node) });
     return this.#say(id, { ...old, state: "started" }, because);
@@ -540,6 +545,10 @@ class Planner {
     return run ? this.#place(id, old, { proof }) : this.#rest(id, old, resource);
   }
 
+  #isHandedOver(id: ResourceId): boolean {
+    return this.#situation.handedOver?.has(id) === true;
+  }
+
   #toFence(id: ResourceId, old: ServiceEntry, name: string): ServiceEntry {
     const because = reason("ha.node-fail", { node: name, id });
     return this.#say(id, { ...old, state: "fence", target: null }, because);
@@ -574,7 +583,7 @@ class Planner {
     // or is dead is never a candidate.
     const choice = choose(this.#situation, this.#draft, {
       ...{ ...how, id, except },
-      ...{ home: old.home, idle: true },
+      ...{ home: old.home ?? this.#findSource(id, old), idle: true },
     });
     if (choice.node === null) {
       return this.#unplaced(id, old, { proof, because: choice.because });
@@ -588,6 +597,14 @@ class Planner {
     const home = old.home === choice.node ? null : old.home;
     const placed = { ...old, state: "started", node: choice.node, target: null, home } as const;
     return this.#say(id, placed, choice.because);
+  }
+
+  /** A newly protected service starts where it ran, because not all of its data may move with it. */
+  #findSource(id: ResourceId, old: ServiceEntry): NodeId | null {
+    const { protectedResources, spec } = this.#situation;
+    const service = old.node === null ? protectedResources?.get(id) : undefined;
+    if (service === undefined) return null;
+    return spec.members.find(({ name }) => name === service.source)?.id ?? null;
   }
 
   /**

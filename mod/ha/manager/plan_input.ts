@@ -13,6 +13,7 @@ import type { Scheduling } from "../files/datacenter.ts";
 import type { RemovedResources } from "../files/removed_resources.ts";
 import type { Machines } from "../files/vm_definitions.ts";
 import type { Mode } from "../files/mode.ts";
+import type { ProtectedService } from "../files/protected_services.ts";
 import type { Definitions } from "../files/resources.ts";
 import type { RuleBook } from "../rules/lookup.ts";
 import type { MigrationNews } from "../migration_wire.ts";
@@ -69,6 +70,10 @@ export interface Situation {
   readonly records?: Pick<DataRecords, "mirror" | "database">;
   /** What the node's last incarnation has reported about its host; null for a released version. */
   readonly survey?: (node: NodeId) => Pick<Survey, "hasSharedDisks"> | null;
+  /** The resources that `pentad protect` has set up, each with its service. */
+  readonly protectedResources?: ReadonlyMap<ResourceId, ProtectedService>;
+  /** The resources that do not wait for a node that reboots. */
+  readonly handedOver?: { has(id: ResourceId): boolean };
   readonly mode: Mode;
   readonly commands: readonly Command[];
   /**

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { NodeId } from "../../base/id.ts";
+import type { NodeId, ResourceId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
 import { after, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import type { ShutdownHow } from "../../base/cluster/shutdown.ts";
@@ -16,6 +16,7 @@ import type { ShutdownPolicy } from "../files/datacenter.ts";
 import type { HaFiles } from "../files/ha_files.ts";
 import { statusOn } from "../instances/entries.ts";
 import { type Clerk, orderOf } from "../manager/transactions.ts";
+import { type Report, stateIn } from "../wire.ts";
 
 /** What happens to the resources of a node that is shutting down. */
 export type Parting = "failover" | "freeze" | "migrate";
@@ -51,6 +52,8 @@ export class Departure {
    */
   #emptyAt: Instant = NEVER;
   #left = "";
+  /** The protected resources that were here when the shutdown began. */
+  #handedOver: readonly ResourceId[] = [];
   #rebooted = false;
 
   constructor(context: HaContext, files: HaFiles, clerk: Clerk) {
@@ -73,7 +76,12 @@ export class Departure {
   begin(how: ShutdownHow): void {
     const { now, timing, name, self } = this.#see();
     if (this.#phase !== "none") return void (this.#phase = "draining");
-    this.#parting = partingOf(this.#files.datacenter.shutdownPolicy, how);
+    const { datacenter, handedOver } = this.#files;
+    const here = this.#listAssigned(self).map(([id]) => id);
+    this.#handedOver = how === "restart" ? [] : here.filter((id) => handedOver.has(id));
+    // If nothing needs to be frozen, even a manager of an older version hands everything over.
+    const isAllHandedOver = here.length > 0 && here.length === this.#handedOver.length;
+    this.#parting = isAllHandedOver ? "failover" : partingOf(datacenter.shutdownPolicy, how);
     this.#context.say(
       `${name} is shutting down`,
       reason("ha.parting", { node: name, parting: this.#parting }),
@@ -123,16 +131,27 @@ export class Departure {
    * moves away start elsewhere once this node has reported that they no longer run here, so the
    * node stays long enough to report that.
    */
-  isSettled(): boolean {
+  isSettled(present: (node: NodeId) => Report | null): boolean {
     const { now, timing, self } = this.#see();
     // There is no need to wait if HA is disarmed, because the manager then decides nothing, or if
     // this is the only node, because there is no peer to report to.
     if (this.#files.mode === "disarmed" || this.#context.spec.members.length === 1) return true;
     if (this.#emptyAt === NEVER) this.#emptyAt = now;
+    const isStarting = this.#handedOver.some((id) => this.#isStartingElsewhere(id, present));
+    if (isStarting && now < after(this.#emptyAt, STUCK_MS)) return false;
     const moves = [...statusOn(this.#files.status, self).services.values()].some((
       { node, state },
     ) => node === self && (state === "relocate" || state === "started"));
     return !moves || now >= after(this.#emptyAt, WORD_BEATS * timing.beatMs);
+  }
+
+  /** The new node may need this one's vote until the resource runs: not every pair has a witness. */
+  #isStartingElsewhere(id: ResourceId, present: (node: NodeId) => Report | null): boolean {
+    const { state, node = null, target = null } = this.#files.status.services.get(id) ?? {};
+    const next = state === "relocate" ? target : state === "started" ? node : null;
+    const report = next === null || next === this.#context.self ? null : present(next);
+    if (report?.departure !== "none") return false;
+    return ["stopped", "starting"].includes(stateIn(report, id).state);
   }
 
   deadline(): Instant {
@@ -159,10 +178,13 @@ export class Departure {
    * Returns the resources that the manager still lists on this node, including those that are
    * moving away.
    */
-  #leftOn(self: NodeId): string {
+  #listAssigned(self: NodeId) {
     return [...statusOn(this.#files.status, self).services]
-      .filter(([, { node, state }]) => node === self && !AT_REST.has(state))
-      .map(([id, { state }]) => `${id}=${state}`).join();
+      .filter(([, { node, state }]) => node === self && !AT_REST.has(state));
+  }
+
+  #leftOn(self: NodeId): string {
+    return this.#listAssigned(self).map(([id, { state }]) => `${id}=${state}`).join();
   }
 
   #see() {

@@ -74,9 +74,9 @@ function stateOn(place: Place | null | undefined, node: string): string {
 
 /** Throws if the state of a resource, or a strict rule, keeps it from moving to `node`. */
 export function mustBeMovable(
-  { id, wanted, state, reason, instances }: Pick<
+  { id, wanted, state, reason, instances, node: holder }: Pick<
     ResourceStatus,
-    "id" | "wanted" | "state" | "reason" | "instances"
+    "id" | "wanted" | "state" | "reason" | "instances" | "node"
   >,
   node: string,
   rules: RuleBook,
@@ -90,8 +90,11 @@ export function mustBeMovable(
   // configuration is reassigned to the other node.
   const isOwned = isGuestId(id) && wanted !== "ignored" && state === "stopped";
   if (!isOwned && (wanted !== "started" || !MOVABLE.includes(state))) {
+    const way = state === "freeze"
+      ? `; if it stays off, run pentad node confirm-dead ${holder}`
+      : "";
     const why = wanted === "started"
-      ? `"${id}" is in state ${state}: ${reason}`
+      ? `"${id}" is in state ${state}: ${reason}${way}`
       : `the wanted state of "${id}" is ${wanted}`;
     throw new ProblemError("ha.cannot-move", why);
   }

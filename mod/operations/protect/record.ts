@@ -1,10 +1,11 @@
 /** The plans of the protected services, from which `unprotect` knows the way back. Pure. @module */
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import type { Draft } from "../draft.ts";
 import type { Plan } from "./plan.ts";
 
-export const PROTECTED_FILE = "ha/protected.json";
+export { PROTECTED_FILE };
 
 // Loose, so that fields of a later version survive a write by this one.
 const PLANS = z.lazy(() => {

@@ -61,6 +61,10 @@ export class Stage {
     this.run(5000);
   }
 
+  get violations() {
+    return this.#checks.violations;
+  }
+
   node(name: string): SimNode {
     return this.cluster.nodes.find((node) => node.name === name) ?? assert.fail(name);
   }

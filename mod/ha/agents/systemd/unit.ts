@@ -22,7 +22,7 @@ const WORDS_MAX = 240;
 export const SYSTEMCTL = {
   show: (...units: readonly string[]) => ["systemctl", "show", PROPERTIES, "--", ...units],
   start: (unit: string) => ["systemctl", "--no-ask-password", "start", "--", unit],
-  stop: (unit: string) => ["systemctl", "--no-ask-password", "stop", "--", unit],
+  stop: (unit: string) => ["/bin/sh", "-c", STOP, "sh", unit],
   /**
    * Kills a unit. A stop is queued first, so that systemd does not restart a unit with `Restart=`.
    */
@@ -34,8 +34,17 @@ export const SYSTEMCTL = {
  */
 export const NOT_LOADED = 5;
 
+/**
+ * While the host shuts down, systemd holds back the stop of a unit that is ordered before pentad's
+ * own, even through other units, until pentad has exited. The two would wait for each other.
+ */
+const JOB_MODE = 'mode=; [ "$(systemctl is-system-running 2>&1)" != stopping ] || ' +
+  "mode=--job-mode=ignore-dependencies; ";
+
+const STOP = `${JOB_MODE}exec systemctl --no-ask-password stop $mode -- "$1"`;
+
 const END = 'systemctl stop --no-block -- "$1"; systemctl kill --signal=SIGKILL -- "$1"; ' +
-  `systemctl stop -- "$1" || [ $? = ${NOT_LOADED} ] || exit; ` +
+  `${JOB_MODE}systemctl stop $mode -- "$1" || [ $? = ${NOT_LOADED} ] || exit; ` +
   'case $(systemctl show --property=ActiveState -- "$1") in *=inactive|*=failed) ;; *) exit 1;; esac';
 
 /** The properties of a unit, as systemd shows them. */

@@ -1,0 +1,43 @@
+/** Which resources belong to the services that `pentad protect` has set up. @module */
+import { isResourceId, type ResourceId } from "../../base/id.ts";
+import { groupId } from "../rules/resource_groups.ts";
+import type { SectionFiles } from "./section_files.ts";
+
+export interface ProtectedService {
+  /** The resource or group that stands for the service. */
+  readonly resource: string;
+  /** The name of the node that ran it before it was protected. */
+  readonly source: string;
+}
+
+/** Reads `ha/protected.json`. What is damaged is skipped, and counts as defined by hand. */
+export function parseProtectedServices(text: string): readonly ProtectedService[] {
+  let plans: unknown;
+  try {
+    plans = JSON.parse(text);
+  } catch {
+    return [];
+  }
+  return (Array.isArray(plans) ? plans : []).flatMap((plan) => {
+    const [resource, source]: unknown[] = [plan?.service?.resource, plan?.source];
+    return typeof resource === "string" && typeof source === "string" ? [{ resource, source }] : [];
+  });
+}
+
+/** A service includes whatever must share its node, such as the address of a database. */
+export function indexProtectedServices(
+  services: readonly ProtectedService[],
+  sections: Pick<SectionFiles, "rules" | "resourceGroups">,
+): ReadonlyMap<ResourceId, ProtectedService> {
+  const index = new Map<ResourceId, ProtectedService>();
+  if (services.length === 0) return index;
+  const groups = new Map(sections.resourceGroups.map((each) => [groupId(each.name), each.members]));
+  for (const service of services) {
+    const { resource } = service;
+    for (const member of groups.get(resource) ?? (isResourceId(resource) ? [resource] : [])) {
+      if (index.has(member)) continue;
+      for (const id of sections.rules.together(member)) index.set(id, service);
+    }
+  }
+  return index;
+}
