@@ -20,6 +20,7 @@ export type { LogSource } from "./agents/resource_kind.ts";
 export { kindOfAction } from "./kinds.ts";
 export { agentPath } from "./agents/ocf/ocf.ts";
 export { RELAY_LOG, serverId } from "./agents/ocf/mariadb.ts";
+export { REDIS_ACCOUNTS, REDIS_DEFAULTS, REDIS_PROMOTION } from "./agents/ocf/redis.ts";
 export { POSTGRESQL_DEFAULTS } from "./agents/ocf/postgresql.ts";
 export {
   dataFolder,

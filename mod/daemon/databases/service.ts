@@ -279,7 +279,10 @@ export class ReplicatedDatabases {
       case "postgresql":
         return new PostgreSql(agent, () => this.#othersOf(name));
       case "redis":
-        return new Redis(agent, (address) => this.#nodeAt(address));
+        return new Redis(agent, {
+          nodeAt: (address) => this.#nodeAt(address),
+          clusterKey: () => this.#parts.runtime.node.join.keys.clusterKey,
+        });
     }
   }
 

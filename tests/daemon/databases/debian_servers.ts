@@ -36,7 +36,7 @@ const PSQL = "PGPASSWORD=$password PGCONNECT_TIMEOUT=5 " + `${BIN}/psql -XAtqw -
 const MARIADB =
   "MYSQL_PWD=$password mariadb --no-defaults --connect-timeout=5 -h $host -u shop -BN";
 const REDIS = '[ -z "$password" ] || export REDISCLI_AUTH="$password"; cli="redis-cli -e -h $host"';
-const REDIS_PASSWORD = "sed -n 's/^requirepass //p' /etc/redis/redis.conf";
+const REDIS_PASSWORD = "sed -n 's/^requirepass //p' /etc/redis/redis.conf | tr -d '\"'";
 
 const ALL: readonly DebianServer[] = [
   {
@@ -103,7 +103,9 @@ const ALL: readonly DebianServer[] = [
     password: REDIS_PASSWORD,
     secret: REDIS_PASSWORD,
     intrude: `${REDIS}; $cli scard numbers`,
-    edit: "sed -i 's/^timeout 0/timeout 999/; s/^hz 10/hz 11/' /etc/redis/redis.conf",
+    edit: `export REDISCLI_AUTH=$(${REDIS_PASSWORD})
+      redis-cli -e config rewrite; redis-cli -e config set hz 11
+      sed -i 's/^timeout 0/timeout 999/' /etc/redis/redis.conf`,
     edited: [
       `for name in timeout hz; do
         REDISCLI_AUTH=$(${REDIS_PASSWORD}) redis-cli config get $name | tail -n 1

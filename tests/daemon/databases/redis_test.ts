@@ -1,7 +1,5 @@
 /** Real instances of Redis under load, whose writer dies repeatedly. */
 import assert from "node:assert/strict";
-import { DatabaseAgent } from "../../../mod/daemon/databases/agent.ts";
-import { Redis } from "../../../mod/daemon/databases/redis/server.ts";
 import { addressOf, DatabaseHosts } from "./database_hosts.ts";
 import { cli, numbersOn, redis, redisMissing, write } from "./redis_world.ts";
 import { mustBeKept, newLoad, takeOver, untilWritten } from "./takeovers.ts";
@@ -65,21 +63,15 @@ Deno.test(
     }),
 );
 
-Deno.test("Redis cannot be a follower if it has its own data or lacks its agent", {
+Deno.test("Redis cannot be a follower if it has its own data", {
   ignore: missing !== null,
 }, () =>
   withHosts(false, async (hosts) => {
-    const { server, agent } = hosts.host(1).local;
+    const { server } = hosts.host(1).local;
     assert.equal(await server.fault(false), null);
     await cli(1, "replicaof", "no", "one");
     await cli(1, "set", "own", "1");
     assert.match(await server.fault(false) ?? "", /its own data \(1 keys\)/);
-    const { config = "" } = agent.parts.action.parameters;
-    await Deno.writeTextFile(config, 'requirepass "secret"\n', { append: true });
-    assert.match(await server.fault(false) ?? "", /the agent misreads the password/);
-    const places = { ...agent.parts.places, ocf: "/nowhere" };
-    const bare = new Redis(new DatabaseAgent({ ...agent.parts, places }), () => null);
-    assert.match(await bare.fault(false) ?? "", /install the package resource-agents$/);
   }));
 
 Deno.test("a snapshot that Redis would ignore with appendonly is found, unless it is empty", {

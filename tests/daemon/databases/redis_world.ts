@@ -1,9 +1,9 @@
-/** Instances of Redis for {@link DatabaseHosts}. Needs redis-server and resource-agents. */
+/** Instances of Redis for {@link DatabaseHosts}. Needs redis-server. */
 import { Redis } from "../../../mod/daemon/databases/redis/server.ts";
 import { addressOf, type Installation } from "./database_hosts.ts";
 import type { Load } from "./takeovers.ts";
 
-const PORT = 7379;
+export const PORT = 7379;
 
 /** Where the programs are. */
 export const PROGRAMS = {
@@ -15,7 +15,7 @@ export const PROGRAMS = {
 export function redisMissing(): string | null {
   if (Deno.uid() !== 0) return "not root";
   for (
-    const path of [`${PROGRAMS.bin}/redis-server`, `${PROGRAMS.ocf}/resource.d/heartbeat/redis`]
+    const path of [`${PROGRAMS.bin}/redis-server`, `${PROGRAMS.bin}/redis-cli`]
   ) {
     try {
       Deno.statSync(path);
@@ -27,7 +27,12 @@ export function redisMissing(): string | null {
 }
 
 /** `isDurable`: each write is on the disk before it is confirmed. */
-export function redis({ isDurable }: { readonly isDurable: boolean }): Installation {
+export function redis({ isDurable, more = () => [], clusterKey = () => new Uint8Array(32) }: {
+  readonly isDurable: boolean;
+  /** Returns further lines for the configuration in a directory. */
+  readonly more?: (folder: string) => readonly string[];
+  readonly clusterKey?: () => Uint8Array;
+}): Installation {
   return {
     engine: "redis",
     ocf: PROGRAMS.ocf,
@@ -40,6 +45,7 @@ export function redis({ isDurable }: { readonly isDurable: boolean }): Installat
         ...[`replica-announce-ip ${address}`, "replicaof no-such-master 6379"],
         ...[`dir ${folder}/data`, 'save ""', "repl-diskless-sync-delay 0"],
         ...log,
+        ...more(folder),
       ];
       await Deno.writeTextFile(config, `${lines.join("\n")}\n`);
       await Deno.mkdir(`${folder}/run`);
@@ -50,9 +56,12 @@ export function redis({ isDurable }: { readonly isDurable: boolean }): Installat
       };
     },
     server: (agent) =>
-      new Redis(agent, (address) => {
-        const at = [0, 1, 2].find((each) => addressOf(each) === address);
-        return at === undefined ? null : `node${"ABC"[at]}`;
+      new Redis(agent, {
+        clusterKey,
+        nodeAt: (address) => {
+          const at = [0, 1, 2].find((each) => addressOf(each) === address);
+          return at === undefined ? null : `node${"ABC"[at]}`;
+        },
       }),
   };
 }

@@ -8,11 +8,14 @@ import { encodeText } from "../../../base/codec/bytes.ts";
 import type { Millis } from "../../../base/time.ts";
 
 const LIMIT_MS: Millis = 5000;
-const BYTES_MAX = 256 * 1024;
+const BYTES = { first: 32 * 1024, max: 16 * 1024 ** 2 } as const;
 const NEWLINE = 0x0a;
 
 /** An error that the server sent; its message starts with a code such as `BUSY`. */
 export class RedisError extends Error {}
+
+/** The server has closed the connection, as it does for CLIENT KILL. */
+export class ConnectionClosed extends Error {}
 
 export type Reply = string | null | RedisError | readonly Reply[];
 export type Command = readonly string[];
@@ -23,34 +26,76 @@ export type RedisAddress = { readonly path: string } | {
   readonly port: number;
 };
 
-/** Returns the reply to each command. Throws if the server cannot be reached, or is too slow. */
-export async function exchange(
-  address: RedisAddress,
-  commands: readonly Command[],
-): Promise<readonly Reply[]> {
-  const signal = AbortSignal.timeout(LIMIT_MS);
-  using connection = "path" in address
-    ? await Deno.connect({ transport: "unix", path: address.path })
-    : await Deno.connect({ ...address, signal });
-  // Closing the connection is the only way to end a read that is waiting.
-  const timer = setTimeout(() => connection[Symbol.dispose](), LIMIT_MS);
-  try {
-    const request = encodeText(commands.map(encoded).join(""));
-    for (let sent = 0; sent < request.length;) sent += await connection.write(request.slice(sent));
-    const bytes = new Uint8Array(BYTES_MAX);
-    for (let length = 0; length < BYTES_MAX;) {
-      const count = await connection.read(bytes.subarray(length));
-      if (count === null) throw new Error("Redis closed the connection");
-      length += count;
-      const replies = parseReplies(bytes.subarray(0, length), commands.length);
-      if (replies !== null) return replies;
-    }
-    throw new Error(`Redis answered with more than ${BYTES_MAX} bytes`);
-  } catch (error) {
-    throw signal.aborted ? new Error(`Redis did not answer within ${LIMIT_MS / 1000} s`) : error;
-  } finally {
-    clearTimeout(timer);
+export class Connection {
+  readonly #socket: Deno.Conn;
+
+  private constructor(socket: Deno.Conn) {
+    this.#socket = socket;
   }
+
+  static async open(address: RedisAddress, limitMs = LIMIT_MS): Promise<Connection> {
+    return new Connection(
+      "path" in address
+        ? await Deno.connect({ transport: "unix", path: address.path })
+        : await Deno.connect({ ...address, signal: AbortSignal.timeout(limitMs) }),
+    );
+  }
+
+  /** Returns the reply to each command. If it throws, the connection is unusable. */
+  async exchange(commands: readonly Command[], limitMs = LIMIT_MS): Promise<readonly Reply[]> {
+    let isLate = false;
+    // Closing the connection is the only way to end a read that is waiting.
+    const timer = setTimeout(() => {
+      isLate = true;
+      this.close();
+    }, limitMs);
+    try {
+      // A server that turns a client away says why before it closes the connection.
+      await this.#write(encodeText(commands.map(encoded).join(""))).catch(() => {});
+      return await this.#read(commands.length);
+    } catch (error) {
+      if (isLate) throw new Error(`Redis did not answer within ${limitMs / 1000} s`);
+      throw error instanceof Deno.errors.ConnectionReset
+        ? new ConnectionClosed(error.message)
+        : error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  close(): void {
+    this.#socket[Symbol.dispose]();
+  }
+
+  async #write(bytes: Uint8Array): Promise<void> {
+    for (let sent = 0; sent < bytes.length;) sent += await this.#socket.write(bytes.subarray(sent));
+  }
+
+  async #read(count: number): Promise<readonly Reply[]> {
+    let bytes = new Uint8Array(BYTES.first);
+    for (let length = 0; length < BYTES.max;) {
+      const replies = parseReplies(bytes.subarray(0, length), count);
+      if (replies !== null) return replies;
+      if (length === bytes.length) bytes = new Uint8Array(bytes.buffer.transfer(2 * length));
+      const read = await this.#socket.read(bytes.subarray(length));
+      if (read === null) throw new ConnectionClosed("Redis closed the connection");
+      length += read;
+    }
+    throw new Error(`Redis answered with more than ${BYTES.max} bytes`);
+  }
+}
+
+/** Sends one command on a connection of its own, without a login. */
+export async function askOnce(
+  address: RedisAddress,
+  command: Command,
+  limitMs: Millis,
+): Promise<Reply> {
+  const connection = await Connection.open(address, limitMs);
+  const [reply = null] = await connection.exchange([command], limitMs).finally(() =>
+    connection.close()
+  );
+  return reply;
 }
 
 function encoded(words: Command): string {

@@ -6,6 +6,7 @@
  * @module
  */
 import { nullIfAbsent, offThread, pathExists } from "../../../host/linux/fs/off_thread.ts";
+import type { Settings } from "./config.ts";
 
 /** A snapshot begins with `REDIS` or `VALKEY` and a version, followed by a few short notes. */
 const MAGIC_BYTES = 9;
@@ -15,10 +16,8 @@ const OPCODES = { note: 0xfa, end: 0xff } as const;
 const NUMBER = 0xc0;
 
 /** Returns the path of a snapshot with data that a server with these settings would not load. */
-export async function ignoredSnapshot(settings: string): Promise<string | null> {
-  const setting = (name: string) =>
-    [...settings.matchAll(new RegExp(`^[ \\t]*${name}[ \\t]+"?([^"\\r\\n]*[^"\\s])`, "gim"))].at(-1)
-      ?.[1];
+export async function ignoredSnapshot(settings: Settings): Promise<string | null> {
+  const setting = (name: string) => settings.get(name);
   const folder = setting("dir");
   if (setting("appendonly")?.toLowerCase() !== "yes" || folder === undefined) return null;
   const logs = [

@@ -59,7 +59,7 @@ export const ocfKind: ResourceKind<OcfAction> = {
   refusal: agentFault,
   startSettings: (action) => [action.provider, action.type, action.checkLevel, sorted(action)],
   identity: (action) => [action.provider, action.type, sorted(action)],
-  preparesStop: (action) => engineOf(action) === "postgresql",
+  preparesStop: (action) => engineOf(action) !== null,
   restartsAtOnce: (action) => engineOf(action) !== null,
   endpoint: ({ parameters }) => parameters.ip ?? parameters.directory ?? null,
   inspect: inspectAgent,

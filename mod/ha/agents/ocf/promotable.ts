@@ -13,6 +13,7 @@ import type { BuiltInAgent } from "./built_in.ts";
 import { mariadbParameters } from "./mariadb.ts";
 import { agentPath, type OcfCall, ocfEnvironment } from "./ocf.ts";
 import { POSTGRESQL_AGENT, POSTGRESQL_METADATA } from "./postgresql.ts";
+import { REDIS_AGENT } from "./redis.ts";
 
 /**
  * The database servers whose replication pentad supports, each with its agent, package and maximum
@@ -49,6 +50,7 @@ export function engineOf({ provider, type }: Pick<OcfAction, "provider" | "type"
 
 const BUILT_IN_AGENTS: Readonly<Partial<Record<Engine, BuiltInAgent>>> = {
   postgresql: { metadata: POSTGRESQL_METADATA, script: POSTGRESQL_AGENT },
+  redis: REDIS_AGENT,
 };
 
 /** Returns null for an agent that has to be installed. */

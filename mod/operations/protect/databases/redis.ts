@@ -1,37 +1,55 @@
 /** Redis, as Debian's package `redis-server` installs it. Pure. @module */
 import { HAS_DATA } from "../../../base/shell/database_functions.ts";
+import { REDIS_TRIAL, REDIS_TRIAL_TLS } from "../../../base/shell/redis_trial.ts";
+import { shellWord } from "../../../base/text/shell_word.ts";
+import { REDIS_ACCOUNTS, REDIS_DEFAULTS } from "../../../ha/mod.ts";
 import type { DatabaseEngine } from "./engine.ts";
 
 const FILE = "/etc/redis/redis.conf";
 /** Precedes the lines that `unprotect` removes, of which the last is `replicaof`. */
 const MARK = "# Added by pentad: no writes until pentad has promoted this server.";
 
-/** The password stays in the environment. Without `-e`, redis-cli takes an error for an answer. */
+const OWN_ACCOUNTS = `^user (${Object.values(REDIS_ACCOUNTS).join("|")}) `;
+
+/**
+ * `lines` prints a file with those that it names. `ask` logs in with `requirepass`, or else as an
+ * administrator whose password is spelled out there. The password stays in the environment. Without
+ * `-e`, redis-cli takes an error for an answer.
+ */
 const CLIENT = `
-written() {
-  sed -En "s/^\\\\s*$1\\\\s+//Ip" ${FILE} | tail -n 1 | sed -E "s/\\\\s+\\$//; s/^([\\"'])(.*)\\\\1\\$/\\\\2/"
+as_redis() { setpriv --reuid redis --regid redis --init-groups "$@"; }
+unquote() { sed -E "s/\\\\s+\\$//; s/^([\\"'])(.*)\\\\1\\$/\\\\2/"; }
+lines() {
+  as_redis sed -En 's/\\r$//; s/^\\s*([a-z][^[:space:]]*)\\s+/\\L\\1 /Ip' "\${1:-${FILE}}" | while read -r key rest || [ -n "$key" ]; do
+    printf '%s\\n' "$key $rest"
+    case $key:\${2:-} in *:....) ;; include:* | aclfile:*)
+      for named in $(printf %s "$rest" | unquote); do lines "$named" ".\${2:-}"; done ;;
+    esac
+  done
 }
+written() { lines | sed -n "s/^$1\\\\s\\\\+//Ip" | tail -n 1 | unquote; }
 ask() (
-  password=$(written requirepass) own_port=$(written port)
+  password=$(written requirepass) own_port=$(written port) renamed=$(written "rename-command $1")
+  verb=\${renamed:-$1}; shift
+  cli="redis-cli -e --raw -p \${own_port:-6379}"
   [ -z "$password" ] || export REDISCLI_AUTH="$password"
-  exec redis-cli -e --raw -p "\${own_port:-6379}" "$@"
+  admin=$(lines | sed -En '/ on / { / (\\+@all|allcommands)$/ s/^user (\\S+).* >(\\S+).*/\\1 \\2/p }' | head -n 1)
+  [ -z "$admin" ] || { export REDISCLI_AUTH="\${admin#* }"; cli="$cli --user \${admin%% *}"; }
+  exec $cli "$verb" "$@"
 )
 value() { ask config get "$1" | sed -n 2p; }
 info() { ask info | tr -d '\\r' | sed -n "s/^$1://p"; }`;
 
 const INSPECT = `${CLIENT}
-flags opens locks logs
+flags opens locks logs tuned
 [ -e ${FILE} ] || refuse "the package redis-server is not installed on this host"
 must_run redis-server
 ask config get dir >/dev/null 2>&1 ||
   refuse "the server does not answer CONFIG GET on 127.0.0.1:" \\
-      "its port and its requirepass must be in ${FILE}, and CONFIG must not be renamed"
+      "its port, and its requirepass or a user with >PASSWORD and +@all, must be in its files, and CONFIG must not be disabled"
 [ "$(info role)" = master ] || refuse "this server is a replica: run pentad protect on the host that writes"
 [ "$(info cluster_enabled)" = 0 ] || refuse "this server belongs to a Redis Cluster, which protects it already"
-[ -z "$(value aclfile)" ] && ! grep -Eiq '^\\s*user\\s+default\\s' ${FILE} ||
-  refuse "the agent can log in only with requirepass: remove aclfile and \\"user default\\" from ${FILE}"
-! written requirepass | grep -q '[[:space:]"\\\\'"'"']' ||
-  refuse "the agent misreads a password with spaces, quotes or backslashes: change requirepass in ${FILE}"
+case $(value aclfile) in '' | /etc/redis/*) ;; *) refuse "move its aclfile into /etc/redis, which the other host gets too" ;; esac
 socket=$(value unixsocket)
 case $socket in '' | /run/redis/* | /var/run/redis/*) ;; *) refuse "move its unixsocket into /run/redis" ;; esac
 value bind | tr ' ' '\\n' | grep -Eqx -e '-?(\\*|0\\.0\\.0\\.0)' || [ -z "$(value bind)" ] ||
@@ -40,9 +58,19 @@ if [ -n "\${opens:-}" ]; then
   open=$(ask acl list | awk '$2 != "default" && / on / && / nopass / { print $2; exit }')
   [ -z "$open" ] || refuse "the user $open could log in from other hosts without a password: give it one in ${FILE}"
 fi
-if [ -z "$(written requirepass)" ] && { [ -n "\${opens:-}" ] || [ "$(value protected-mode)" = yes ]; }; then
+unsaved=$({ lines | sed -n 's/^user /saved /p'; ask acl list || :; } |
+  awk '$1 == "saved" { saved[$2] } $1 == "user" && $2 != "default" && !($2 in saved) { print $2; exit }')
+[ -z "$unsaved" ] ||
+  refuse "the restart would lose the user $unsaved: save it with CONFIG REWRITE, or with ACL SAVE if there is an aclfile"
+rules=$(written 'user default')
+[ -n "$rules" ] || { [ -z "$(value aclfile)" ] && [ -n "$(written requirepass)" ]; } || rules='on nopass'
+if printf '%s\\n' " $rules " | grep -i ' on ' | grep -qi ' nopass ' &&
+  { [ -n "\${opens:-}" ] || [ "$(value protected-mode)" = yes ]; }; then
+  [ -z "$(value aclfile)" ] && { [ -z "$(written 'user default')" ] || grep -q '^user default .* nopass ' ${FILE}; } ||
+    refuse "the user default could log in from other hosts without a password: give it one, or turn it off"
   fact locks yes
 fi
+! ask info commandstats | grep -Eq '^cmdstat_(config.set|acl.setuser|module.load):' || fact tuned yes
 [ "$(value appendonly) $(value appendfsync)" = 'yes always' ] || fact logs yes
 data=$(value dir)
 [ "$(stat -c %U "$data")" = redis ] ||
@@ -51,11 +79,12 @@ fact unit redis-server; fact boot_unit redis-server; fact config /etc/redis; fac
 fact data "$data"; fact size "$(($(info used_memory) / 512))"; fact port "$(value port)"
 fact socket "\${socket##*/}"; fact pid_file /run/redis/redis-server.pid
 fact packages "$(installed redis-server 'redis-redisearch')"
-fact files "$(sed -En 's#^\\s*(include|loadmodule|tls-[a-z-]*-file)\\s+"?(/[^" *]*)("|\\s|$).*#\\2#Ip' ${FILE} |
+fact files "$(lines | sed -En 's#^(include|loadmodule|tls-[a-z-]*-file)\\s+"?(/[^" *]*)("|\\s|$).*#\\2#p' |
   grep -v ^/etc/redis/ || :)"`;
 
 /**
- * Debian's Redis reads no directory of drop-in files, and the agent reads only the main file.
+ * Debian's Redis reads no directory of drop-in files. CONFIG REWRITE moves lines, and adds those that
+ * pentad has set at run time, so `make_plain` goes by their names.
  *
  * With `appendonly yes`, Redis loads nothing but its log. So the running server writes that log
  * before the file says so, and from then on the setting stays, even if all else is undone.
@@ -63,7 +92,12 @@ fact files "$(sed -En 's#^\\s*(include|loadmodule|tls-[a-z-]*-file)\\s+"?(/[^" *
 const FUNCTIONS = `${HAS_DATA.redis}
 ${CLIENT}
 append() { { in_config 'cat redis.conf'; echo; cat; } | put redis.conf 640; }
-check_host() { need_file /usr/lib/ocf/resource.d/heartbeat/redis resource-agents; }
+check_host() { :; }
+check_start() {
+  case $(written tls-port) in '' | 0) tls= ;; *) tls='${REDIS_TRIAL_TLS.join(" ")}' ;; esac
+  log=$(as_redis sh -ec ${shellWord(REDIS_TRIAL)} sh redis-server ${FILE} $tls)
+  [ -z "$log" ] || fail "$(printf '%s\\n' "$log" | tail -n 2 | sed -E "s/^.*>>> '([^ ']*).*/\\\\1:/; s/^[0-9]+:[^#]*# //; s/ '.*'//" | paste -sd ' ')"
+}
 check_standby() { each "$files" need_copy_of; }
 holds_data() {
   has_data "$data" && return
@@ -89,21 +123,30 @@ configure() {
   ! grep -qF '${MARK}' ${FILE} || return 0
   secret=$(written requirepass)
   [ -n "$secret" ] || [ -z "$locks" ] || secret=$(new_secret)
+  lock="/^user default / s/ nopass / #$(printf %s "$secret" | sha256sum | cut -c 1-64) /"
   {
+    in_config 'cat redis.conf' | sed "\${locks:+$lock}"; echo
     [ -z "$opens" ] || printf '%s\\n' '# Added by pentad: clients and followers come from other hosts.' 'bind * -::*'
-    [ "$(sed -n 's/^\\s*requirepass\\s*//p' ${FILE} | tail -n 1)" = "$secret" ] || printf 'requirepass %s\\n' "$secret"
+    [ "$(written requirepass)" = "$secret" ] || printf 'requirepass %s\\n' "$secret"
     echo '${MARK}'
-    [ -z "$secret" ] || printf 'masterauth %s\\n' "$secret"
+    case $secret in '' | *[[:space:]\\"\\'\\\\]*) ;; *) printf 'masterauth %s\\n' "$secret" ;; esac
     echo 'replicaof no-such-master 6379'
-  } | append
+  } | put redis.conf 640
 }
 make_plain() {
-  in_config 'cat redis.conf' | sed -E '/^${MARK}$/d; /^\\s*(replicaof|masterauth|min-replicas-to-write)\\s/d' |
-    put redis.conf 640
+  own_socket='/^unixsocket "${
+  `${REDIS_DEFAULTS.rundir}/${REDIS_DEFAULTS.socket_name}`.replaceAll("/", ".")
+}"$/d'
+  [ -z "$socket" ] || own_socket=
+  in_config 'cat redis.conf' | sed -E -e '/^${MARK}$/d; /${OWN_ACCOUNTS}/d' -e "$own_socket" \\
+    -e '/^\\s*(replicaof|master(auth|user)|min-replicas-(to-write|max-lag))\\s/d' | put redis.conf 640
+  accounts=$(written aclfile)
+  ! grep -Eqs '${OWN_ACCOUNTS}' "$accounts" ||
+    as_redis sed -E '/${OWN_ACCOUNTS}/d' "$accounts" | put "$accounts" "$(stat -Lc %a "$accounts")"
 }
 is_plain() { :; }
 boot() { :; }
-drop_account() { ask function delete pentad >/dev/null 2>&1 || ask del pentad:position >/dev/null; }`;
+drop_account() { ask function delete pentad >/dev/null 2>&1 || ask del pentad:position >/dev/null 2>&1 || :; }`;
 
 export const REDIS: DatabaseEngine = {
   engine: "redis",
@@ -112,7 +155,12 @@ export const REDIS: DatabaseEngine = {
   inspect: INSPECT,
   functions: FUNCTIONS,
   parameters: ({ port, socket }) => ({ config: FILE, port, ...socket && { socket_name: socket } }),
-  describe: ({ locks, logs }) => [
+  describe: ({ locks, logs, tuned }) => [
+    ...tuned
+      ? [
+        "the restart undoes what CONFIG SET, ACL SETUSER or MODULE LOAD has changed, unless it is saved",
+      ]
+      : [],
     ...logs
       ? ["Redis writes each change to disk at once (appendonly yes, appendfsync always)"]
       : [],
