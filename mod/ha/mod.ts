@@ -19,8 +19,15 @@ export { RELOAD_MS, signalIn } from "./agents/reload.ts";
 export type { LogSource } from "./agents/resource_kind.ts";
 export { kindOfAction } from "./kinds.ts";
 export { agentPath } from "./agents/ocf/ocf.ts";
-export { RELAY_LOG, serverId } from "./agents/ocf/mariadb.ts";
 export { REDIS_ACCOUNTS, REDIS_DEFAULTS, REDIS_PROMOTION } from "./agents/ocf/redis.ts";
+export {
+  formatMariaDbCommand,
+  type MariaDbParameters,
+  readMariaDbParameters,
+  RELAY_LOG,
+  SEMI_SYNC_TIMEOUT_MS,
+  serverId,
+} from "./agents/ocf/mariadb.ts";
 export { POSTGRESQL_DEFAULTS } from "./agents/ocf/postgresql.ts";
 export {
   dataFolder,

@@ -176,9 +176,9 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a current MariaDB copy discards transactions that it has acknowledged",
-    file: "ha/agents/ocf/promotable.ts",
-    find: 'operation === "start" && writer !== null',
-    put: 'operation === "start"',
+    file: "ha/agents/ocf/mariadb.ts",
+    find: "isOld ? [WITHOUT_UNCONFIRMED] : []",
+    put: "[WITHOUT_UNCONFIRMED]",
     shape: "tests/ha/agents/mariadb_test.ts",
     seeds: 1,
   },

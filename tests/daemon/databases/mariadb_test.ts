@@ -100,9 +100,9 @@ Deno.test(
         await server.fault(false) ?? "",
         /is not a copy of the first instance: .*mariadb-backup$/,
       );
-      const places = { ...agent.parts.places, ocf: "/nowhere" };
-      const bare = new MariaDb(new DatabaseAgent({ ...agent.parts, places }), String);
-      assert.match(await bare.fault(false) ?? "", /install the package resource-agents$/);
+      const action = { ...agent.parts.action, parameters: { binary: "/nowhere" } };
+      const bare = new MariaDb(new DatabaseAgent({ ...agent.parts, action }), String);
+      assert.match(await bare.fault(false) ?? "", /install the package mariadb-server$/);
     }),
 );
 

@@ -1,7 +1,6 @@
-/** Instances of MariaDB for {@link DatabaseHosts}. Needs Debian's mariadb-server and resource-agents. */
+/** Instances of MariaDB for {@link DatabaseHosts}. Needs Debian's mariadb-server and mariadb-backup. */
 import { MariaDb } from "../../../mod/daemon/databases/mariadb/server.ts";
 import { addressOf, type Installation } from "./database_hosts.ts";
-import { PROGRAMS } from "./redis_world.ts";
 import { type Load, writeThrough } from "./takeovers.ts";
 
 const PORT = 7306;
@@ -11,7 +10,7 @@ const USER = "replica";
 /** Describes the prerequisites of these tests that this host lacks; null if there are none. */
 export function mariadbMissing(): string | null {
   if (Deno.uid() !== 0) return "not root";
-  for (const path of [SERVER, `${PROGRAMS.ocf}/resource.d/heartbeat/mariadb`, "/usr/bin/bc"]) {
+  for (const path of [SERVER, "/usr/bin/mariadb-backup"]) {
     try {
       Deno.statSync(path);
     } catch {
@@ -37,11 +36,11 @@ export function mariadbSettings(more: readonly string[]): string {
  */
 export const MAKE_MARIADB = `set -e
 mariadb-install-db --defaults-file="$1/my.cnf" --datadir="$1/data" --user=mysql --skip-test-db \\
-  --auth-root-authentication-method=socket --auth-root-socket-user=root >/dev/null
+  --auth-root-authentication-method=socket --auth-root-socket-user=mysql >/dev/null
 ${SERVER} --defaults-file="$1/my.cnf" --datadir="$1/data" --socket="$1/first.sock" --user=mysql \\
   --pid-file="$1/first.pid" --skip-networking >"$1/first.log" 2>&1 &
 until mariadb -S "$1/first.sock" -e "select 1" >/dev/null 2>&1; do sleep 0.1; done
-mariadb -S "$1/first.sock" -e "create user ${USER}@'%'; grant all on *.* to ${USER}@'%'"
+mariadb -S "$1/first.sock" -e "create user ${USER}@'%'; grant all on *.* to ${USER}@'%' with grant option"
 mariadb-admin -S "$1/first.sock" shutdown
 wait`;
 
@@ -58,7 +57,7 @@ async function run(script: string, ...words: readonly string[]): Promise<string>
 /** The first host has the database, and the other host has a copy of it. */
 export const mariadb: Installation = {
   engine: "mariadb",
-  ocf: PROGRAMS.ocf,
+  ocf: "/nowhere",
   make: async (folder, at) => {
     const settings = mariadbSettings([`bind-address=${addressOf(at)}`, `port=${PORT}`]);
     await Deno.writeTextFile(`${folder}/my.cnf`, settings);

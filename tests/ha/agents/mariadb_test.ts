@@ -1,27 +1,18 @@
-/** The options passed to the MariaDB agent so that no confirmed transaction is lost. */
+/** The options passed to MariaDB so that no confirmed transaction is lost. */
 import assert from "node:assert/strict";
-import { resourceId } from "../../../mod/base/id.ts";
-import type { OcfAction } from "../../../mod/ha/agents/action.ts";
-import {
-  type PromotableCall,
-  promotableEnvironment,
-} from "../../../mod/ha/agents/ocf/promotable.ts";
+import { formatMariaDbCommand, readMariaDbParameters } from "../../../mod/ha/agents/ocf/mariadb.ts";
 
-const ACTION: OcfAction = {
-  ...{ kind: "ocf", provider: "heartbeat", type: "mariadb", checkLevel: 0 },
-  parameters: { additional_parameters: "--port=3307" },
-};
-
-function optionsOf(call: Pick<PromotableCall, "operation" | "writer">): string {
-  const more = { id: resourceId("ocf:shop"), action: ACTION, node: "nodeA", timeoutMs: 1000 };
-  const environment = promotableEnvironment({ ...more, ...call }, { ocf: "/ocf", path: "/bin" });
-  return environment.OCF_RESKEY_additional_parameters ?? "";
+function formatCommand(isOld: boolean): string {
+  const parameters = readMariaDbParameters({
+    parameters: { additional_parameters: "--port=3307" },
+  });
+  return formatMariaDbCommand(parameters, { node: "nodeA", isOld }).join(" ");
 }
 
 Deno.test("only an old MariaDB instance discards transactions that its follower may lack", () => {
   const unconfirmed = /--init-rpl-role=SLAVE/;
-  assert.match(optionsOf({ operation: "start", writer: "10.0.0.2" }), unconfirmed);
-  const current = optionsOf({ operation: "start", writer: null });
+  assert.match(formatCommand(true), unconfirmed);
+  const current = formatCommand(false);
   assert.doesNotMatch(current, unconfirmed);
-  assert.match(current, /^--port=3307 --read-only .*--sync-relay-log=1 .*--report-host=nodeA$/);
+  assert.match(current, / --port=3307 --read-only .*--sync-relay-log=1 .*--report-host=nodeA$/);
 });

@@ -1,46 +1,129 @@
-/** Runs the programs with which the daemon talks to MariaDB. @module */
+/** How the daemon talks to MariaDB. @module */
+import { MARIADB_LOGIN, REPLICATION_ACCOUNT } from "../../../base/shell/mariadb.ts";
 import type { Millis } from "../../../base/time.ts";
+import { type MariaDbParameters, readMariaDbParameters } from "../../../ha/mod.ts";
 import { readSmallText } from "../../../host/linux/fs/off_thread.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
+import { formatAccount, loadAccount } from "./account.ts";
+import {
+  type Account,
+  Connection,
+  ERRORS,
+  type Fields,
+  hasErrno,
+  hashPassword,
+  limitWait,
+  MariaDbError,
+  quoteText,
+} from "./connection.ts";
 
 const ASK_MS: Millis = 10_000;
 /** A generous limit for operations in which a server may have a lot of data to recover or apply. */
 export const LONG_MS: Millis = 300_000;
-export const CONFIG = "/etc/mysql/my.cnf";
-export const SOCKET = "/var/run/mysqld/mysqld.sock";
 const BYTES_MAX = 1024 ** 2;
-/** The error for a table that does not exist. */
-const NO_TABLE = /^ERROR 1146 /;
 
-/** The columns of queries that return one row each. */
-export type Fields = ReadonlyMap<string, string>;
+/** Makes a session independent of the defaults for clients, and keeps it out of their logs. */
+const SESSION = `set sql_mode = '', names utf8mb4, autocommit = 1, wait_timeout = 31536000,
+  lock_wait_timeout = 5, max_statement_time = 0, sql_select_limit = 1000000, sql_big_selects = 1,
+  group_concat_max_len = ${BYTES_MAX}, slow_query_log = 0, sql_log_off = 1, sql_log_bin = 0;
+set session transaction read write`;
 
-export interface Account {
-  readonly user: string;
-  readonly password: string;
-}
+const CREATE_ACCOUNT = `client=$1 socket=$2 admin=$3 user=$4; cd /
+${MARIADB_LOGIN}
+printf %s "$PENTAD_STATEMENTS" | sql`;
 
 export class Client {
+  readonly parameters: MariaDbParameters;
   readonly #agent: DatabaseAgent;
+  /** Stays open, because clients may have taken all other connections when it is needed. */
+  #standing: Connection | null = null;
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(agent: DatabaseAgent) {
     this.#agent = agent;
+    this.parameters = readMariaDbParameters(agent.parts.action);
   }
 
-  async run(statements: string, limitMs = ASK_MS): Promise<void> {
-    await this.#must([...this.#local, "-B", "-e", statements], { limitMs });
+  /**
+   * Runs statements on the standing connection. They must be safe to repeat, and must never wait
+   * for a follower, because this connection is what ends such waits.
+   */
+  async rows(statements: string): Promise<readonly Fields[]> {
+    let isWanted = true;
+    const result = this.#queue.then(() => isWanted ? this.#query(statements) : []);
+    this.#queue = result.catch(() => {});
+    return await limitWait(result, ASK_MS).finally(() => isWanted = false);
   }
 
-  /** Runs queries that return one row each. The table of the last query need not exist. */
-  async ask(queries: string): Promise<Fields> {
-    const command = [...this.#local, "-B", "-E", "-e", queries];
-    return fieldsOf(await this.#must(command, { harmless: NO_TABLE }));
+  /** Like {@link rows}, for statements that return at most one row each. */
+  async ask(statements: string): Promise<Fields> {
+    return new Map((await this.rows(statements)).flatMap((row) => [...row]));
   }
 
-  async rows(query: string): Promise<readonly (readonly string[])[]> {
-    const out = await this.#must([...this.#local, "-B", "-N", "-e", query]);
-    return out.split("\n").filter((line) => line !== "").map((line) => line.split("\t"));
+  /** Runs statements that may have to wait, on a connection of their own. */
+  async runApart(statements: string, limitMs = ASK_MS): Promise<readonly Fields[]> {
+    await using connection = await this.#open((repair) => this.rows(repair));
+    return await limitWait(connection.query(statements), limitMs);
+  }
+
+  close(): void {
+    this.#standing?.[Symbol.asyncDispose]();
+    this.#standing = null;
+  }
+
+  async #query(statements: string): Promise<readonly Fields[]> {
+    const isNew = this.#standing === null;
+    const connection = this.#standing ??= await this.#open((repair) => this.#runAsAdmin(repair));
+    try {
+      return await connection.query(statements);
+    } catch (error) {
+      if (error instanceof MariaDbError && error.errno !== ERRORS.killed) throw error;
+      const wasClosed = this.#standing === null;
+      this.close();
+      if (isNew || wasClosed) throw error;
+      // An administrator has killed the session, or the server has restarted.
+      return await this.#query(statements);
+    }
+  }
+
+  /**
+   * Creates the account again only once a login has failed. Its row alone may be missing because a
+   * dump is being loaded, which would then fail on a duplicate key.
+   */
+  async #open(run: (statements: string) => Promise<unknown>): Promise<Connection> {
+    const account = await this.agentAccount();
+    try {
+      return await this.#logIn(account);
+    } catch (error) {
+      if (!(error instanceof MariaDbError) || hasErrno(error, ERRORS.poolFull)) throw error;
+      await run(await formatAccount(account));
+      return await this.#logIn(account);
+    }
+  }
+
+  async #logIn(account: Account): Promise<Connection> {
+    const connection = await Connection.open(this.parameters.socket, account);
+    try {
+      const grants = await limitWait(connection.query(`${SESSION}; show grants`), ASK_MS);
+      if (joinValues(grants).includes("GRANT ALL PRIVILEGES ON *.* ")) return connection;
+      throw new MariaDbError(ERRORS.denied, `${account.user} has lost privileges`);
+    } catch (error) {
+      await connection[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /** For a server that has no account of pentad's, such as one that version 0.2.0 has started. */
+  async #runAsAdmin(statements: string): Promise<void> {
+    const { client_binary: client, socket, test_user: admin, test_passwd: password, user } =
+      this.parameters;
+    const command = ["sh", "-c", CREATE_ACCOUNT, "sh", client, socket, admin, user];
+    await this.#must(command, { password, statements });
+  }
+
+  agentAccount(): Promise<Account> {
+    return loadAccount(this.parameters.pid);
   }
 
   /** Like {@link ask}, for the server on another host. */
@@ -50,7 +133,7 @@ export class Client {
     const { user, password } = await this.replicationAccount();
     // Root's own password in ~/.my.cnf would take precedence.
     const options = file === undefined ? [] : ["--no-defaults"];
-    const at = [...options, "-h", address, "-P", this.port, "-u", user, "--connect-timeout=2"];
+    const at = [...options, "-h", address, "-P", this.port, "-u", user, "--connect-timeout=5"];
     return fieldsOf(await this.#must([client, ...at, "-B", "-E", "-e", queries], { password }));
   }
 
@@ -71,37 +154,53 @@ export class Client {
     return { user: found[1] ?? "", password: found[2] ?? "" };
   }
 
-  /** Does what the agent does for a new follower, but keeps the password out of any command line. */
-  async replicateFrom(address: string): Promise<void> {
+  /** Creates the account from `protect` again if it is gone, as after the restore of an older dump. */
+  async keepReplicationAccount(): Promise<void> {
+    if (this.#agent.parts.action.parameters.credentials_file === undefined) return;
+    const account = await this.replicationAccount();
+    if (account.user !== REPLICATION_ACCOUNT) return;
+    const grants = await this.runApart(`show grants for ${account.user}@'%'`).then(
+      joinValues,
+      (error) => {
+        if (hasErrno(error, ERRORS.noGrants)) return "";
+        throw error;
+      },
+    );
+    // An administrator may have chosen another plugin, whose hashes differ.
+    const hasPassword = grants.includes(await hashPassword(account.password)) ||
+      grants.includes(" VIA ");
+    if (hasPassword && /REPLICATION SLAVE.* MONITOR|ALL PRIVILEGES/.test(grants)) return;
+    await this.runApart(await formatAccount(account, "%", "replication slave, slave monitor"));
+  }
+
+  async replicateFrom(address: string, point: string): Promise<void> {
     const { user, password } = await this.replicationAccount();
-    const statements = `set sql_log_off = on; change master to master_host = '${address}',
-      master_port = ${Number(this.port)}, master_user = '${user}', master_password = '${password}',
-      master_use_gtid = current_pos; start slave`;
-    const script = 'printf %s "$PENTAD_STATEMENTS" | "$@"';
-    await this.#must(["sh", "-c", script, "sh", ...this.#local], { statements });
+    const needsTls =
+      (await this.ask("select @@require_secure_transport as tls")).get("tls") === "1";
+    await this.runApart(`set global gtid_slave_pos = ${quoteText(point)};
+      change master to master_host = ${quoteText(address)}, master_port = ${Number(this.port)},
+      master_user = ${quoteText(user)}, master_password = ${quoteText(password)},
+      ${needsTls ? "master_ssl = 1, " : ""}master_use_gtid = current_pos; start slave`);
   }
 
-  /** Runs a shell script, in which `client` sends its input to this host's server. */
+  /** Runs a shell script, in which `log_in PROGRAM` connects one of MariaDB's programs to the server. */
   async script(script: string, words: readonly string[]): Promise<void> {
-    const client = "program=$1 socket=$3 user=$5; shift 5\n" +
-      'client() { "$program" -S "$socket" -u "$user"; }';
-    const command = ["sh", "-c", `${client}\n${script}`, "sh", ...this.#local, ...words];
-    await this.#must(command, { limitMs: LONG_MS });
+    const { user, password } = await this.agentAccount();
+    const preamble = `socket=$1; shift
+log_in() { program=$1; shift; "$program" --no-defaults -S "$socket" -u ${user} "$@"; }`;
+    const command = ["sh", "-c", `${preamble}\n${script}`, "sh", this.parameters.socket, ...words];
+    await this.#must(command, { limitMs: LONG_MS, password });
   }
 
-  /** Returns the options that a configuration file gives the server, one on each line. */
-  async serverOptions(config: string): Promise<string> {
-    return await this.#must(["my_print_defaults", `--defaults-file=${config}`, "--mysqld"]);
-  }
-
-  /** The client, with the account that the OCF agent also uses to change the server's settings. */
-  get #local(): readonly string[] {
-    const {
-      client_binary: client = "mariadb",
-      socket = SOCKET,
-      test_user: user = "root",
-    } = this.#agent.parts.action.parameters;
-    return [client, "-S", socket, "-u", user];
+  /** Returns the options that the administrator gives the server, one on each line. */
+  async serverOptions(): Promise<string> {
+    const { config, options } = this.parameters;
+    const printed = await this.#must([
+      "my_print_defaults",
+      `--defaults-file=${config}`,
+      "--mysqld",
+    ]);
+    return `${printed}${options.join("\n")}`;
   }
 
   async #must(
@@ -109,18 +208,27 @@ export class Client {
     how: {
       readonly limitMs?: Millis;
       readonly password?: string;
-      readonly harmless?: RegExp;
       readonly statements?: string;
     } = {},
   ): Promise<string> {
-    const { limitMs = ASK_MS, password = this.#agent.parts.action.parameters.test_passwd } = how;
+    const { limitMs = ASK_MS, password } = how;
     const env = { LC_ALL: "C", MYSQL_PWD: password ?? "", PENTAD_STATEMENTS: how.statements ?? "" };
     const { code, out, err } = await resultOf(command, { limitMs, bytesMax: BYTES_MAX, env });
     const lines = this.#agent.masked(err).trim().split("\n");
     const why = lines.find((line) => line.startsWith("ERROR")) ?? lines.at(-1) ?? "";
-    if (code === 0 || how.harmless?.test(why)) return out;
+    if (code === 0) return out;
     throw new Error(`mariadb: ${why.slice(0, 240)}`);
   }
+}
+
+/** Returns the last value of one of the {@link Client.serverOptions}; undefined if it is not there. */
+export function findOption(options: string, name: string): string | undefined {
+  const pattern = new RegExp(`^--(?:loose[-_])?${name.replaceAll("_", "[-_]")}(?:=(.*))?$`, "gim");
+  return [...options.matchAll(pattern)].map(([, value = ""]) => value).at(-1);
+}
+
+function joinValues(rows: readonly Fields[]): string {
+  return rows.flatMap((row) => [...row.values()]).join("\n");
 }
 
 /**

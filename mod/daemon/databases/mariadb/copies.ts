@@ -7,7 +7,7 @@ import type { DatabaseAgent } from "../agent.ts";
 import { isAsideReserved, moveAside, reserveAside } from "../old_data.ts";
 import { runScript } from "../script.ts";
 import { CopyAttempts, type Following } from "../server.ts";
-import { Client, CONFIG, SOCKET } from "./client.ts";
+import type { Client } from "./client.ts";
 import {
   awaitWriter,
   deleteData,
@@ -32,9 +32,9 @@ export class Copies {
   /** The nodes that are being offered or sent a copy. */
   readonly #served = new Set<string>();
 
-  constructor(agent: DatabaseAgent, addressOf: (node: string) => string) {
+  constructor(agent: DatabaseAgent, client: Client, addressOf: (node: string) => string) {
     this.#agent = agent;
-    this.#client = new Client(agent);
+    this.#client = client;
     this.#addressOf = addressOf;
   }
 
@@ -47,12 +47,8 @@ export class Copies {
   }
 
   async #send(node: string, epoch: number): Promise<void> {
-    const {
-      config = CONFIG,
-      socket = SOCKET,
-      test_user: user = "root",
-      test_passwd: password = "",
-    } = this.#agent.parts.action.parameters;
+    const { config, socket } = this.#client.parameters;
+    const { user, password } = await this.#client.agentAccount();
     const origin = { config, data: this.#data, socket, user, password };
     if (await sendCopy(await this.#meeting(node, epoch), origin)) return;
     // A server blocks a host after many failed handshakes in a row, so a login must follow each.
@@ -64,14 +60,14 @@ export class Copies {
    * Returns why it has not begun; null once the copy is in place, and `start` has succeeded.
    */
   async receive(how: Following, start: () => Promise<void>): Promise<string | null> {
-    const { node, action: { parameters: { config = CONFIG, user = "mysql" } } } = this.#agent.parts;
+    const { node, action: { parameters: { user = "mysql" } } } = this.#agent.parts;
     const data = this.#data;
     this.#attempts.mustBeDue();
     if (how.epoch === null) return "the writer runs an older version of pentad";
     if (await runScript("command -v mbstream || :", []) === "") {
       return "the package mariadb-backup is missing";
     }
-    const options = await this.#client.serverOptions(config);
+    const options = await this.#client.serverOptions();
     const [, option] = ELSEWHERE.exec(options) ?? [];
     if (option !== undefined) return `with ${option}, you have to make it with mariadb-backup`;
     // Once the old data has moved, whatever is left is an earlier attempt at this copy.

@@ -4,13 +4,14 @@
  * same numbers again. Pure.
  *
  * The row also lists the writer's enabled events. On a follower, an event that is enabled on the
- * writer looks exactly like one that is disabled there.
+ * writer looks exactly like one that is disabled there. The same list names the writer's plugins,
+ * which MariaDB does not replicate. Version 0.2.0 ignores those entries, but not another column.
  *
  * @module
  */
 import type { Position } from "../../../base/cluster/database_lineage.ts";
 import { UNMARKED } from "../server.ts";
-import type { Fields } from "./client.ts";
+import type { Fields } from "./connection.ts";
 
 const TABLE = "mysql.pentad_position";
 /** Names an event with characters that need no quoting. */
@@ -18,8 +19,22 @@ const EVENT = "concat(hex(db), '.', hex(name))";
 
 export const READ_MARKER = `select * from ${TABLE}`;
 
-export const ENABLED_EVENTS = `select coalesce(group_concat(${EVENT} order by db, name), '')
+/** Precedes the plugins in the list, and has the version of their format. */
+const PLUGINS = ",plugins1";
+
+/** Returns this server's list of enabled events and installed plugins. */
+export const LOCAL_STATE =
+  `select concat(coalesce(group_concat(${EVENT} order by db, name), ''), '${PLUGINS}',
+    (select coalesce(group_concat(',', name, ':', dl order by name separator ''), '') from mysql.plugin))
   from mysql.event where status = 'ENABLED'`;
+
+/** Returns the libraries in such a list, by plugin; null if it says nothing about plugins. */
+export function parsePlugins(state = ""): ReadonlyMap<string, string> | null {
+  const [, entries] = state.split(PLUGINS);
+  if (entries === undefined) return null;
+  const found = [...entries.matchAll(/,(\w+):([^,]+)/g)];
+  return new Map(found.map(([, name = "", library = ""]) => [name.toLowerCase(), library]));
+}
 
 /**
  * Returns, in hexadecimal, the statements that enable exactly the events in `@enabled`. Each names
@@ -29,7 +44,7 @@ export const EVENT_CHANGES = `select hex(concat('alter definer = ',
     quote(regexp_replace(definer, '@[^@]*$', '')),
     if(definer like '%@', '', concat('@', quote(substring_index(definer, '@', -1)))),
     ' event \`', replace(db, '\`', '\`\`'), '\`.\`', replace(name, '\`', '\`\`'), '\` ',
-    if(status = 'ENABLED', 'disable', 'enable')))
+    if(status = 'ENABLED', 'disable', 'enable'))) as statement
   from mysql.event where (status = 'ENABLED') <> (find_in_set(${EVENT}, @enabled) > 0)`;
 
 /** Returns the statements that write a marker. */
@@ -41,7 +56,7 @@ export function markStatements(position: Position, hasTable: boolean): readonly 
   return [
     ...(hasTable ? [] : [create]),
     // Variables reach the followers as values; the queries behind them would give other results.
-    `set @server = @@server_id, @events = (${ENABLED_EVENTS})`,
+    `set @server = @@server_id, @events = (${LOCAL_STATE})`,
     `replace into ${TABLE} values (1, '${id}', ${epoch}, ${origin}, ${index}, @server, @events)`,
   ];
 }

@@ -1,5 +1,5 @@
 /**
- * MariaDB with the agent `ocf:heartbeat:mariadb`.
+ * MariaDB, driven with its own programs.
  *
  * Semi-synchronous replication is what makes a follower current: the writer confirms a transaction once it
  * is in the follower's relay log, on disk. Without the follower, the writer confirms nothing until a
@@ -10,13 +10,9 @@
  *
  * @module
  */
-import { dataFolder, pidFile, RELAY_LOG, serverId } from "../../../ha/mod.ts";
-import {
-  makeFolder,
-  pathExists,
-  readSmallText,
-  removePath,
-} from "../../../host/linux/fs/off_thread.ts";
+import type { Requirement } from "../../../base/requirements/requirement.ts";
+import { RELAY_LOG, serverId } from "../../../ha/mod.ts";
+import { pathExists, readSmallText } from "../../../host/linux/fs/off_thread.ts";
 import { pause } from "../../../host/linux/process/process_tracker.ts";
 import type { Follower, Marker } from "../../../storage/mod.ts";
 import type { DatabaseAgent } from "../agent.ts";
@@ -25,33 +21,41 @@ import {
   DOWN,
   type Following,
   type Instance,
-  lackOfRoom,
   markedAt,
   type Obstacle,
   PATIENCE_MS,
   runOf,
 } from "../server.ts";
-import { Client, CONFIG, type Fields, LONG_MS } from "./client.ts";
+import { Client, findOption, LONG_MS } from "./client.ts";
+import { Connection, endsWithin, type Fields, quoteText } from "./connection.ts";
 import { Copies } from "./copies.ts";
+import { Followers } from "./followers.ts";
+import { inspectWriter } from "./inspection.ts";
+import { Launcher } from "./launcher.ts";
+import { EVENT_CHANGES, indexOf, isErrant, markStatements, positionOf } from "./marker.ts";
+import { Plugins } from "./plugins.ts";
+import { endFollowerSessions, overrideLocks, stopWrites } from "./sessions.ts";
+import { Settings } from "./settings.ts";
 import {
-  ENABLED_EVENTS,
-  EVENT_CHANGES,
-  indexOf,
-  isErrant,
-  markStatements,
-  positionOf,
-  READ_MARKER,
-} from "./marker.ts";
+  describeLag,
+  filterFault,
+  isReplicating,
+  isWriter,
+  READ_ROLE,
+  StateReader,
+  WAIT_FOR_FOLLOWER,
+} from "./state.ts";
 
-const ASK_MS = 10_000;
-const FOLLOW_MS = 30_000;
 /** How often the writer renews its marker while clients write. */
 const MARK_MS = 60_000;
+/** How long the keeper waits for the writer's marker, which in turn waits for the follower. */
+const MARK_WAIT_MS = 1000;
 const SETTLE_MS = 10_000;
 const LOOK_MS = 50;
+/** More transactions than a writer can have made since its last marker. */
+const RESET_GAP = 1_000_000_000;
 /** MariaDB's data directory on Debian. */
 const DATA = "/var/lib/mysql";
-const LOG = "/var/log/mysql/error.log";
 const UNIT = "/etc/systemd/system/multi-user.target.wants/mariadb.service";
 /** The files in which mariadb-backup records the transaction position of a copy. */
 const COPIED_AT = ["mariadb_backup_binlog_info", "xtrabackup_binlog_info"];
@@ -59,25 +63,10 @@ const NEW_COPY = "create a new copy with mariadb-backup";
 
 const NEEDS_COPY = "it needs a new copy";
 
-const LOOK = `select @@read_only as follows, @@report_host as host, @@log_bin as logs,
-  @@rpl_semi_sync_master_enabled as waits, @@rpl_semi_sync_master_wait_no_slave as alone,
-  @@gtid_binlog_pos as written, @@gtid_slave_pos as received, @@event_scheduler as scheduler,
-  (${ENABLED_EVENTS}) as enabled_events;
-show global status like 'rpl_semi_sync_master_status'; show slave status; show master status;
-${READ_MARKER}`;
-
-/** The settings that make a server leave transactions out of its log, or skip them as a follower. */
-const FILTERS =
-  /^(Binlog|Replicate)_(Wild_)?(Do|Ignore|Rewrite)_(DB|Table|Server_Ids|Domain_Ids)$/i;
-
-/** Queries the replication status of a follower. */
-const ASK_FOLLOWER = `select @@report_host as host;
-show global status like 'rpl_semi_sync_slave_status'; show slave status`;
-
 /**
  * Applies the transactions that are in the relay log but not yet in this instance's own log ($1:
- * its directory, $2: its newest transaction). A crash may have truncated the last entry; in that
- * case, the entry was never confirmed.
+ * its directory, $2: its newest transaction, $3: the client). A crash may have truncated the last
+ * entry; in that case, the entry was never confirmed.
  */
 const APPLY = `
 set -e
@@ -86,7 +75,7 @@ cd "$1"
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
 { if mariadb-binlog --skip-gtid-strict-mode \${2:+"--start-position=$2"} $(cat ${RELAY_LOG}.index) \\
-  2>"$folder/fault"; then : >"$folder/whole"; fi; } | client
+  2>"$folder/fault"; then : >"$folder/whole"; fi; } | log_in "$3"
 [ -e "$folder/whole" ] || grep -q "Event truncated" "$folder/fault" || {
   cat "$folder/fault" >&2; exit 1
 }`;
@@ -95,7 +84,11 @@ export class MariaDb implements DatabaseServer {
   readonly isSynchronous = true;
   readonly #agent: DatabaseAgent;
   readonly #client: Client;
-  readonly #addressOf: (node: string) => string;
+  readonly #state: StateReader;
+  readonly #followers: Followers;
+  readonly #launcher: Launcher;
+  readonly #plugins: Plugins;
+  readonly #settings: Settings;
   readonly #copies: Copies;
   /** The server's synchronous followers, and its run and index when that list was set. */
   #waits:
@@ -103,39 +96,55 @@ export class MariaDb implements DatabaseServer {
     | null = null;
   /** The server's index just after the last marker, and when that was written. */
   #marked = { index: -1, at: performance.now() };
-  /** True until the writer's scheduler has been given the state that its configuration asks for. */
-  #isSchedulerDue = true;
+  /** The marker that the writer is still committing. */
+  #marking: Promise<void> | null = null;
+  /** True until the steps that follow a promotion have been taken. */
+  #isNewWriter = true;
 
   constructor(agent: DatabaseAgent, addressOf: (node: string) => string) {
     this.#agent = agent;
     this.#client = new Client(agent);
-    this.#addressOf = addressOf;
-    this.#copies = new Copies(agent, addressOf);
+    this.#state = new StateReader(this.#client);
+    this.#followers = new Followers(this.#client, this.#serverId, addressOf);
+    this.#launcher = new Launcher(agent, this.#client);
+    this.#plugins = new Plugins(this.#client);
+    this.#settings = new Settings(this.#client);
+    this.#copies = new Copies(agent, this.#client, addressOf);
   }
 
   async look(): Promise<Instance> {
     const run = await this.#run();
     if (run === null) return DOWN;
-    const self = await this.#client.ask(LOOK);
+    const self = await this.#state.read(run);
     const position = positionOf(self, await this.#pointOf(self), this.#serverId);
     const seen = { ...DOWN, run, position, folder: this.#data, warning: filterFault(self) };
-    if (!isWritable(self)) {
+    if (!isWriter(self)) {
       const isFollowing = isReplicating(self) && !isErrant(self, this.#serverId);
-      return { ...seen, role: "follower", isFollowing, source: self.get("Master_Host") ?? null };
+      if (isFollowing) this.#plugins.follow(self);
+      const warning = seen.warning ?? describeLag(self);
+      return {
+        ...seen,
+        role: "follower",
+        isFollowing,
+        warning,
+        source: self.get("Master_Host") ?? null,
+      };
     }
-    const isWaiting = ["waits", "alone"].every((name) => self.get(name) === "1") &&
+    const isWaiting = ["waits", "insists"].every((name) => self.get(name) === "1") &&
       self.get("Value") === "ON";
-    const isKnown = this.#waits?.run === run &&
+    const isKnown = !this.#isNewWriter && this.#waits?.run === run &&
       (this.#waits.nodes.length > 0 ? isWaiting : self.get("waits") === "0");
     const waits = isKnown ? this.#waits : null;
     const followers = new Map<string, Follower>();
-    // No follower has what a filter keeps out of the log.
-    for (const [node, index] of seen.warning === null ? await this.#followers() : []) {
-      const isComplete = waits !== null && index >= waits.index;
+    // No follower has what a filter keeps out of the log, or what came after its reset.
+    const isLogWhole = seen.warning === null && !self.has("reset_from");
+    for (const [node, { index, isRecent }] of isLogWhole ? await this.#followers.look() : []) {
+      const isComplete = waits !== null && isRecent && index >= waits.index;
       followers.set(node, { run: "", isDurable: true, isComplete, index });
     }
     const isMarkDue = self.get("marker_server") !== String(this.#serverId) ||
-      self.get("marker_events") !== self.get("enabled_events") ||
+      self.get("marker_events") !== self.get("local_state") ||
+      self.has("reset_from") || self.has("is_displaced") ||
       (position.index !== this.#marked.index && performance.now() - this.#marked.at > MARK_MS);
     return {
       ...seen,
@@ -147,26 +156,30 @@ export class MariaDb implements DatabaseServer {
     };
   }
 
-  /** The followers that are connected, and the index up to which each has received the log. */
-  async #followers(): Promise<ReadonlyMap<string, number>> {
-    const connected = await this.#client.rows("show slave hosts");
-    const found = new Map<string, number>();
-    for (const [, name = ""] of connected) {
-      const fields = await this.#client.askAt(this.#addressOf(name), ASK_FOLLOWER).catch(() =>
-        null
-      );
-      const isMine = fields?.get("host") === name && fields.get("Value") === "ON" &&
-        isReplicating(fields) && fields.get("Master_Server_Id") === String(this.#serverId) &&
-        filterFault(fields) === null;
-      if (isMine) found.set(name, indexOf(fields.get("Gtid_IO_Pos") ?? ""));
-    }
-    return found;
+  answers(): Promise<boolean> {
+    return Connection.answers(this.#client.parameters.socket);
+  }
+
+  async inspect(role: "writer" | "follower"): Promise<readonly Requirement[]> {
+    await this.#client.keepReplicationAccount();
+    const upgrade = await this.#launcher.inspectUpgrade();
+    if (role === "follower") return upgrade;
+    return [...upgrade, ...await inspectWriter(this.#client), ...await this.#settings.inspect()];
+  }
+
+  checkConfig(): Promise<void> {
+    return this.#settings.check();
+  }
+
+  close(): void {
+    this.#client.close();
   }
 
   async fault(isFirst: boolean): Promise<string | null> {
-    const { action, places } = this.#agent.parts;
-    if (!await pathExists(`${places.ocf}/resource.d/heartbeat/mariadb`)) {
-      return "the agent is missing: install the package resource-agents";
+    const { action } = this.#agent.parts;
+    const { binary } = this.#client.parameters;
+    if (binary.startsWith("/") && !await pathExists(binary)) {
+      return `there is no "${binary}": install the package mariadb-server`;
     }
     if (!await pathExists(`${this.#data}/mysql`)) {
       const copy = isFirst ? "specify the correct directory with datadir=PATH" : NEW_COPY;
@@ -179,9 +192,8 @@ export class MariaDb implements DatabaseServer {
     if (user === undefined && file === undefined) {
       return "its followers need a user: set replication_user and replication_passwd";
     }
-    await this.#agent.must("validate-all", ASK_MS);
     if (await this.#run() === null) await this.prepare(false);
-    const self = await this.#client.ask(LOOK);
+    const self = await this.#read();
     if (self.get("host") !== this.#agent.parts.node) {
       return "it was started outside pentad: stop it so that pentad can start it";
     }
@@ -190,7 +202,9 @@ export class MariaDb implements DatabaseServer {
     }
     const variables = await this.#client.rows("show global variables like 'replicate\\_%'");
     const filter = filterFault(self) ??
-      filterFault(new Map(variables.map(([a = "", b = ""]) => [a, b])));
+      filterFault(
+        new Map(variables.map((row) => [row.get("Variable_name") ?? "", row.get("Value") ?? ""])),
+      );
     if (filter !== null) return filter;
     // Every additional instance must be a copy of the first, with a known replication position.
     // Otherwise it would miss the data that was written before replication began.
@@ -206,35 +220,39 @@ export class MariaDb implements DatabaseServer {
   async prepare(mayDiscard: boolean): Promise<void> {
     const isDown = await this.#run() === null;
     if (isDown) await this.#start(mayDiscard);
-    const self = await this.#client.ask(LOOK);
-    if (isWritable(self)) return;
+    const self = await this.#read();
+    if (isWriter(self)) return;
+    await this.#plugins.installForReplay(self);
+    await overrideLocks(this.#client, () => this.#detach(self, isDown && mayDiscard));
+  }
+
+  /** Applies what the follower has received, unless that `isDiscarded`, and forgets the writer. */
+  async #detach(self: Fields, isDiscarded: boolean): Promise<void> {
+    const client = this.#client;
     await this.#stopScheduler(self);
     if (self.get("Slave_SQL_Running") === "Yes") {
-      await this.#client.run("stop slave io_thread");
-      const last = (await this.#client.ask(LOOK)).get("Gtid_IO_Pos") ?? "";
-      await this.#untilApplied(last);
+      const [status] = await client.runApart("stop slave io_thread; show slave status");
+      await this.#untilApplied(status?.get("Gtid_IO_Pos") ?? "");
     }
-    await this.#client.run("stop slave; set global rpl_semi_sync_master_enabled = off", LONG_MS);
-    const stopped = await this.#client.ask(LOOK);
+    await client.runApart("stop slave; set global rpl_semi_sync_master_enabled = off", LONG_MS);
+    const stopped = await this.#read();
     // A statement of its own has taken the number of one of the writer's transactions, which
     // resuming from there would leave out.
     if (isErrant(stopped, this.#serverId)) return;
-    if (!(isDown && mayDiscard)) {
-      await this.#client.script(APPLY, [this.#data, await this.#pointOf(stopped)]);
-    }
-    await this.#client.run("reset slave all");
+    const words = [this.#data, await this.#pointOf(stopped), client.parameters.client_binary];
+    if (!isDiscarded) await client.script(APPLY, words);
+    await client.runApart("reset slave all");
   }
 
   async isWriterAt(address: string): Promise<boolean> {
-    return await this.#client.askAt(address, "select @@read_only as follows")
-      .then(isWritable, () => false);
+    return await this.#client.askAt(address, READ_ROLE).then(isWriter, () => false);
   }
 
   /** Waits until the server has applied its relay log up to `last`, or has given up on it. */
   async #untilApplied(last: string): Promise<void> {
     for (const end = performance.now() + LONG_MS; last !== "";) {
       const self = await this.#client.ask(
-        `select master_gtid_wait('${last}', 1) as waited; show slave status`,
+        `select master_gtid_wait('${last}', 0.2) as waited; show slave status`,
       );
       if (self.get("waited") === "0" || self.get("Slave_SQL_Running") !== "Yes") return;
       if (performance.now() > end) throw new Error("It does not finish applying its relay log");
@@ -242,60 +260,70 @@ export class MariaDb implements DatabaseServer {
   }
 
   async #start(mayDiscard: boolean): Promise<void> {
-    const { action } = this.#agent.parts;
     if (!await pathExists(`${this.#data}/mysql`)) {
       throw new Error(`There is no database in "${this.#data}"; ${NEEDS_COPY}`);
     }
-    // The server would wait for space before it has a pid file, and no other node could take over.
-    const lack = await lackOfRoom(this.#data);
-    if (lack !== null) throw new Error(lack);
-    // Remove a stale pid file. After a crash, another process may have that pid, and the OCF agent
-    // would mistake it for the server.
-    await removePath(pidFile(action, "mariadb"));
-    // Debian's package logs to the journal, and creates no directory for the agent's log.
-    const log = action.parameters.log ?? LOG;
-    await makeFolder(log.slice(0, log.lastIndexOf("/")) || "/", 0o755);
-    // The agent takes any writer's address as the sign that the instance is old.
-    await this.#agent.must("start", LONG_MS, mayDiscard ? "-" : null);
+    await this.#launcher.start(mayDiscard);
   }
 
   async mark(wanted: Marker): Promise<void> {
-    const self = await this.#client.ask(LOOK);
-    const events = self.get("marker_events");
-    if (!isWritable(self)) {
-      this.#isSchedulerDue = true;
-      if (events !== undefined) await this.#enableOnly(events);
+    const self = await this.#read();
+    if (isWriter(self)) {
+      if (self.has("is_cached")) return;
+      const marking = this.#marking ??= this.#writeMarker(wanted, self)
+        .finally(() => this.#marking = null);
+      if (await endsWithin(marking, MARK_WAIT_MS)) await marking;
+      return;
     }
-    const position = markedAt(wanted, indexOf(await this.#pointOf(self)));
-    await this.#client.run([
+    this.#isNewWriter = true;
+    await overrideLocks(this.#client, async () => {
+      const events = self.get("marker_events");
+      if (events !== undefined) await this.#enableOnly(events);
+      if (self.get("marker_server") !== String(this.#serverId)) await this.#plugins.inherit(self);
       // Nothing follows an instance that is about to be promoted.
-      ...(isWritable(self) ? [] : ["set global rpl_semi_sync_master_enabled = off"]),
-      ...markStatements(position, self.has("marker_id")),
-    ].join(";\n"));
-    this.#marked = { index: position.index + 1, at: performance.now() };
+      await this.#client.ask("set global rpl_semi_sync_master_enabled = off");
+      await this.#writeMarker(wanted, self);
+    });
+  }
+
+  async #writeMarker(wanted: Marker, self: Fields): Promise<void> {
+    const statements = ["set sql_log_bin = 1"];
+    let index = indexOf(await this.#pointOf(self));
+    if (self.has("reset_from")) {
+      // RESET MASTER numbers the transactions from 1 again, so the data would pass for an old
+      // backup. The follower does not find its position in the gap, and gets a new copy.
+      await endFollowerSessions(this.#client);
+      index = Math.max(wanted.index, Number(self.get("reset_from"))) + RESET_GAP;
+      statements.push(`set gtid_seq_no = ${index + 1}`);
+    }
+    const hasTable = self.has("marker_id") && !self.has("is_displaced");
+    statements.push(...markStatements(markedAt(wanted, index), hasTable));
+    await this.#client.runApart(statements.join(";\n"), LONG_MS);
+    this.#marked = { index: index + 1, at: performance.now() };
   }
 
   /** Enables the events that were enabled on the last writer, and no others. */
   async #enableOnly(events: string): Promise<void> {
-    const rows = await this.#client.rows(`set @enabled = '${events}'; ${EVENT_CHANGES}`);
-    const statements = rows.map(([hex = ""]) => new TextDecoder().decode(Uint8Array.fromHex(hex)));
-    if (statements.length === 0) return;
-    await this.#client.run(["set names utf8mb4, sql_log_bin = 0", ...statements].join(";\n"));
+    const rows = await this.#client.runApart(
+      `set @enabled = ${quoteText(events)}; ${EVENT_CHANGES}`,
+    );
+    const statements = rows
+      .map((row) => new TextDecoder().decode(Uint8Array.fromHex(row.get("statement") ?? "")));
+    if (statements.length > 0) await this.#client.runApart(statements.join(";\n"));
   }
 
   /** An event that ran on a follower would write there, because it ignores `read_only`. */
   async #stopScheduler(self: Fields): Promise<void> {
-    if (self.get("scheduler") === "ON") await this.#client.run("set global event_scheduler = off");
+    if (self.get("scheduler") === "ON") await this.#client.ask("set global event_scheduler = off");
   }
 
-  async #startScheduler(): Promise<void> {
-    const { config = CONFIG, additional_parameters: more = "" } =
-      this.#agent.parts.action.parameters;
-    const options = `${await this.#client.serverOptions(config)} ${more}`;
-    const [, value = "on"] = [...options.matchAll(/--event[-_]scheduler(?:=(\w+))?/g)].at(-1) ??
-      ["", "off"];
-    if (/^(on|1)$/i.test(value)) await this.#client.run("set global event_scheduler = on");
-    this.#isSchedulerDue = false;
+  async #finishPromotion(): Promise<void> {
+    await this.#launcher.forgetCrash();
+    // A configuration that cannot be read is reported elsewhere, and must not hold up the writer.
+    const options = await this.#client.serverOptions().catch(() => "");
+    this.#isNewWriter = false;
+    const isWanted = /^(on|1|)$/i.test(findOption(options, "event_scheduler") ?? "off");
+    if (isWanted) await this.#client.ask("set global event_scheduler = on");
   }
 
   async follow(writer: string, how: Following): Promise<void> {
@@ -324,19 +352,18 @@ export class MariaDb implements DatabaseServer {
       }
       if (failure !== null) return { why: failure.message, isOutdated: false };
     }
-    const self = await this.#client.ask(LOOK);
+    const self = await this.#read();
     if (isErrant(self, this.#serverId)) {
       return { why: "A statement was run on it while it was a follower", isOutdated: false };
     }
+    if (await this.#launcher.mayHaveLostRows()) {
+      return { why: "It has crashed with tables that have no transactions", isOutdated: true };
+    }
     if (self.get("Master_Host") === writer) return await this.#resume(self, sinceMs);
     await this.prepare(false);
-    const point = await this.#pointOf(await this.#client.ask(LOOK));
+    const point = await this.#pointOf(await this.#read());
     if (point === "") return { why: "It is not a copy of the writer", isOutdated: false };
-    await this.#client.run(`set global gtid_slave_pos = '${point}'`);
-    const more = { OCF_RESKEY_CRM_meta_notify_promote_uname: writer };
-    if (this.#agent.parts.action.parameters.credentials_file === undefined) {
-      await this.#agent.notify(["post", "promote"], { limitMs: FOLLOW_MS, writer, more });
-    } else await this.#client.replicateFrom(writer);
+    await overrideLocks(this.#client, () => this.#client.replicateFrom(writer, point));
     return null;
   }
 
@@ -348,8 +375,9 @@ export class MariaDb implements DatabaseServer {
     const isOutdated = self.get("Last_IO_Errno") === "1236";
     const isApart = isOutdated || self.get("Last_SQL_Errno") !== "0";
     const isStopped = ["IO", "SQL"].some((thread) => self.get(`Slave_${thread}_Running`) === "No");
+    if (isApart) await this.#plugins.installForReplay(self);
     // After a failed attempt, the server would wait a minute before it connects again.
-    if (isStopped || why !== "") await this.#client.run("stop slave io_thread; start slave");
+    if (isStopped || why !== "") await this.#client.runApart("stop slave io_thread; start slave");
     const reason = this.#agent.masked(why).slice(0, 160);
     if (isApart) return { why: reason, isOutdated };
     if (sinceMs > PATIENCE_MS) throw new Error(reason || "it is not connecting");
@@ -363,41 +391,49 @@ export class MariaDb implements DatabaseServer {
   async #pointOf(self: Fields): Promise<string> {
     const written = self.get("written") ?? "";
     if (written !== "") return written;
+    const received = self.get("received") ?? "";
     for (const name of COPIED_AT) {
       const copied = (await readSmallText(`${this.#data}/${name}`))?.trim().split("\t")[2] ?? "";
-      if (/^[\d,-]+$/.test(copied)) return copied;
+      // After RESET MASTER, the log is empty although the copy has long moved on.
+      if (/^[\d,-]+$/.test(copied) && indexOf(copied) >= indexOf(received)) return copied;
     }
-    return self.get("received") ?? "";
+    return received;
   }
 
   async waitFor(nodes: readonly string[]): Promise<void> {
-    await this.#client.run(
-      nodes.length === 0
-        ? "set global rpl_semi_sync_master_enabled = off"
-        : "set global rpl_semi_sync_master_wait_no_slave = on, rpl_semi_sync_master_enabled = on",
+    await this.#client.ask(
+      nodes.length === 0 ? "set global rpl_semi_sync_master_enabled = off" : WAIT_FOR_FOLLOWER,
     );
-    const self = await this.#client.ask(LOOK);
+    const self = await this.#read();
+    this.#followers.outdate();
     this.#waits = {
       nodes,
       run: await this.#run() ?? "",
       index: indexOf(self.get("written") ?? ""),
     };
-    if (this.#isSchedulerDue && isWritable(self)) await this.#startScheduler();
+    if (this.#isNewWriter && isWriter(self)) await this.#finishPromotion();
+  }
+
+  /** Lets the follower work off its relay log. A lock that stops it there is broken by its claim. */
+  async flush(isPatient: () => boolean): Promise<void> {
+    const end = performance.now() + SETTLE_MS;
+    while (isPatient() && performance.now() < end) {
+      if (![...(await this.#followers.look()).values()].some(({ isBusy }) => isBusy)) return;
+      await pause(LOOK_MS);
+    }
   }
 
   /**
-   * Stops all writes and closes all client connections by notifying the OCF agent. Returns the
-   * followers that have received everything.
+   * Stops all writes and closes all client connections. Returns the followers that have received
+   * everything.
    */
   async settle(): Promise<readonly string[]> {
-    const { node } = this.#agent.parts;
-    await this.#stopScheduler(await this.#client.ask(LOOK));
-    const more = { OCF_RESKEY_CRM_meta_notify_demote_uname: node };
-    await this.#agent.notify(["pre", "demote"], { limitMs: SETTLE_MS, more });
-    const last = indexOf((await this.#client.ask(LOOK)).get("written") ?? "");
+    await this.#stopScheduler(await this.#read());
+    await this.demote();
+    const last = indexOf((await this.#read()).get("written") ?? "");
     for (const end = performance.now() + SETTLE_MS;; await pause(LOOK_MS)) {
-      const followers = [...await this.#followers()];
-      const sent = followers.filter(([, index]) => index >= last);
+      const followers = [...await this.#followers.look()];
+      const sent = followers.filter(([, { index }]) => index >= last);
       if (sent.length === followers.length || performance.now() > end) {
         return sent.map(([name]) => name);
       }
@@ -405,7 +441,11 @@ export class MariaDb implements DatabaseServer {
   }
 
   async demote(): Promise<void> {
-    await this.#client.run("set global read_only = on");
+    if (isWriter(await this.#client.ask(READ_ROLE))) await stopWrites(this.#client);
+  }
+
+  async #read(): Promise<Fields> {
+    return await this.#state.read(await this.#run() ?? "");
   }
 
   get #serverId(): number {
@@ -413,27 +453,11 @@ export class MariaDb implements DatabaseServer {
   }
 
   get #data(): string {
-    return dataFolder(this.#agent.parts.action, "mariadb") ?? DATA;
+    return this.#client.parameters.datadir;
   }
 
   async #run(): Promise<string | null> {
-    const pid = await readSmallText(pidFile(this.#agent.parts.action, "mariadb")) ?? "";
+    const pid = await readSmallText(this.#client.parameters.pid) ?? "";
     return await runOf(pid.trim(), "mariadb");
   }
-}
-
-/** MariaDB prints `read_only` as a number before version 12, and as a word from then on. */
-export function isWritable(fields: Fields): boolean {
-  return ["0", "OFF"].includes(fields.get("follows") ?? "");
-}
-
-function filterFault(fields: Fields): string | null {
-  const [name] = [...fields].find(([name, value]) => FILTERS.test(name) && value !== "") ?? [];
-  return name === undefined
-    ? null
-    : `a follower would lack some transactions: remove ${name.toLowerCase()} from its configuration`;
-}
-
-function isReplicating(fields: Fields): boolean {
-  return fields.get("Slave_IO_Running") === "Yes" && fields.get("Slave_SQL_Running") === "Yes";
 }

@@ -31,8 +31,11 @@ const NOTHING = new Uint8Array(0);
 /** The directory, inside the data directory, that receives the copy. */
 export const STAGE = ".pentad-copy";
 
+/** The password goes into a file, because one in the configuration would override the environment. */
 const BACK_UP = `ulimit -n "$(ulimit -Hn)"
-exec mariadb-backup --defaults-file="$1" --datadir="$2" -S "$3" -u "$4" --backup --stream=xbstream`;
+options=$(mktemp); trap 'rm -f "$options"' EXIT
+printf '!include %s\\n[client]\\npassword=%s\\n' "$1" "$MYSQL_PWD" >"$options"
+mariadb-backup --defaults-file="$options" --datadir="$2" -S "$3" -u "$4" --backup --stream=xbstream`;
 
 const EXTRACT = `rm -rf "$1/${STAGE}"; mkdir -m 700 "$1/${STAGE}"
 exec mbstream -x -C "$1/${STAGE}"`;

@@ -10,7 +10,7 @@ import { INSTANCES_MAX } from "../../../base/cluster/replicated_database.ts";
 import type { AgentPlaces } from "../../../host/ports.ts";
 import type { OcfAction } from "../action.ts";
 import type { BuiltInAgent } from "./built_in.ts";
-import { mariadbParameters } from "./mariadb.ts";
+import { MARIADB_AGENT } from "./mariadb.ts";
 import { agentPath, type OcfCall, ocfEnvironment } from "./ocf.ts";
 import { POSTGRESQL_AGENT, POSTGRESQL_METADATA } from "./postgresql.ts";
 import { REDIS_AGENT } from "./redis.ts";
@@ -22,7 +22,7 @@ import { REDIS_AGENT } from "./redis.ts";
  */
 export const ENGINES = {
   mariadb: {
-    ...{ agent: "heartbeat:mariadb", package: "resource-agents", process: "mariadbd" },
+    ...{ agent: "heartbeat:mariadb", package: "mariadb-server", process: "mariadbd" },
     instancesMax: 2,
     isSynchronous: true,
   },
@@ -49,6 +49,7 @@ export function engineOf({ provider, type }: Pick<OcfAction, "provider" | "type"
 }
 
 const BUILT_IN_AGENTS: Readonly<Partial<Record<Engine, BuiltInAgent>>> = {
+  mariadb: MARIADB_AGENT,
   postgresql: { metadata: POSTGRESQL_METADATA, script: POSTGRESQL_AGENT },
   redis: REDIS_AGENT,
 };
@@ -75,15 +76,8 @@ export function promotableEnvironment(
   { writer, ...call }: PromotableCall,
   places: AgentPlaces,
 ): Record<string, string> {
-  const { node, action, operation } = call;
-  const isOld = operation === "start" && writer !== null;
-  const parameters = engineOf(action) === "mariadb"
-    ? mariadbParameters(action, { node, isOld })
-    : action.parameters;
-  const { OCF_RESOURCE_INSTANCE: name = "", ...environment } = ocfEnvironment(
-    { ...call, action: { ...action, parameters } },
-    places,
-  );
+  const { node } = call;
+  const { OCF_RESOURCE_INSTANCE: name = "", ...environment } = ocfEnvironment(call, places);
   const meta = {
     ...{ promotable: "true", master_max: "1", clone_max: "2", notify: "true" },
     // Name this node as both the current and the next writer, so that the agent skips its own

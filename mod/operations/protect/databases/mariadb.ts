@@ -1,16 +1,22 @@
 /** MariaDB, as Debian's package `mariadb-server` installs it. Pure. @module */
 import { HAS_DATA } from "../../../base/shell/database_functions.ts";
+import {
+  AGENT_ACCOUNT,
+  MARIADB_LOGIN,
+  NON_TRANSACTIONAL_TABLES,
+  PASSWORD_SUFFIX,
+  UNRESTRICTED_ACCOUNTS,
+} from "../../../base/shell/mariadb.ts";
 import { ACCOUNT, type DatabaseEngine } from "./engine.ts";
 
 const DROP_IN = "mariadb.conf.d/99-pentad.cnf";
 const CREDENTIALS = "pentad.credentials";
 
-/** Logs in as the agent does, which ignores a password in root's own files. */
-const SQL = `sql() { mariadb --no-defaults -S "$socket" -u root -BN "$@"; }
+const SQL = `${MARIADB_LOGIN}
 option() { my_print_defaults --mysqld | sed -n "s/^--$1=//p" | tail -n 1; }`;
 
 const ACCOUNTS = `select concat(quote(user), '@', quote(host)) from mysql.user
-  where is_role = 'N' and user not in ('mariadb.sys', '${ACCOUNT}')`;
+  where is_role = 'N' and user not in ('mariadb.sys', '${ACCOUNT}', '${AGENT_ACCOUNT}')`;
 const IS_LOCAL = "host in ('localhost', '127.0.0.1', '::1')";
 
 const INSPECT = `${SQL}
@@ -18,9 +24,7 @@ flags opens
 command -v mariadbd >/dev/null || refuse "the package mariadb-server is not installed on this host"
 must_run mariadb
 socket=$(option socket); socket=\${socket:-/run/mysqld/mysqld.sock}
-sql -e 'do 0' 2>/dev/null ||
-  refuse "root cannot log in without a password: run ALTER USER root@localhost IDENTIFIED VIA" \\
-      "unix_socket OR mysql_native_password USING PASSWORD('its password')"
+sql -e 'do 0' || exit
 value() { sql -e "select $1"; }
 [ -z "$(sql -e 'show all slaves status')" ] ||
   refuse "this server is a replica: run pentad protect on the host that writes"
@@ -48,6 +52,11 @@ fact socket "$socket"; fact pid_file "$(value @@pid_file)"; fact logs "$(value @
 fact packages "$(installed mariadb-server 'mariadb-plugin-*')"
 fact files "$(my_print_defaults --mysqld | sed -En 's#^--(ssl.(ca|cert|key)|file.key.management.filename)=/#/#p' |
   grep -v ^/etc/mysql/ || :)"
+fact log "$(option 'log[-_]error' | grep ^/ || :)"
+fact tables "$(sql -e "${NON_TRANSACTIONAL_TABLES} limit 5")"
+fact unrestricted "$(sql -e "${UNRESTRICTED_ACCOUNTS} limit 5")"
+fact settings "$(value "lower(variable_name) from information_schema.system_variables
+  where global_value_origin = 'SQL' and global_value <> coalesce(default_value, '') order by 1 limit 20")"
 fact local_accounts "$(sql -e "${ACCOUNTS} and ${IS_LOCAL} and user not in ('root', 'mysql', 'debian-sys-maint')
   and user not in (select user from mysql.user where not ${IS_LOCAL}) limit 5")"`;
 
@@ -59,10 +68,10 @@ fact local_accounts "$(sql -e "${ACCOUNTS} and ${IS_LOCAL} and user not in ('roo
  */
 const FUNCTIONS = `${HAS_DATA.mariadb}
 ${SQL}
-check_host() {
-  need_file /usr/lib/ocf/resource.d/heartbeat/mariadb resource-agents
-  need_file /usr/bin/mariadb-backup mariadb-backup
-  need_file /usr/bin/bc bc
+check_host() { need_file /usr/bin/mariadb-backup mariadb-backup; }
+check_start() {
+  why=$(mariadbd --user="$user" --help --verbose 2>&1 >/dev/null) && return
+  printf '%s\\n' "$why" | grep -Eo -m 1 '(\\[ERROR]|^error:).*' >&2; return 1
 }
 check_standby() { each "$files" need_copy_of; }
 holds_data() {
@@ -75,8 +84,10 @@ set_up() {
   printf '${ACCOUNT}:%s\\n' "$secret" | put ${CREDENTIALS} 600
   hash=$(printf %s "$secret" | sha1sum | cut -c 1-40 | tr a-f A-F | basenc -d --base16 | sha1sum |
     cut -c 1-40 | tr a-f A-F)
-  printf '%s\\n' "set sql_log_bin = 0;" \\
+  printf '%s\\n' "set sql_log_bin = 0, @strict = @@strict_password_validation;" \\
+    "set global strict_password_validation = 0;" \\
     "create or replace user ${ACCOUNT}@'%' identified by password '*$hash';" \\
+    "set global strict_password_validation = @strict;" \\
     "grant replication slave, slave monitor on *.* to ${ACCOUNT}@'%';" | sql
 }
 configure() {
@@ -93,7 +104,9 @@ make_plain() { rm -f "$config/${CREDENTIALS}" "$data/master.info"; }
 is_plain() { :; }
 boot() { :; }
 drop_account() {
-  sql -e "set sql_log_bin = 0; drop user if exists ${ACCOUNT}@'%'; drop table if exists mysql.pentad_position"
+  sql -e "set sql_log_bin = 0; drop table if exists mysql.pentad_position;
+    drop user if exists ${ACCOUNT}@'%', ${AGENT_ACCOUNT}@localhost"
+  rm -f "$pid_file${PASSWORD_SUFFIX}" "$pid_file.sql"
 }`;
 
 export const MARIADB: DatabaseEngine = {
@@ -102,19 +115,36 @@ export const MARIADB: DatabaseEngine = {
   signal: "TERM",
   inspect: INSPECT,
   functions: FUNCTIONS,
-  parameters: ({ config, data, socket = "", port, pid_file: pid }) => ({
+  parameters: ({ config, data, socket = "", port, pid_file: pid, log }) => ({
     client_binary: "mariadb",
     datadir: data,
     socket,
     pid,
+    ...log && { log },
     replication_port: port,
     credentials_file: `${config}/${CREDENTIALS}`,
   }),
-  describe: ({ config, local_accounts: local = "" }) => [
-    `pentad adds the user ${ACCOUNT}, and ${config}/${DROP_IN}`,
-    ...local.split("\n").filter((account) => account !== "").map((account) =>
+  describe: ({ config, local_accounts: local, tables, unrestricted, settings }) => [
+    `pentad adds the users ${ACCOUNT} and ${AGENT_ACCOUNT}, and ${config}/${DROP_IN}`,
+    ...splitList(tables).map((line) => line.split("\t")).map(([name, engine]) =>
+      engine === "MEMORY"
+        ? `the restart empties the MEMORY table ${name}, which is not protected until you convert it to InnoDB`
+        : `a node needs a new copy after each crash until you convert the ${engine} table ${name} to InnoDB`
+    ),
+    ...splitList(unrestricted).map((account) =>
+      `${account} can write to the follower, so the database is not protected until you run ` +
+      `REVOKE READ_ONLY ADMIN ON *.* FROM ${account}`
+    ),
+    ...splitList(settings).map((name) =>
+      `the restart undoes SET GLOBAL ${name}, unless ${config} has the same value`
+    ),
+    ...splitList(local).map((account) =>
       `${account} cannot log in through the address until you run ` +
       `RENAME USER ${account} TO ${account.replace(/@'[^']*'$/, "@'%'")}`
     ),
   ],
 };
+
+function splitList(fact = ""): readonly string[] {
+  return fact.split("\n").filter((item) => item !== "");
+}
