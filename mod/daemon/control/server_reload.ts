@@ -1,6 +1,7 @@
 /** Makes this host's instance of a database read its configuration again. @module */
 import type { Answer } from "../../streams.ts";
 import { type LocalDatabase, reasonOf } from "../databases/parts.ts";
+import { Client } from "../databases/postgresql/client.ts";
 import { Programs } from "../databases/postgresql/programs.ts";
 import { serverProcess } from "./server_restarts.ts";
 
@@ -35,26 +36,29 @@ export async function reloadServer(
     const text = `${SERVER_NAMES[engine]} reads its configuration only when it starts`;
     return { outcome: "unsupported", text };
   }
+  const programs = new Programs(agent);
+  const client = new Client(programs);
   try {
     if (await serverProcess(agent) === null) {
       return { outcome: "unsupported", text: "its server is not running" };
     }
     const updated = await updateFiles();
     if (updated.outcome !== "done") return updated;
-    const programs = new Programs(agent);
     // This reads the files as a start would.
     const refusal = await programs.setting("port").then(
       () => null,
       (error: Error) => error.message,
     );
-    const [, ...errors] = await programs.sql([READ_FILES, errorsQuery(refusal !== null)]);
+    const [, ...errors] = await client.sql([READ_FILES, errorsQuery(refusal !== null)]);
     const why = errors.join("; ") || refusal;
     if (why !== null) return { outcome: "failed", text: agent.masked(why) };
-    const [, later = ""] = await programs.sql([READ_FILES, LATER]);
-    await programs.sql(["select pg_reload_conf()"]);
+    const [, later = ""] = await client.sql([READ_FILES, LATER]);
+    await client.sql(["select pg_reload_conf()"]);
     const text = later === "" ? "" : `to apply ${later}, run pentad ha restart ${id}`;
     return { outcome: "done", text };
   } catch (error) {
     return { outcome: "failed", text: reasonOf(error, local) };
+  } finally {
+    client.close();
   }
 }

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { newDatabase, withLoss } from "../../../mod/base/cluster/replicated_database.ts";
 import { DATABASE_KIND } from "../../../mod/operations/databases/kind.ts";
 import { addressOf, DatabaseHosts, must } from "./database_hosts.ts";
-import { until } from "../../../scripts/lab/shell.ts";
 import {
   BIN,
   numbersOn,
@@ -205,7 +204,7 @@ Deno.test(
         await hosts.until("it is undone", async () => await sql(0, source) === "on");
       });
 
-      await test.step("pentad's session may be ended, and does not stay for long", async () => {
+      await test.step("pentad's session may be ended", async () => {
         const { server } = hosts.host(0).local;
         await server.look();
         await sql(
@@ -214,8 +213,6 @@ Deno.test(
           where backend_type = 'client backend' and client_addr is null`,
         );
         assert.equal((await server.look()).role, "writer");
-        const sessions = "select count(*) from pg_stat_activity where client_port = -1";
-        await until("it has ended", 60, async () => await sql(0, sessions) === "0");
       });
 
       await test.step("a follower that is stopped during maintenance stays stopped", async () => {

@@ -9,9 +9,10 @@
  * @module
  */
 import type { Position } from "../../../base/cluster/database_lineage.ts";
+import type { Requirement } from "../../../base/requirements/requirement.ts";
+import { UNLOGGED_SAVED } from "../../../base/postgresql/unlogged_tables.ts";
 import type { Millis } from "../../../base/time.ts";
 import { pathExists, readSmallText } from "../../../host/linux/fs/off_thread.ts";
-import { pause } from "../../../host/linux/process/process_tracker.ts";
 import type { Follower, Marker } from "../../../storage/mod.ts";
 import type { DatabaseAgent } from "../agent.ts";
 import { moveAside, reserveAside } from "../old_data.ts";
@@ -25,28 +26,44 @@ import {
   PATIENCE_MS,
   runOf,
 } from "../server.ts";
+import { Archive } from "./archive.ts";
+import { nameHistory } from "./archive_queue.ts";
+import { Client } from "./client.ts";
 import { conninfoFor } from "./conninfo.ts";
-import { DATA_ENTRIES, FATAL, OWN_SETTINGS, Programs, START_MS } from "./programs.ts";
+import { Inspection } from "./inspection.ts";
+import { DATA_ENTRIES, FATAL, OWN_SETTINGS, pauseSince, Programs, START_MS } from "./programs.ts";
+import { checkSettings, disableErrors } from "./settings.ts";
 import { setupFault } from "./setup.ts";
+import { shutDown } from "./shutdown.ts";
 import {
   DATA_QUERY,
   type DataState,
   indexOf,
+  IS_REPLAY_HELD,
   parseData,
   relationOf,
   type Replication,
   REPLICATION_QUERY,
 } from "./state.ts";
+import { Upkeep } from "./upkeep.ts";
 
 const RELOAD_MS: Millis = 10_000;
+/** A reload that has had no effect for this long may be blocked by an error in a file. */
+const BLOCKED_MS: Millis = 500;
 /** How long a hand-over is put off for a follower that has not replayed its log. */
 const REPLAY_MS: Millis = 10_000;
-/** The first and the longest pause while the server does something that it does not announce. */
-const LOOK_MS = { min: 2, max: 50 } as const;
 /** A writer that hangs must not hold up its replacement, unless it has only just been promoted. */
 const WRITER_MS = { ask: 10_000, settled: 120_000 } as const;
-/** The line of postmaster.pid that says "ready" while the server accepts connections. */
-const STATUS_LINE = 7;
+/** A follower that has more than this to replay would not take over promptly. */
+const HELD_BYTES_MAX = 256 * 1024 ** 2;
+/** The record of a checkpoint, with a page header in its middle. */
+const CHECKPOINT_BYTES_MAX = 160;
+
+/** Ends what holds up a follower's replay. Its readers would lose their snapshots anyway. */
+const FREE_REPLAY =
+  `select pg_wal_replay_resume(), count(pg_terminate_backend(pid)) from pg_stat_activity
+  where backend_type = 'client backend' and xact_start is not null and pid <> pg_backend_pid()
+    and ${IS_REPLAY_HELD}`;
 
 /**
  * Terminates the stale connections of followers that have reconnected. Otherwise the server would
@@ -72,6 +89,12 @@ export class PostgreSql implements DatabaseServer {
   readonly canWaitAhead = true;
   readonly #agent: DatabaseAgent;
   readonly #programs: Programs;
+  readonly #client: Client;
+  readonly #archive: Archive;
+  readonly #upkeep: Upkeep;
+  readonly #inspection: Inspection;
+  /** {@link Replication.consumers}, as last seen. */
+  #consumers: readonly number[] = [];
   /** Returns the addresses of the other nodes that have an instance. */
   readonly #others: () => readonly string[];
   /** The server's synchronous followers, and its run and log position when that list was set. */
@@ -87,7 +110,36 @@ export class PostgreSql implements DatabaseServer {
   constructor(agent: DatabaseAgent, others: () => readonly string[]) {
     this.#agent = agent;
     this.#programs = new Programs(agent);
+    this.#client = new Client(this.#programs);
+    this.#archive = new Archive(this.#programs, () => this.#completeConninfo());
+    this.#upkeep = new Upkeep(this.#client, this.#archive);
+    this.#inspection = new Inspection(this.#programs, this.#client, this.#archive);
     this.#others = others;
+  }
+
+  async answers(): Promise<boolean> {
+    return await this.#programs.answers();
+  }
+
+  async inspect(role: "writer" | "follower"): Promise<readonly Requirement[]> {
+    const inspection = this.#inspection;
+    return [
+      ...await (role === "writer" ? inspection.inspectWriter() : inspection.inspectFollower()),
+      ...this.#upkeep.faults.map(([chore, why]): Requirement => ({
+        kind: "advice",
+        key: `upkeep:${chore}`,
+        what: `pentad cannot look after the server's ${chore}: ${why}`,
+        remedy: `see pentad ha logs ${this.#agent.parts.id}`,
+      })),
+    ];
+  }
+
+  async checkConfig(): Promise<void> {
+    await checkSettings(this.#programs, this.#client);
+  }
+
+  close(): void {
+    this.#upkeep.finish().then(() => this.#client.close());
   }
 
   async look(): Promise<Instance> {
@@ -97,8 +149,12 @@ export class PostgreSql implements DatabaseServer {
     const seen = { ...DOWN, run, folder: this.#programs.data };
     if (data === null || replication === null) return { ...seen, role: "follower" };
     const { position, savedIndex } = data;
+    this.#upkeep.begin(data, replication);
     if (data.isFollower) {
-      return { ...seen, role: "follower", position, isFollowing: replication.isStreaming };
+      const warning = (replication.heldBytes ?? 0) > HELD_BYTES_MAX
+        ? "its replay is far behind: run SELECT pg_wal_replay_resume() there, and end its long queries"
+        : null;
+      return { ...seen, role: "follower", position, isFollowing: replication.isStreaming, warning };
     }
     const isKnown = this.#waits?.run === run && !replication.isWeak &&
       replication.waitsFor === listOf(this.#waits.nodes);
@@ -122,36 +178,31 @@ export class PostgreSql implements DatabaseServer {
 
   async #running(): Promise<Running | null> {
     const folder = this.#programs.data;
-    const lines = await this.#lockLines();
-    const run = await runOf(lines[0] ?? "", "postgresql");
+    const { pid, status } = await this.#programs.readLockFile();
+    const run = await runOf(pid, "postgresql");
+    // A smart shutdown waits for every session.
+    if (run === null || status === "stopping") this.#client.close();
     if (run === null) return this.#writerSince = null;
-    if (lines[STATUS_LINE]?.trim() !== "ready" && await pathExists(`${folder}/standby.signal`)) {
+    if (status !== "ready" && await pathExists(`${folder}/standby.signal`)) {
       return { run, data: null, replication: null };
     }
     const now = performance.now();
     const limitMs = now - (this.#writerSince ?? now) > WRITER_MS.settled
       ? WRITER_MS.ask
       : undefined;
-    const [answer = "", replication = ""] = await this.#programs
+    const [answer = "", more = ""] = await this.#client
       .sql([DATA_QUERY, REPLICATION_QUERY], limitMs);
     const data = parseData(answer);
     this.#writerSince = data.isFollower ? null : this.#writerSince ?? now;
-    return { run, data, replication: JSON.parse(replication) };
-  }
-
-  async #lockLines(): Promise<readonly string[]> {
-    return (await readSmallText(`${this.#programs.data}/postmaster.pid`))?.split("\n") ?? [];
+    const replication: Replication = JSON.parse(more);
+    this.#consumers = replication.consumers;
+    if (replication.isInTheWay) this.#client.close();
+    return { run, data, replication };
   }
 
   async #stop(): Promise<void> {
-    const [pid = ""] = await this.#lockLines();
-    const run = await runOf(pid, "postgresql");
-    if (run === null) throw new Error("Its server has stopped");
-    await this.#programs.stop({ pid: Number(pid), run });
-    // A server that is killed during its shutdown leaves the file, and its children may live on.
-    if ((await this.#lockLines())[0] === pid) {
-      throw new Error("Its server did not shut down cleanly");
-    }
+    this.#client.close();
+    await shutDown(this.#programs, this.#consumers);
   }
 
   async fault(isFirst: boolean): Promise<string | null> {
@@ -169,7 +220,11 @@ export class PostgreSql implements DatabaseServer {
    */
   async prepare(): Promise<void> {
     let { role, position } = await this.look();
-    if (role === "down") await this.#programs.start(null);
+    if (role === "down") {
+      // Without the note, the next writer merely offers the archive a few files again.
+      await this.#archive.noteShutdown().catch(() => {});
+      await this.#programs.start(null);
+    }
     for (const began = performance.now(); position === null;) {
       ({ role, position } = await this.look());
       if (role === "down") throw new Error(`Its server stopped: ${this.#agent.lastLine(FATAL)}`);
@@ -183,19 +238,39 @@ export class PostgreSql implements DatabaseServer {
   /** The timeline is the marker, so only the choice of the next one needs help. */
   async mark({ epoch }: Marker): Promise<void> {
     const { role, position } = await this.look();
-    if (role === "follower" && position !== null) {
-      await this.#programs.reserve(position.epoch + 1, epoch - 1);
+    if (role !== "follower" || position === null) return;
+    await this.#programs.reserve(position.epoch + 1, epoch - 1);
+    await this.#replayUpTo(position.index);
+    // A restore_command may have taken the other tables beyond the saved ones.
+    const saved = await readSmallText(`${this.#programs.data}/${UNLOGGED_SAVED}`);
+    if (saved !== null && position.index > indexOf(saved) + CHECKPOINT_BYTES_MAX) {
+      await this.#programs.discardUnlogged();
     }
+  }
+
+  /** A promotion waits for the replay, and that may wait for a reader without a limit. */
+  async #replayUpTo(index: number): Promise<void> {
+    const query = `select pg_last_wal_replay_lsn() - '0/0' >= ${index} or exists (select
+      from pg_stat_activity where backend_type = 'startup' and wait_event ~ '^Recovery(Wal|Retrieve|Apply)')`;
+    for (const began = performance.now(); performance.now() < began + START_MS;) {
+      const [, isDone] = await this.#client.sql([FREE_REPLAY, query]);
+      if (isDone === "t") return;
+      await pauseSince(began);
+    }
+  }
+
+  async #completeConninfo(): Promise<string> {
+    return conninfoFor(await this.#programs.setting("primary_conninfo").catch(() => ""), {
+      self: this.#agent.parts.node,
+      addresses: this.#others(),
+      port: this.#programs.parameter("pgport"),
+    });
   }
 
   async follow(_writer: string, how: Following): Promise<void> {
     const own = await this.#running();
     if (how.isPartial && own !== null) return this.#wait(how);
-    const conninfo = conninfoFor(await this.#programs.setting("primary_conninfo").catch(() => ""), {
-      self: this.#agent.parts.node,
-      addresses: this.#others(),
-      port: this.#programs.parameter("pgport"),
-    });
+    const conninfo = await this.#completeConninfo();
     const writer = parseData(await this.#programs.askWriter(conninfo, DATA_QUERY));
     if (writer.isFollower || writer.position?.epoch !== (how.epoch ?? writer.position?.epoch)) {
       throw new Error("Its primary_conninfo leads to a server that is not the writer");
@@ -291,8 +366,8 @@ export class PostgreSql implements DatabaseServer {
 
   /** Each timeline but the first has a history file. */
   async #hasReached(timeline: number): Promise<boolean> {
-    const name = timeline.toString(16).toUpperCase().padStart(8, "0");
-    return timeline === 1 || await pathExists(`${this.#programs.data}/pg_wal/${name}.history`);
+    return timeline === 1 ||
+      await pathExists(`${this.#programs.data}/pg_wal/${nameHistory(timeline)}`);
   }
 
   /** Returns what ALTER SYSTEM has set. */
@@ -309,7 +384,7 @@ export class PostgreSql implements DatabaseServer {
   /** Throws if the files have an error, with which the server would not start again. */
   async reload(): Promise<boolean> {
     await this.#programs.setting("port");
-    const [, needsRestart] = await this.#programs.sql(["select pg_reload_conf()", NEEDS_RESTART]);
+    const [, needsRestart] = await this.#client.sql(["select pg_reload_conf()", NEEDS_RESTART]);
     return needsRestart === "f";
   }
 
@@ -318,7 +393,7 @@ export class PostgreSql implements DatabaseServer {
     let running = await this.#running();
     const isSet = () => running?.replication?.waitsFor === list && !running.replication.isWeak;
     if (!isSet()) {
-      await this.#programs.sql([
+      await this.#client.sql([
         `alter system set synchronous_standby_names to '${list}'`,
         ...(running?.replication?.isWeak ? ["alter system set synchronous_commit to on"] : []),
         "select pg_reload_conf()",
@@ -328,13 +403,17 @@ export class PostgreSql implements DatabaseServer {
       if (performance.now() > began + RELOAD_MS) {
         throw new Error("Its options override synchronous_standby_names or synchronous_commit");
       }
+      if (running?.data?.isFollower === false && performance.now() > began + BLOCKED_MS) {
+        await disableErrors(this.#programs, this.#client);
+        await this.#programs.reload();
+      }
       running = await this.#running();
       if (!isSet()) await pauseSince(began);
     }
     if (nodes.length > 0 && running?.data?.isFollower === false) {
       // It is the checkpointer that makes sessions wait for synchronous followers. Force a
       // checkpoint to be sure that it has read the new list of followers.
-      await this.#programs.sql([END_OLD, "checkpoint"], START_MS);
+      await this.#client.sql([END_OLD, "checkpoint"], START_MS);
       running = await this.#running();
     }
     const index = running?.data?.position?.index;
@@ -345,14 +424,14 @@ export class PostgreSql implements DatabaseServer {
 
   /** The shutdown has to write all changed buffers, and the promotion has to replay the whole log. */
   async flush(isPatient: () => boolean): Promise<void> {
-    const [end] = await this.#programs.sql(
+    const [end] = await this.#client.sql(
       ["checkpoint", "select pg_current_wal_flush_lsn()"],
       START_MS,
     );
     const query = `select count(*) from pg_stat_replication
       where sync_state = 'sync' and replay_lsn < '${end}'`;
     for (const began = performance.now(); performance.now() < began + REPLAY_MS;) {
-      const [behind] = await this.#programs.sql([query]);
+      const [behind] = await this.#client.sql([query]);
       if (behind === "0" || !isPatient()) return;
       await pauseSince(began);
     }
@@ -370,11 +449,6 @@ export class PostgreSql implements DatabaseServer {
   async demote(): Promise<void> {
     await this.#stop();
   }
-}
-
-/** Pauses for a fifth of the time that a wait has lasted so far, within {@link LOOK_MS}. */
-function pauseSince(began: number): Promise<void> {
-  return pause(Math.min(LOOK_MS.max, LOOK_MS.min + (performance.now() - began) / 5));
 }
 
 function warningOf({ syncs, weakFor }: Replication): string | null {

@@ -1,5 +1,5 @@
 /**
- * Sends statements to a server through a `psql` that stays connected for a few seconds. A takeover
+ * Sends statements to a server through a `psql` that stays connected. A takeover
  * needs a dozen queries, and a new program and connection for each would take most of its time.
  *
  * @module
@@ -8,26 +8,20 @@ import { encodeText } from "../../../base/codec/bytes.ts";
 import type { Millis } from "../../../base/time.ts";
 import { type BoundedResult, commandOf, textOf } from "../../../host/linux/system/command.ts";
 
-/**
- * How long a session is used. It must not keep the server from a smart shutdown, nor outlast the five
- * seconds for which DROP DATABASE waits; and only a new one shows that the server accepts clients.
- */
-const LIFE_MS: Millis = 3500;
 const BYTES_MAX = 4 * 1024 ** 2;
 /** The line that follows the output of the statements. */
 const END = "pentad: end of output";
 
 /** One run of `psql`, which exits at the first error, and when its input ends. */
-class Session {
-  readonly endsAt = performance.now() + LIFE_MS;
+export class Session {
   readonly #child: Deno.ChildProcess;
   readonly #input: WritableStreamDefaultWriter<Uint8Array>;
   readonly #output: ReadableStreamDefaultReader<Uint8Array>;
   readonly #errors: Promise<string>;
 
-  constructor(command: readonly string[]) {
+  constructor(command: readonly string[], env: Readonly<Record<string, string>>) {
     this.#child = commandOf(command, {
-      env: { LC_ALL: "C" },
+      env: { ...env, LC_ALL: "C", PGAPPNAME: "pentad" },
       stdin: "piped",
       stdout: "piped",
       stderr: "piped",
@@ -86,47 +80,5 @@ class Session {
     } catch {
       // It has already exited.
     }
-  }
-}
-
-export class Sessions {
-  readonly #command: readonly string[];
-  #idle: Session | null = null;
-  #timer: ReturnType<typeof setTimeout> | undefined;
-
-  /** `command` runs `psql` with `ON_ERROR_STOP`. */
-  constructor(command: readonly string[]) {
-    this.#command = command;
-  }
-
-  /** Runs statements that are safe to repeat, each in a transaction of its own. */
-  async run(statements: readonly string[], limitMs: Millis): Promise<BoundedResult> {
-    const used = this.#take();
-    // The server may have ended the session since its last use, or may have restarted.
-    const result = used === null ? null : await this.#runIn(used, statements, limitMs);
-    if (result?.code === 0) return result;
-    return await this.#runIn(new Session(this.#command), statements, limitMs);
-  }
-
-  /** Ends the session that is not in use, if there is one. */
-  close(): void {
-    this.#take()?.close();
-  }
-
-  async #runIn(session: Session, statements: readonly string[], limitMs: Millis) {
-    const result = await session.run(statements, limitMs);
-    if (result.code !== 0) return result;
-    this.close();
-    this.#idle = session;
-    this.#timer = setTimeout(() => this.close(), Math.max(0, session.endsAt - performance.now()));
-    Deno.unrefTimer(this.#timer);
-    return result;
-  }
-
-  #take(): Session | null {
-    const session = this.#idle;
-    this.#idle = null;
-    clearTimeout(this.#timer);
-    return session;
   }
 }

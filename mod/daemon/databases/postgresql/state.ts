@@ -38,6 +38,10 @@ export const DATA_QUERY = `
 /** The values of `synchronous_commit` with which a follower may lack a confirmed transaction. */
 const WEAK = "(off|false|no|0|local|remote_write)";
 
+/** True on a follower whose replay is paused, or waits for a query. */
+export const IS_REPLAY_HELD = `exists (select from pg_stat_activity where backend_type = 'startup'
+  and (wait_event ~ '^Recovery(Pause|Conflict)' or wait_event_type in ('Lock', 'BufferPin')))`;
+
 /**
  * Asks a server about its replication. Only each follower's newest connection counts, because older
  * ones linger until they time out.
@@ -56,8 +60,24 @@ export const REPLICATION_QUERY = `
         left join pg_database on pg_database.oid = setdatabase
       where exists (select from unnest(setconfig) as setting
         where setting ~* '^synchronous_commit=${WEAK}$')),
+    'isInTheWay', case when exists (select from pg_stat_activity
+        where state = 'disabled' or state = 'active' and query ~* '(alter|create|drop)\\s+database')
+      then exists (select from pg_locks join pg_database on pg_database.oid = objid
+        where classid = 'pg_database'::regclass and datname = current_database()
+          and mode in ('ShareLock', 'AccessExclusiveLock'))
+      else false end,
+    'heldBytes', case when ${IS_REPLAY_HELD}
+      then pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() end,
+    'archiver', (select jsonb_build_object(
+      'mode', current_setting('archive_mode'),
+      'lastArchived', last_archived_wal,
+      'failing', case when last_failed_time > greatest(last_archived_time, pg_postmaster_start_time())
+        then last_failed_wal end) from pg_stat_archiver),
+    'consumers', array(select pid from pg_stat_replication where sync_state not in ('sync', 'quorum')),
     'followers', (select coalesce(jsonb_agg(newest), '[]') from (
-      select distinct on (application_name) application_name as name, flush_lsn as end,
+      select distinct on (application_name) application_name as name,
+        case current_setting('synchronous_commit') when 'remote_apply' then replay_lsn
+          else flush_lsn end as end,
         state = 'streaming' as "isStreaming", sync_state in ('sync', 'quorum') as "isAwaited"
       from pg_stat_replication order by application_name, backend_start desc) as newest)
   )`;
@@ -73,6 +93,17 @@ export interface Replication {
   readonly isWeak: boolean;
   /** A role or a database that overrides `synchronous_commit` with a weak value. */
   readonly weakFor: string | null;
+  /** True if a statement waits for all sessions to leave the database to which pentad is connected. */
+  readonly isInTheWay: boolean;
+  /** The log that waits for a replay that is held up. */
+  readonly heldBytes: number | null;
+  readonly archiver: {
+    readonly mode: "off" | "on" | "always";
+    readonly lastArchived: string | null;
+    readonly failing: string | null;
+  };
+  /** The processes that send the log to anyone but a synchronous follower. */
+  readonly consumers: readonly number[];
   readonly followers: readonly {
     readonly name: string;
     readonly end: string | null;
@@ -94,6 +125,7 @@ export interface DataState {
   readonly savedIndex: number;
   /** Where the oldest log file begins. */
   readonly oldestIndex: number;
+  readonly segmentBytes: number;
   /** The timelines that led to the present one, each with the index at which it ended. */
   readonly ended: readonly Omit<Position, "id">[];
 }
@@ -125,6 +157,7 @@ export function parseData(answer: string): DataState {
     position: index === null ? null : { id, epoch, origin, index },
     savedIndex: Math.max(origin, indexOf(checkpoint)),
     oldestIndex: indexOf(`${oldest.slice(0, 8)}/0`) + parseInt(oldest.slice(8), 16) * segmentBytes,
+    segmentBytes,
     ended,
   };
 }

@@ -1,11 +1,23 @@
 /** PostgreSQL, as Debian's package `postgresql` installs it. Pure. @module */
+import {
+  DAEMON_ACCOUNT,
+  REPLICATION_ACCOUNT,
+  REPLICATION_GRANTS,
+  REPLICATION_RULE,
+  RULE_MARK as MARK,
+} from "../../../base/postgresql/accounts.ts";
 import { HAS_DATA } from "../../../base/shell/database_functions.ts";
+import {
+  UNLOGGED_SAVED,
+  UNLOGGED_TABLES,
+  UNUSED_COUNTER,
+} from "../../../base/postgresql/unlogged_tables.ts";
+import { shellWord } from "../../../base/text/shell_word.ts";
 import { ACCOUNT, type DatabaseEngine } from "./engine.ts";
 
 const DROP_IN = "conf.d/pentad.conf";
-const PASSFILE = "pentad.pgpass";
-/** Ends each line that pentad adds to pg_hba.conf. */
-const MARK = "# added by pentad";
+const PASSFILE = REPLICATION_ACCOUNT.passfile;
+const DAEMON = DAEMON_ACCOUNT.role;
 
 /** A rule that lets anybody in from another host. It is harmless until the server listens there. */
 const OPEN_RULE = `select min(line_number) from pg_hba_file_rules where type like 'host%'
@@ -13,6 +25,9 @@ const OPEN_RULE = `select min(line_number) from pg_hba_file_rules where type lik
 
 const LOCALES = `select datcollate from pg_database union select datctype from pg_database
   union select setting from pg_settings where name like 'lc\\_%'`;
+
+const UNLOGGED = `select format('%I.%s', current_database(), oid::regclass) from pg_class
+  where relpersistence = 'u' and relkind = 'r' order by 1 limit 5`;
 
 const INSPECT = `
 flags opens is_local
@@ -62,6 +77,18 @@ printf '%s\\n' "$listens" | tr , '\\n' | grep -Evq '^ *(localhost|127\\.[0-9.]+|
 data=$(sql 'show data_directory')
 socket=$(sql 'show unix_socket_directories' | cut -d , -f 1)
 [ -d "$socket" ] || refuse "the server has no socket: set unix_socket_directories to /var/run/postgresql"
+unlogged=$(sql "select datname from pg_database where datallowconn" | while IFS= read -r database; do
+  PGDATABASE=$database runuser -u "$user" -- "/usr/lib/postgresql/$version/bin/psql" -XAtqw \\
+    -h "$socket" -p "$port" -c "${UNLOGGED}" || :
+done | sed 5q)
+if [ -n "$unlogged" ]; then
+  sql checkpoint
+  LC_ALL=C "/usr/lib/postgresql/$version/bin/pg_controldata" "$data" | grep -Eq '${UNUSED_COUNTER}' ||
+    refuse "unlogged tables would be emptied, because one has had a GiST index:" \\
+      "run ALTER TABLE ... SET LOGGED for" "$(printf %s "$unlogged" | tr '\\n' ' ')"
+fi
+fact unlogged "$unlogged"
+fact slots "$(sql "select slot_name from pg_replication_slots where not temporary order by 1 limit 5")"
 fact unit "$unit"; fact boot_unit postgresql; fact config "$config"; fact owner "$user"; fact user "$user"
 fact version "$version"; fact cluster "$cluster"; fact port "$port"; fact socket "$socket"
 fact data "$data"; fact pid_file "$data/postmaster.pid"; fact size "$(size_of "$data")"
@@ -72,10 +99,15 @@ fact tablespaces "$(sql "select pg_tablespace_location(oid) from pg_tablespace" 
 fact files "$(sql "select setting from pg_settings where name ~ '^ssl_.*_file' and setting like '/%'
   and current_setting('ssl')::bool and not starts_with(setting, '$config/')")"`;
 
-/** What pg_rewind reads, and with it everything that a follower asks the writer. */
-const GRANTS = `grant connect on database postgres to ${ACCOUNT};
-grant execute on function pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
-  pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean) to ${ACCOUNT}`;
+/** Ends the recovery of a stopped server, which would otherwise empty its unlogged tables at its start. */
+const KEEP_UNLOGGED = `bin=$1; cd "$2"
+${UNLOGGED_TABLES}
+save_unlogged
+if [ -e ${UNLOGGED_SAVED} ]; then
+  restore_unlogged
+  "$bin/postgres" --single -D "$3" template1 </dev/null >/dev/null 2>&1 || :
+fi
+discard_unlogged`;
 
 /**
  * psql's `\\password` sends only a hash, so the secret reaches no log. It reads from its input if it
@@ -87,7 +119,8 @@ grant execute on function pg_ls_dir(text, boolean, boolean), pg_stat_file(text, 
 const FUNCTIONS = `${HAS_DATA.postgresql}
 bin=/usr/lib/postgresql/$version/bin
 sql() {
-  setsid -w runuser -u "$user" -- "$bin/psql" -XAtqw -v ON_ERROR_STOP=1 -h "$socket" -p "$port" -d postgres "$@"
+  PGOPTIONS="-c default_transaction_read_only=off -c statement_timeout=0" \\
+    setsid -w runuser -u "$user" -- "$bin/psql" -XAtqw -v ON_ERROR_STOP=1 -h "$socket" -p "$port" -d postgres "$@"
 }
 setting() { runuser -u "$user" -- "$bin/postgres" -D "$config" -C "$1"; }
 has_account() { [ -n "$(sql -c "select 1 from pg_roles where rolname = '${ACCOUNT}'")" ]; }
@@ -99,6 +132,23 @@ need_tablespace() {
   if [ ! -d "$1" ]; then lack "the tablespace $1 is missing" "run install -d -o $user -m 700 '$1'"
   elif [ -n "$(ls -A "$1")" ]; then lack "the tablespace $1 is not empty" "move its files elsewhere"; fi
 }
+log_in() {
+  export PGUSER=$user
+  ! sql -c "" 2>/dev/null || return 0
+  export PGUSER=${DAEMON} PGPASSFILE="$config/${DAEMON_ACCOUNT.passfile}"
+  sql -c "" 2>/dev/null
+}
+check_start() (
+  setting port >/dev/null || exit 1
+  log_in || exit 0
+  why=$(sql -c "select 'line ' || line_number || ': ' || error from pg_hba_file_rules
+    where error !~ 'cannot match' limit 1")
+  [ -z "$why" ] || fail "$config/$hba, $why"
+  for name in $(setting shared_preload_libraries | tr ',"' '  '); do
+    case $name$(setting dynamic_library_path) in */*) continue ;; esac
+    [ -e "$bin/../lib/\${name%.so}.so" ] || fail "$name in shared_preload_libraries is not installed"
+  done
+)
 check_host() { :; }
 check_standby() {
   [ -x "$bin/postgres" ] || return 0
@@ -119,7 +169,7 @@ set_up() {
   printf '%s\\n' "$secret" "$secret" |
     sql -c "set password_encryption = 'scram-sha-256'" -c '\\password ${ACCOUNT}' 2>/dev/null ||
     fail "the password of ${ACCOUNT} cannot be set"
-  sql -c "${GRANTS}"
+  sql -c "${REPLICATION_GRANTS}"
   if [ "$version" -ge 15 ]; then sql -c "grant pg_checkpoint to ${ACCOUNT}"
   else sql -c "alter role ${ACCOUNT} superuser"; fi
   sql -c checkpoint
@@ -127,7 +177,7 @@ set_up() {
 forget_role() {
   [ ! -e "$data/postgresql.auto.conf" ] || runuser -u "$user" -- sh -ec '
     sed -Ei "/^(primary_conninfo|synchronous_standby_names)\\\\b/d" "$1/postgresql.auto.conf"
-    rm -f "$1/standby.signal"; sync -f "$1"' sh "$data"
+    rm -f "$1/standby.signal" "$1/pentad-archive.json"; sync -f "$1"' sh "$data"
 }
 configure() {
   put ${DROP_IN} 644 <<END
@@ -144,7 +194,7 @@ END
   fi
   rules=$(hba=$hba in_config 'cat "$hba"' | sed '/${ACCOUNT}.*${MARK}$/d')
   {
-    echo 'host replication,postgres ${ACCOUNT} all scram-sha-256 ${MARK}'
+    echo '${REPLICATION_RULE}'
     printf '%s\\n' "$rules"
     [ -z "$is_local" ] || [ -z "$address" ] || printf '%s\\n' "$rules" | grep -qF " $address " ||
       printf '%s\\n' "$rules" | sed -En '/^\\s*\\w+\\s+replication\\s/d
@@ -156,12 +206,23 @@ make_plain() {
   forget_role
   hba=$hba in_config 'sed -i "/${ACCOUNT}.*${MARK}$/d" "$hba"; rm -f ${PASSFILE}
     [ ! -e ${DROP_IN} ] || sed -i /^primary_conninfo/d ${DROP_IN}'
+  if [ ! -e "$data/PG_VERSION" ]; then forget_login
+  else runuser -u "$user" -- sh -ec ${shellWord(KEEP_UNLOGGED)} sh "$bin" "$data" "$config"; fi
+}
+forget_login() {
+  hba=$hba in_config 'sed -i "/${DAEMON}.*${MARK}$/d" "$hba"; rm -f ${DAEMON_ACCOUNT.passfile}'
 }
 boot() { if [ "$1" = on ]; then echo auto; else echo manual; fi | put start.conf 644; }
 is_plain() { [ ! -e "$data/standby.signal" ]; }
-drop_account() {
-  ! has_account || sql -c "drop owned by ${ACCOUNT}; drop role ${ACCOUNT}"
-}`;
+drop_account() (
+  # A server that is ready and refuses both has lost the roles in an earlier run.
+  if log_in || ! "$bin/pg_isready" -q -h "$socket" -p "$port"; then
+    ! has_account || sql -c "drop owned by ${ACCOUNT}; drop role ${ACCOUNT}"
+    sql -c "select set_config('session_authorization', rolname, false) from pg_roles where oid = 10" \\
+      -c "set client_min_messages = error" -c "drop role if exists ${DAEMON}" >/dev/null
+  fi
+  forget_login
+)`;
 
 export const POSTGRESQL: DatabaseEngine = {
   engine: "postgresql",
@@ -177,10 +238,20 @@ export const POSTGRESQL: DatabaseEngine = {
     pgport: port,
     system_user: user,
   }),
-  describe: ({ config, hba, is_local: isLocal }, address) => [
-    `pentad adds the role ${ACCOUNT}, a rule for it in ${hba}, and ${config}/${DROP_IN}`,
+  describe: ({ config, hba, is_local: isLocal, unlogged, slots }, address) => [
+    `pentad adds the roles ${ACCOUNT} and ${DAEMON}, rules for them in ${hba}, and ${config}/${DROP_IN}`,
     ...isLocal && address !== null
       ? [`the roles that may log in from 127.0.0.1 may do so from ${address} too, with a password`]
+      : [],
+    ...unlogged
+      ? [
+        `unlogged tables keep their rows now, but every move empties them: ${
+          unlogged.replaceAll("\n", ", ")
+        }`,
+      ]
+      : [],
+    ...slots
+      ? [`replication slots do not move with the writer: ${slots.replaceAll("\n", ", ")}`]
       : [],
   ],
 };
