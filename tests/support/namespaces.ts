@@ -92,6 +92,13 @@ export class Namespaces {
     await must("ip", "-n", this.#name("sw"), "link", "set", `p${at}`, isIn ? "up" : "down");
   }
 
+  /** Makes that node forget its sockets, added addresses and filter rules, as a boot does. */
+  async renew(at: number): Promise<void> {
+    await must("ip", "-n", this.#name("sw"), "link", "delete", `p${at}`);
+    await must("ip", "netns", "del", this.#name(at));
+    await this.#addNode(at);
+  }
+
   /** Drops outgoing datagrams of that node; its TCP connections keep working. */
   async mute(at: number): Promise<void> {
     await this.#nft(at, "add rule inet pentad out oifname eth0 meta l4proto udp drop");
@@ -142,21 +149,25 @@ export class Namespaces {
     const inHub = (...args: string[]) => must("ip", "-n", hub, ...args);
     await inHub("link", "add", "br0", "type", "bridge");
     await inHub("link", "set", "br0", "up");
-    for (let at = 0; at < this.#count; at++) {
-      const own = this.#name(at);
-      await must("ip", "netns", "add", own);
-      const pair = ["type", "veth", "peer", "name", `p${at}`, "netns", hub];
-      await must("ip", "link", "add", "eth0", "netns", own, ...pair);
-      await inHub("link", "set", `p${at}`, "master", "br0", "up");
-      for (const address of [this.address(at), this.second(at)]) {
-        await must("ip", "-n", own, "addr", "add", `${address}/24`, "dev", "eth0");
-      }
-      for (const link of ["eth0", "lo"]) await must("ip", "-n", own, "link", "set", link, "up");
-      await this.#nft(at, "add table inet pentad");
-      for (const [chain, hook] of [["in", "input"], ["out", "output"]]) {
-        const type = `{ type filter hook ${hook} priority 0; }`;
-        await this.#nft(at, `add chain inet pentad ${chain} ${type}`);
-      }
+    for (let at = 0; at < this.#count; at++) await this.#addNode(at);
+  }
+
+  async #addNode(at: number): Promise<void> {
+    const hub = this.#name("sw");
+    const own = this.#name(at);
+    await must("ip", "netns", "add", own);
+    const pair = ["type", "veth", "peer", "name", `p${at}`, "netns", hub];
+    const mac = `02:00:00:00:00:${(at + 1).toString(16).padStart(2, "0")}`;
+    await must("ip", "link", "add", "eth0", "address", mac, "netns", own, ...pair);
+    await must("ip", "-n", hub, "link", "set", `p${at}`, "master", "br0", "up");
+    for (const address of [this.address(at), this.second(at)]) {
+      await must("ip", "-n", own, "addr", "add", `${address}/24`, "dev", "eth0");
+    }
+    for (const link of ["eth0", "lo"]) await must("ip", "-n", own, "link", "set", link, "up");
+    await this.#nft(at, "add table inet pentad");
+    for (const [chain, hook] of [["in", "input"], ["out", "output"]]) {
+      const type = `{ type filter hook ${hook} priority 0; }`;
+      await this.#nft(at, `add chain inet pentad ${chain} ${type}`);
     }
   }
 

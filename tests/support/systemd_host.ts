@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { must } from "../../scripts/lab/shell.ts";
 import { pause } from "./local_cluster.ts";
 
 const SYSTEMD = "/lib/systemd/systemd";
@@ -13,7 +14,12 @@ const SYSTEMD = "/lib/systemd/systemd";
 const GROUPS = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 const DECODER = new TextDecoder();
 /** How often to check whether the host is up, every 50 ms. */
-const LOOKS = 600;
+const LOOKS = 1200;
+/** Where a host that boots from an image sees the image's own file system. */
+export const OWN_DISK = "/dev/.disk";
+/** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH, on the directory $ARGV[0]. */
+const SHUT_DOWN_EXT4 =
+  'open(F, "<", $ARGV[0]) && ioctl(F, 0x8004587D, $f = pack("I", 2)) or die $!';
 
 /** The devices that every container gets (systemd.io/CONTAINER_INTERFACE), and /dev/fuse. */
 const DEVICES = [
@@ -23,13 +29,15 @@ const DEVICES = [
 
 /**
  * $1: the host's folder; $2: the folder that it shows as /given; $3: its root file system;
- * $4: the folder that keeps its writes, or "". Mounting sys and proc/sys
+ * $4: the folder or image that keeps its writes, or ""; $5: its `prepare`. Mounting sys and proc/sys
  * read-only keeps systemd away from this machine's udev, sysctl and modules.
  */
 const BOOT = `set -eu
 here="$1" given="$2" lower="$3" disk="$4"
 mkdir "$here/memory" "$here/root"
-if [ -n "$disk" ]; then mount --bind "$disk" "$here/memory"; else mount -t tmpfs tmpfs "$here/memory"; fi
+if [ -f "$disk" ]; then mount -o loop "$disk" "$here/memory"
+elif [ -n "$disk" ]; then mount --bind "$disk" "$here/memory"
+else mount -t tmpfs tmpfs "$here/memory"; fi
 [ -d "$here/memory/upper" ] && is_new=false || is_new=true
 mkdir -p "$here/memory/upper" "$here/memory/work"
 mount -t overlay overlay -o "lowerdir=$lower,upperdir=$here/memory/upper,workdir=$here/memory/work" "$here/root"
@@ -44,6 +52,7 @@ mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs -o mode=755 tmpfs run
 mount -t tmpfs -o mode=755 tmpfs dev
 mkdir dev/pts dev/shm
+[ ! -f "$disk" ] || { mkdir .${OWN_DISK}; mount --bind "$here/memory" .${OWN_DISK}; }
 mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
 while read -r name major minor; do mknod -m 666 "dev/$name" c "$major" "$minor"; done <<END
 ${DEVICES.join("\n")}
@@ -64,8 +73,10 @@ if ! ip link show eth0 > /dev/null 2>&1; then
 fi
 pivot_root . old
 umount -l /old
+target=basic.target
+eval "$5"
 exec env -i container=test PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \\
-  ${SYSTEMD} --unit=basic.target --log-target=journal --show-status=0 < /dev/null
+  ${SYSTEMD} --unit=$target --log-target=journal --show-status=0 < /dev/null
 `;
 
 /** Enters the control group that becomes the root of the host's cgroup namespace. */
@@ -115,8 +126,10 @@ export interface SystemdHostOptions {
   readonly given: string;
   /** Its files; by default those of this machine. */
   readonly root?: string;
-  /** A folder on a tmpfs that keeps its writes, so that another host can boot with them. */
+  /** A folder on a tmpfs, or an ext4 image, that keeps its writes for the next boot. */
   readonly disk?: string;
+  /** Shell lines that run on the host before systemd. They may set `target`, which it boots into. */
+  readonly prepare?: string;
   /** Command prefix that enters the network namespace that becomes its network. */
   readonly network?: readonly string[];
 }
@@ -135,7 +148,8 @@ export class SystemdHost {
   readonly #ended: Promise<string>;
   #first = 0;
 
-  private constructor({ given, root = "/", disk = "", network = [] }: SystemdHostOptions) {
+  private constructor(options: SystemdHostOptions) {
+    const { given, root = "/", disk = "", network = [], prepare = "" } = options;
     const groups = groupsFolder();
     if (groups === null) throw new Error("There are no control groups of version 2");
     this.#group = `${groups}/pentad-systemd-${crypto.randomUUID().slice(0, 8)}`;
@@ -143,7 +157,7 @@ export class SystemdHost {
     const own = network.length === 0 ? ["--net"] : [];
     const spaces = [...own, "--mount", "--pid", "--cgroup", "--uts", "--ipc"];
     const how = ["--fork", "--kill-child", "--propagation", "private"];
-    const command = ["sh", "-c", BOOT, "sh", this.#folder, given, root, disk];
+    const command = ["sh", "-c", BOOT, "sh", this.#folder, given, root, disk, prepare];
     const boot = [...network, "unshare", ...spaces, ...how, ...command];
     this.#child = new Deno.Command("sh", {
       args: ["-c", ENTER, "sh", this.#group, ...boot],
@@ -166,12 +180,23 @@ export class SystemdHost {
     return host;
   }
 
-  async run(...words: readonly string[]): Promise<Ran> {
+  /** Returns a command that runs on this host. */
+  command(words: readonly string[], options: Deno.CommandOptions = {}): Deno.Command {
     const path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-    const { code, stdout, stderr } = await new Deno.Command("nsenter", {
+    return new Deno.Command("nsenter", {
       args: ["--all", `--target=${this.#first}`, "env", "-i", path, "HOME=/root", ...words],
       stdin: "null",
-    }).output();
+      ...options,
+    });
+  }
+
+  /** Returns the path by which this machine reaches a file of the host. */
+  resolvePath(path: string): string {
+    return `/proc/${this.#first}/root${path}`;
+  }
+
+  async run(...words: readonly string[]): Promise<Ran> {
+    const { code, stdout, stderr } = await this.command(words).output();
     return { code, out: DECODER.decode(stdout).trim(), err: DECODER.decode(stderr) };
   }
 
@@ -208,6 +233,22 @@ export class SystemdHost {
       `${how}.target`,
     );
     await this.#child.status;
+  }
+
+  /** Stops all processes where they are; only a power cut may follow. */
+  freeze(): void {
+    Deno.writeTextFileSync(`${this.#group}/cgroup.freeze`, "1");
+  }
+
+  /** Discards what is not yet on the ext4 `image`. Does nothing unless that is mounted at `path`. */
+  async dropUnflushed(path: string, image: string): Promise<void> {
+    const place = this.resolvePath(path);
+    const backing = await must("stat", "--format=%Hd:%Ld", place)
+      .then((device) => Deno.readTextFile(`/sys/dev/block/${device.trim()}/loop/backing_file`))
+      .catch(() => "");
+    // The kernel omits the start of the path once the host has left this machine's mounts behind.
+    const name = image.split("/").slice(-2).join("/");
+    if (backing.trim().endsWith(`/${name}`)) await must("perl", "-e", SHUT_DOWN_EXT4, place);
   }
 
   /** Kills everything that runs on this host at once, as a power cut does. */

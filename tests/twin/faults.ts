@@ -1,0 +1,151 @@
+/** What happens to the pair alone. Each service must serve again while the fault still lasts. @module */
+import { pause } from "../../mod/host/linux/process/process_tracker.ts";
+import { type Bed, findPeer, finishAll, type Node } from "./bed/bed.ts";
+import { FACTS } from "./services.ts";
+import type { Twin } from "./twin.ts";
+
+/** Many times what the removal of a standby takes, but less than the servers' own timeouts. */
+const STANDBY_LIMIT_S = 45;
+/** Trouble on the standby may need this long to reach the writer. */
+const ONSET_MS = 8000;
+
+export interface Scene {
+  readonly bed: Bed;
+  readonly twins: readonly Twin[];
+  /** The service that the step has drawn. The roles are its own; another one's may be reversed. */
+  readonly chosen: Twin;
+  readonly active: Node;
+  readonly standby: Node;
+}
+
+export interface Fault {
+  /** It changes the active host, which is when most differences show. */
+  readonly isTakeover?: boolean;
+  /** It takes the active host without notice, so an edit of the last seconds may be lost. */
+  readonly isSudden?: boolean;
+  run(scene: Scene): Promise<void>;
+}
+
+/** Expects that a client which only waits for the server learns that it has gone. */
+async function withWaitingClient(twin: Twin, work: () => Promise<boolean>): Promise<void> {
+  const options = { session: crypto.randomUUID(), isPassive: true };
+  await twin.pair.ask([], options);
+  if (!await work()) return;
+  const { isOk } = await twin.pair.ask([], { ...options, awaitsClose: true });
+  if (!isOk) await twin.fail("after a planned move, a waiting client hangs on a dead connection");
+}
+
+async function move(bed: Bed, twin: Twin): Promise<void> {
+  const target = findPeer(await bed.findActive(twin.service));
+  const [id] = FACTS[twin.service].resources;
+  await withWaitingClient(twin, async () => {
+    const verb = twin.service === "nginx" ? `relocate ${id} ${target}` : `switchover ${id}`;
+    if (!await twin.command(`pentad ha ${verb}`)) return false;
+    const hasMoved = await bed.findActive(twin.service, [target]).then(() => true, () => false);
+    if (!hasMoved) await twin.fail(`it has not moved to ${target}`);
+    return hasMoved;
+  });
+}
+
+/** Moves the other services to the chosen one, so that the standby is only a standby. */
+async function gather({ bed, twins, active }: Scene): Promise<void> {
+  await finishAll(twins.map(async (twin) => {
+    if (await bed.findActive(twin.service) === active) return;
+    await move(bed, twin);
+    await twin.expectQuiet();
+  }));
+}
+
+function expectServing({ twins }: Scene, when: string, seconds?: number): Promise<void> {
+  return finishAll(twins.map((twin) => twin.expectServingDespite(when, seconds)));
+}
+
+/** Cuts the power, and forgives what one server would lose too: nginx's and Redis's last writes. */
+async function cutPower({ bed, twins }: Scene, node: Node): Promise<void> {
+  const unflushed = twins.filter(({ service }) => !FACTS[service].isDurable)
+    .map(({ ledger }) => ({ ledger, row: ledger.next - 2 }));
+  await bed.rack.must(node, "if mountpoint -q /var/www; then sync -f /var/www; fi");
+  await bed.cutPower(node);
+  for (const { ledger, row } of unflushed) ledger.forgetFrom(row);
+}
+
+async function reboot(scene: Scene, node: Node): Promise<void> {
+  if (!await scene.bed.shutDown(node)) await scene.chosen.fail(`the shutdown of ${node} hangs`);
+  await expectServing(scene, `while ${node} reboots`);
+  await scene.bed.boot(node);
+}
+
+async function troubleStandby(scene: Scene, when: string, begin: string, end = ":"): Promise<void> {
+  await gather(scene);
+  await scene.bed.rack.must(scene.standby, begin);
+  await pause(ONSET_MS);
+  await expectServing(scene, when, STANDBY_LIMIT_S);
+  await scene.bed.rack.must(scene.standby, end);
+}
+
+/** A host has its own process IDs, so this reaches no other server. */
+function signalServers(signal: string): string {
+  return `for id in $(pidof postgres mariadbd redis-server); do kill -${signal} $id || :; done`;
+}
+
+/** Requests keep arriving while commits wait, each on a connection of its own. */
+function pileUpRequests({ service, pair, ledger }: Twin): void {
+  if (!FACTS[service].isDurable) return;
+  const login = service === "postgresql" ? { user: "boss" } : {};
+  for (let count = 0; count < 160; count++) {
+    void pair.ask(FACTS[service].write(ledger.next++), { login });
+  }
+}
+
+export const FAULTS = {
+  "move": {
+    isTakeover: true,
+    run: ({ bed, twins }) => finishAll(twins.map((twin) => move(bed, twin))),
+  },
+  "move-one": { run: ({ bed, chosen }) => move(bed, chosen) },
+  "reboot": { isTakeover: true, run: (scene) => reboot(scene, scene.active) },
+  "power-cut": {
+    isTakeover: true,
+    isSudden: true,
+    async run(scene) {
+      await cutPower(scene, scene.active);
+      await expectServing(scene, `while ${scene.active} has no power`);
+      await scene.bed.boot(scene.active);
+    },
+  },
+  "standby-reboots": { run: (scene) => reboot(scene, scene.standby) },
+  "standby-dies": {
+    async run(scene) {
+      await gather(scene);
+      await scene.bed.cutPower(scene.standby);
+      scene.twins.forEach(pileUpRequests);
+      await pause(ONSET_MS);
+      await expectServing(scene, "while the standby has no power", STANDBY_LIMIT_S);
+      await scene.bed.boot(scene.standby);
+    },
+  },
+  "standby-hangs": {
+    run: (scene) =>
+      troubleStandby(
+        scene,
+        "while the standby's server hangs",
+        signalServers("STOP"),
+        signalServers("CONT"),
+      ),
+  },
+  "standby-crashes": {
+    run: (scene) =>
+      troubleStandby(scene, "after the standby's server crashed", signalServers("KILL")),
+  },
+  "standby-full": {
+    run: (scene) =>
+      troubleStandby(
+        scene,
+        "while the standby's disk is full",
+        ": > /var/rest; fallocate -l 4G /var/filler || cat /dev/zero > /var/rest || :",
+        "rm /var/filler /var/rest",
+      ),
+  },
+} as const satisfies Record<string, Fault>;
+
+export type FaultName = keyof typeof FAULTS;

@@ -1,0 +1,60 @@
+/** The application's steady work: it writes numbered rows, and remembers the acknowledged ones. @module */
+import { pause } from "../../mod/host/linux/process/process_tracker.ts";
+import { FACTS } from "./services.ts";
+import type { Side } from "./side.ts";
+
+const INTERVAL_MS = 300;
+/** Larger than any other number in nginx's listing of a directory. */
+const FIRST_ROW = 1_000_000;
+
+export class Ledger {
+  acknowledged: number[] = [];
+  lastError = "no answer";
+  /** The row that is sent next. */
+  next = FIRST_ROW;
+  readonly #side: Side;
+  #errors: string[] = [];
+  #isOn = false;
+  #writing = Promise.resolve();
+
+  constructor(side: Side) {
+    this.#side = side;
+  }
+
+  start(): void {
+    this.#isOn = true;
+    this.#writing = this.#write();
+  }
+
+  stop(): Promise<void> {
+    this.#isOn = false;
+    return this.#writing;
+  }
+
+  hasReached(row: number): boolean {
+    return (this.acknowledged.at(-1) ?? 0) >= row;
+  }
+
+  /** Returns the errors since the last call. */
+  takeErrors(): string[] {
+    return this.#errors.splice(0);
+  }
+
+  /** No longer expects this row and the later ones so far. */
+  forgetFrom(row: number): void {
+    this.acknowledged = this.acknowledged.filter((each) => each < row);
+  }
+
+  async #write(): Promise<void> {
+    const { service } = this.#side;
+    // A reload of nginx closes idle connections, which a browser would not notice.
+    const session = service === "nginx" ? undefined : "ledger";
+    while (this.#isOn) {
+      const row = this.next++;
+      const { isOk, text } = await this.#side.ask(FACTS[service].write(row), { session });
+      if (isOk) this.acknowledged.push(row);
+      else this.#errors.push(this.lastError = text);
+      await pause(INTERVAL_MS);
+    }
+  }
+}

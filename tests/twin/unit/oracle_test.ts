@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import type { Advice } from "../../../mod/node/view.ts";
+import {
+  judgeAnswers,
+  judgeErrors,
+  judgeLedger,
+  judgeQuiet,
+  listComplaints,
+  type Status,
+} from "../oracle.ts";
+
+const HEALTHY: Status = {
+  resources: [{ id: "ocf:redis", protected: true }],
+  databases: [{ name: "redis", current: ["nodeA", "nodeB"] }],
+};
+
+function advise(what: string, grade: Advice["grade"] = "warn"): Status {
+  return { ...HEALTHY, advice: [{ grade, code: "some.code", what, fix: "" }] };
+}
+
+Deno.test("a warning is excused only by the difference that it names", () => {
+  const unprotected = (reason: string): Status => ({
+    resources: [{ id: "ocf:redis", protected: false, protection: { reason, remedy: "" } }],
+  });
+  const cases: readonly [Status | null, RegExp[], number][] = [
+    [HEALTHY, [], 0],
+    [null, [/mailer/], 1],
+    [{ resources: [] }, [], 1],
+    [{ ...HEALTHY, databases: [{ name: "redis", current: ["nodeA"] }] }, [/mailer/], 1],
+    [advise("redis has moved", "note"), [], 0],
+    [advise("mariadb has a fault"), [], 0],
+    [advise("the witness is away"), [], 1],
+    [advise("redis would lose mailer"), [], 1],
+    [advise("redis would lose mailer"), [/mailer/], 0],
+    [unprotected("mailer would be lost"), [/mailer/], 0],
+    [unprotected("it has failed on nodeB"), [/mailer/], 1],
+  ];
+  for (const [status, subjects, count] of cases) {
+    const found = judgeQuiet("redis", listComplaints(status, "redis"), subjects);
+    assert.equal(found.length, count, JSON.stringify(status));
+  }
+});
+
+Deno.test("an answer may differ only if the status has named its own action", () => {
+  const asked = {
+    service: "redis",
+    action: "a",
+    question: "",
+    plain: { isOk: true, text: "1" },
+  } as const;
+  const cases = [[true, "1", "", 0], [true, "2", "", 1], [false, "1", "", 1], [true, "2", "a", 0], [
+    true,
+    "2",
+    "b",
+    1,
+  ]] as const;
+  for (const [isOk, text, named, count] of cases) {
+    assert.equal(
+      judgeAnswers([{ ...asked, pair: { isOk, text } }], new Set([named])).length,
+      count,
+    );
+  }
+});
+
+Deno.test("every acknowledged row must be there, and others may be", () => {
+  const cases = [[true, "2 3 1", []], [true, "1 22", ["same"]], [true, "", ["same"]], [
+    false,
+    "1 2",
+    ["serves"],
+  ]] as const;
+  for (const [isOk, text, rules] of cases) {
+    assert.deepEqual(judgeLedger("redis", [1, 2], { isOk, text }).map(({ rule }) => rule), rules);
+  }
+});
+
+Deno.test("writes may fail on the pair only if they fail on one server", () => {
+  for (const [plain, pair, count] of [[[], [], 0], [[], ["x"], 1], [["x"], ["y"], 0]] as const) {
+    assert.equal(judgeErrors("redis", { plain, pair }).length, count);
+  }
+});
