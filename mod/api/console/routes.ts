@@ -10,6 +10,7 @@ import {
   parseLogins,
   printLogins,
   ROLES,
+  withNetwork,
   withSessionEnded,
 } from "../../console/state/logins.ts";
 import { hashPassword } from "../../console/state/password.ts";
@@ -146,6 +147,24 @@ export const consoleRoutes: readonly Route[] = [
     async handle(call) {
       const fresh = { now: Date.now(), stamp: newStamp() };
       await editLogin(call, (login) => withSessionEnded(login, call.body.session ?? null, fresh));
+      return done();
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/v1/console/logins/{name}/networks",
+    summary:
+      "Notes where a login has been used, so that guesses from elsewhere do not block it there",
+    body: z.lazy(() =>
+      z.strictObject({
+        network: z.string().regex(/^([0-9a-f]{8}){1,2}$/)
+          .meta({ description: "An IPv4 address, or the /64 of an IPv6 address, in hex" }),
+      })
+    ),
+    answer: { status: 200, content: DONE },
+    problems: ["console.no-such-login", ...PROBLEMS],
+    async handle(call) {
+      await editLogin(call, (login) => withNetwork(login, call.body.network));
       return done();
     },
   }),

@@ -142,6 +142,7 @@ const CLOSED = `
   POST /v1/console/logins
   PATCH DELETE /v1/console/logins/{name}
   POST /v1/console/logins/{name}/revoke
+  POST /v1/console/logins/{name}/networks
 `;
 
 /** The role that a route needs. */

@@ -46,15 +46,24 @@ export class Attempts {
       const at = this.#clearAt.get(key);
       if (at !== undefined) this.#clearAt.set(key, at - REFILL_MS);
     }
+    this.trust(name, address);
+  }
+
+  /** Notes that the name's password has come from this address, on whichever node. */
+  trust(name: string, address: string): void {
     if (this.#familiar.size >= FAMILIAR_MAX) this.#familiar.clear();
     this.#familiar.add(`${name} ${networkOf(address)}`);
   }
 
-  /** Guesses from elsewhere do not lock an administrator out of their usual computer. */
+  /**
+   * Guesses from elsewhere do not lock an administrator out of their usual computer, and neither do
+   * guesses at other names from behind the same proxy.
+   */
   #limitsOf(name: string, address: string): readonly (readonly [string, number])[] {
     const network = networkOf(address);
-    const own = [`network ${network}`, BURST.network] as const;
-    return this.#familiar.has(`${name} ${network}`) ? [own] : [own, [`name ${name}`, BURST.name]];
+    const pair = `${name} ${network}`;
+    if (this.#familiar.has(pair)) return [[`familiar ${pair}`, BURST.network]];
+    return [[`network ${network}`, BURST.network], [`name ${name}`, BURST.name]];
   }
 }
 

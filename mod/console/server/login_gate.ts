@@ -4,7 +4,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { CONSOLE_LOGINS_FILE } from "../../base/tree_paths.ts";
 import { type Login, LOGIN_NAME, parseLogins } from "../state/logins.ts";
 import { isPassword, mustHaveRoomToHash, NO_HASH } from "../state/password.ts";
-import { Attempts } from "./attempts.ts";
+import { Attempts, networkOf } from "./attempts.ts";
 import type { Api, Credentials, Gate, Session } from "./gate.ts";
 import { refusalIn, TooManyAttempts } from "./responses.ts";
 import { readToken, signToken } from "./session_token.ts";
@@ -12,6 +12,8 @@ import { SharedReads } from "./shared_reads.ts";
 
 export const SESSION_MS = 12 * 3_600_000;
 const API_MS = 10_000;
+/** How long a login waits for its network to be stored. */
+const SHARE_MS = 2000;
 /** Wrong passwords are logged at most this often, so that they cannot flush the event record. */
 const TELL_MS = 60_000;
 /** How many sessions that ended without a quorum this process remembers. */
@@ -59,6 +61,10 @@ export class LoginGate implements Gate {
   async logIn({ name, password }: Credentials, from: string): Promise<Session & { token: string }> {
     const { key, now, tell } = this.#parts;
     if (!LOGIN_NAME.test(name)) throw badLogin();
+    const { logins, isQuorate } = await this.#recent();
+    const network = networkOf(from);
+    const isKnown = logins.some((each) => each.name === name && each.networks?.includes(network));
+    if (isKnown) this.#attempts.trust(name, from);
     mustHaveRoomToHash();
     const waitMs = this.#attempts.begin(name, from, now());
     if (waitMs > 0) throw new TooManyAttempts(waitMs);
@@ -69,6 +75,7 @@ export class LoginGate implements Gate {
       throw badLogin();
     }
     this.#attempts.succeed(name, from);
+    if (!isKnown && isQuorate) await this.#shareNetwork(name, network);
     this.#reads.forget();
     tell(`${name} logged in to the console from ${from}`);
     const id = toHex(crypto.getRandomValues(new Uint8Array(8)));
@@ -92,6 +99,18 @@ export class LoginGate implements Gate {
     });
     if (!response.ok) throw await refusalIn(response);
     await response.body?.cancel();
+  }
+
+  /** If this fails, the login succeeds anyway, and the next one tries again. */
+  async #shareNetwork(name: string, network: string): Promise<void> {
+    const response = await this.#parts.api({
+      method: "POST",
+      path: `/v1/console/logins/${name}/networks`,
+      headers: { "Pentad-Login": name, "Pentad-Reason": "logged in from a new address" },
+      body: encodeText(JSON.stringify({ network })),
+      signal: AbortSignal.timeout(SHARE_MS),
+    }).catch(() => null);
+    await response?.body?.cancel().catch(() => {});
   }
 
   #read(token: string, logins: readonly Login[]): NonNullable<ReturnType<typeof readToken>> {

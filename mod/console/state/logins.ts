@@ -8,6 +8,8 @@ export const LOGIN_NAME = /^[A-Za-z0-9][\w.@-]{0,63}$/;
 export const LOGINS_MAX = 100;
 /** If a login has logged out of more sessions than this, all its sessions end instead. */
 export const ENDED_MAX = 100;
+/** A login remembers this many networks, the newest ones. */
+export const NETWORKS_MAX = 16;
 /** An ended session is remembered for this long after it expires, because clocks differ. */
 const CLOCK_SLACK_MS = 86_400_000;
 
@@ -20,6 +22,8 @@ export interface Login {
   readonly stamp: string;
   /** The sessions that were ended by logging out. */
   readonly ended: readonly SessionName[];
+  /** Where its password has come from; see `attempts.ts`. Version 0.2.0 keeps and ignores it. */
+  readonly networks?: readonly string[];
 }
 
 export interface SessionName {
@@ -39,9 +43,10 @@ export function printLogins(logins: readonly Login[]): string {
 }
 
 function isLogin(value: unknown): value is Login {
-  const { name, role, hash, stamp, ended } = Object(value);
+  const { name, role, hash, stamp, ended, networks = [] } = Object(value);
   return typeof name === "string" && LOGIN_NAME.test(name) && ROLES.includes(role) &&
     typeof hash === "string" && typeof stamp === "string" && Array.isArray(ended) &&
+    Array.isArray(networks) &&
     ended.every((each) => typeof each?.id === "string" && typeof each.expires === "number");
 }
 
@@ -55,4 +60,11 @@ export function withSessionEnded(
   const ended = login.ended.filter(({ expires }) => expires + CLOCK_SLACK_MS > now);
   if (session === null || ended.length >= ENDED_MAX) return { ...login, stamp, ended: [] };
   return { ...login, ended: [...ended, session] };
+}
+
+/** Notes that a login's password has come from a network. */
+export function withNetwork(login: Login, network: string): Login {
+  const { networks = [] } = login;
+  if (networks.includes(network)) return login;
+  return { ...login, networks: [...networks, network].slice(-NETWORKS_MAX) };
 }

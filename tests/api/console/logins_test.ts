@@ -166,3 +166,28 @@ Deno.test("SharedReads keeps no answer that is old, and no failure", async () =>
   await assert.rejects(reads.get("status", () => Promise.reject(new Error("Gone"))));
   assert.equal(await read(), FRESH_MS);
 });
+
+Deno.test("guesses lock nobody out of their usual address, also on a console that is new to them", async () => {
+  const first = setUp();
+  await first.logIn("alice");
+  const { ask, logIn } = setUp({ node: first.node });
+  const attempt = (name: string, password: string, from: string) =>
+    outcomeOf(ask("POST /session", { json: { name, password }, from }));
+  for (let at = 0; at < BURST.name; at++) await attempt("alice", "x", `192.0.2.${at}`);
+  assert.equal(await attempt("alice", PASSWORD, "192.0.2.99"), "console.too-many-attempts");
+  // Behind a proxy, everybody has the same address.
+  for (let at = 0; at < BURST.network; at++) await attempt("admin", "x", "127.0.0.1");
+  await logIn("alice");
+  for (let at = 0; at < BURST.network; at++) await attempt("alice", "x", "127.0.0.1");
+  assert.equal(await attempt("alice", PASSWORD, "127.0.0.1"), "console.too-many-attempts");
+});
+
+Deno.test("a login remembers only its newest networks, and none of a wrong password", async () => {
+  const { node, ask } = setUp();
+  const attempt = (password: string, at: number) =>
+    outcomeOf(ask("POST /session", { json: { name: "alice", password }, from: `192.0.2.${at}` }));
+  for (let at = 0; at <= 16; at++) await attempt(PASSWORD, at);
+  await attempt("x", 99);
+  const { networks } = JSON.parse(node.text(CONSOLE_LOGINS_FILE)).logins[0];
+  assert.deepEqual([networks.length, networks[0], networks.at(-1)], [16, "c0000201", "c0000210"]);
+});
