@@ -63,7 +63,11 @@ Deno.test("the page makes changes only with --changes, and says what that amount
       assert.equal((await (await ask("/v1/ha/resources/exec:web", STOP)).json()).wanted, "stopped");
     });
     assert.match(world.node.text("ha/resources.cfg"), /state stopped/);
-    assert.match(said, /amounts to root/);
+    const others = ["--quiet", "--json"]
+      .map((word) => withPage(world, ["--changes", word], () => Promise.resolve()));
+    for (const each of [said, ...await Promise.all(others)]) {
+      assert.match(each, /^warning: this link amounts to root/);
+    }
   });
 });
 

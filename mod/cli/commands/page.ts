@@ -26,12 +26,15 @@ export function pageCommand(cli: Cli): CommandUnknownOpts {
       const gate = new LinkGate(changes ? "change" : "view");
       const listener = await serveConsole(cli, gate, { ...place, tls: pair });
       const host = formatHost(place.hostname);
+      if (changes) {
+        cli.print.warn(
+          "this link amounts to root on all hosts: with it, anyone can run any command",
+        );
+      }
       cli.print.line(
         `${pair === null ? "http" : "https"}://${host}:${listener.port}/#${gate.token}`,
       );
-      const power = changes
-        ? "change the cluster, which amounts to root on its hosts"
-        : "see the cluster";
+      const power = changes ? "change the cluster" : "see the cluster";
       cli.print.note(
         `anyone who has this link can ${power}; press Ctrl-C to stop serving the page`,
       );

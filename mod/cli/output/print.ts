@@ -83,6 +83,11 @@ export class Printer {
     if (this.format !== "json" && !this.#quiet) this.#io.err(`${this.#harmless(text)}\n`);
   }
 
+  /** Prints a danger on standard error, in every format and also with `--quiet`. */
+  warn(text: string): void {
+    this.#io.err(`warning: ${this.#harmless(text)}\n`);
+  }
+
   /** Returns advice that is appended to a result; with `--quiet`, an empty string. */
   hint(text: string): string {
     return this.#quiet ? "" : text;
