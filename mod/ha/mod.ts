@@ -146,3 +146,4 @@ export {
   type StoryStep,
   type WrittenStep,
 } from "./resource_log.ts";
+export { DATACENTER_FILE } from "./files/datacenter.ts";

@@ -14,7 +14,8 @@ const KNOWN_CHARACTERS_MIN = 4;
 
 /** The end of the name of a variable, parameter or option that holds a secret. */
 const NAME = String.raw`(?:pass(?:word|wd|phrase)|(?<!by)pass(?![a-z])|[_;]pwd|secret|token|` +
-  String.raw`credentials?|(?:api|access|private)[_-]?key|masterauth|cli_auth)` +
+  String.raw`credentials?|_pw(?![a-z])|masterauth|cli_auth|` +
+  String.raw`(?:api|access|private|app|encryption|master|signing|licen[sc]e)[_-]?key)` +
   String.raw`[\w-]{0,16}(?<!file|path|dir|script|stdin)`;
 /** A quoted value, also inside another quoted text. If the text was cut, the line ends it. */
 const QUOTED = [

@@ -22,6 +22,8 @@ export const LIMITS = {
   /** As JSON and with its aliases expanded, because that is what the API has to take. */
   jsonBytes: 1024 * 1024,
   depth: 16,
+  /** All but one must be empty. */
+  documents: 1000,
   aliases: 20_000,
   /** Words, signs, indentations and line ends; 1 MiB of definitions has about half as many. */
   tokens: 800_000,
@@ -94,12 +96,25 @@ export class YamlFile {
     // The parser's own search for duplicate keys takes quadratic time.
     const composer = new Composer({ version: "1.2", uniqueKeys: false, merge: false });
     stopAtFirstError(composer, (error) => this.#invalid(error));
-    const [first, second] = composer.compose(this.#tokens(), true, this.#text.length);
-    if (first === undefined) throw this.#refusal(0, "the file is empty");
-    const [error] = first.errors;
-    if (error !== undefined) throw this.#invalid(error);
-    if (second === undefined || isBlank(second)) return first;
-    throw this.#refusal(second.range[0], "a second document begins here; join the two");
+    let found: Document.Parsed | undefined;
+    let count = 0;
+    // Templates leave empty documents before, between and after their parts.
+    for (const document of composer.compose(this.#tokens(), true, this.#text.length)) {
+      const [[error], [offset]] = [document.errors, document.range];
+      if (error !== undefined) throw this.#invalid(error);
+      if (++count > LIMITS.documents) {
+        throw this.#refusal(offset, "the file has too many --- lines");
+      }
+      // The composer begins a new list of errors for each document.
+      stopAtFirstError(composer, (error) => this.#invalid(error));
+      if (isBlank(document)) continue;
+      if (found !== undefined) {
+        throw this.#refusal(offset, "a second document begins here; join the two");
+      }
+      found = document;
+    }
+    if (found === undefined) throw this.#refusal(0, "the file is empty");
+    return found;
   }
 
   /** Feeds the parser by hand, to stop before a hostile file has cost time or the stack. */

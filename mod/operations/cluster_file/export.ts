@@ -1,6 +1,6 @@
 /** Describes a cluster as a file: what an administrator decided, without state or secrets. Pure. @module */
 import { inSlices, type Sliced } from "../../base/slices.ts";
-import { GROUPS_FILE } from "../../ha/mod.ts";
+import { DATACENTER_FILE, GROUPS_FILE } from "../../ha/mod.ts";
 import { checkEntries } from "./checks.ts";
 import { scheduleEntry, timingEntry } from "./compare.ts";
 import { type Current, readCurrent } from "./current.ts";
@@ -100,6 +100,11 @@ function warningsOf({ files }: Ground, { resources, rules }: Current): string[] 
   });
   if (files.text(GROUPS_FILE).trim() !== "") {
     warnings.push(`the groups of nodes in ${GROUPS_FILE} are left out`);
+  }
+  if (/^[ \t\ufeff]*\w/m.test(files.text(DATACENTER_FILE))) {
+    warnings.push(
+      `the settings in ${DATACENTER_FILE}, such as shutdown_policy, are left out; copy that file`,
+    );
   }
   if (files.text(PROTECTED_FILE) !== "") {
     warnings.push(

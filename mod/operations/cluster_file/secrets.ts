@@ -9,6 +9,7 @@ import type { JsonPath } from "../../base/text/pointer.ts";
 import { maskSecrets, secretsOfProgram } from "../../base/text/secrets.ts";
 import type { Draft } from "../draft.ts";
 import { OPEN_PARAMETERS } from "../files/fence_checks.ts";
+import { isOpenVariable } from "../files/open_variables.ts";
 import type { Complaints } from "./complaints.ts";
 import {
   type Entry,
@@ -26,6 +27,8 @@ export const MARKS_FILE = "priv/secret-places";
 
 /** A name that leaves no doubt, unlike `token_lifetime`. */
 const CERTAIN = /(passw(or)?d|secret|token)$/i;
+/** A key that is given as a value rather than as a path, also within a command. */
+const KEY_ASSIGNMENT = /(?:key|pw|salt|pepper)=["']?[^\s"'/]/i;
 /** A chat webhook often has its secret in the path or the query. */
 const BARE_URL = /^https?:\/\/[^/?#@]+\/?$/;
 /** The sections whose values may be references. */
@@ -57,6 +60,7 @@ export class Secrets {
 
   isSecret(item: Item, field: Field, value: unknown): boolean {
     if (typeof value !== "string" || !GUARDED.includes(item.section)) return false;
+    if (mayBeSecret(field, value)) return true;
     const place = placeOf(item, field);
     return this.#before.has(place) || this.#after.has(place) || isRecognized(item, field, value);
   }
@@ -152,6 +156,12 @@ function isRecognized({ section }: Item, [key, name]: Field, value: string): boo
   }
   if (section === "fence_devices") return !OPEN_PARAMETERS.has(name);
   return secretsOfProgram({ command: [], environment: { [name]: value } }).length > 0;
+}
+
+/** True for a value that is hidden as a precaution, although nothing marks it as a secret. */
+function mayBeSecret([key, name]: Field, value: string): boolean {
+  if (name === undefined) return KEY_ASSIGNMENT.test(value);
+  return key === "env" ? !isOpenVariable(name, value) : KEY_ASSIGNMENT.test(`${name}=${value}`);
 }
 
 function absence({ keep }: Reference): string {

@@ -216,3 +216,40 @@ Deno.test("what GET /v1/cluster-file returns can be written back", async () => {
     }
   });
 });
+
+Deno.test("a variable is exported only if it is known to be harmless, and a key never is", async () => {
+  await withSite(async (site) => {
+    const hidden = [
+      "APP_KEY",
+      "ENCRYPTION_KEY",
+      "DB_PW",
+      "ERLANG_COOKIE",
+      "anything",
+      "SECRET_HOST",
+    ];
+    const open = ["TZ=Europe/Rome", "DB_HOST=db.example.org", "PUID=1000", "SIGNUPS=false"];
+    const variables = [...hidden.map((name) => `${name}=s3cr3t`), "DB=u/s3cr3t@db", ...open];
+    await site.run(`ha add container:bb --image b --env ${variables.join(" --env ")}`);
+    await site.run("ha add ocf:a --agent heartbeat:Dummy --param bindpw=s3cr3t key=/etc/a.key");
+    await site.run("ha add exec:c --command", "env JWT_KEY=s3cr3t serve");
+    const text = await site.export();
+    assert.doesNotMatch(text, /s3cr3t/);
+    for (const each of [...open, "key=/etc/a.key"]) {
+      assert.match(text, new RegExp(each.replace("=", ': "?')));
+    }
+    await site.agreesWith(text);
+    // A file from version 0.2.0 has the values.
+    const old = "resources:\n  container:bb: {image: b, env: {APP_KEY: 0th3rs}}\n";
+    assert.doesNotMatch(JSON.stringify(done(await site.apply(old))), /s3cr3t|0th3rs/);
+    assert.match(site.node.text("ha/resources.cfg"), /APP_KEY=0th3rs/);
+  });
+});
+
+Deno.test("export says that it leaves out the settings in datacenter.cfg", async () => {
+  await withSite(async (site) => {
+    site.node.put("datacenter.cfg", "# nothing yet\n");
+    assert.doesNotMatch(done(await site.cli("export")).err, /datacenter/);
+    site.node.put("datacenter.cfg", "ha: shutdown_policy=migrate\n");
+    assert.match(done(await site.cli("export")).err, /datacenter\.cfg.*left out/);
+  });
+});

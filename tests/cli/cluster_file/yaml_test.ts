@@ -105,6 +105,9 @@ const MISTAKES: readonly (readonly [string | Uint8Array, RegExp])[] = [
   [`${PLAIN}x-loop: &loop\n  inner: *loop\n`, /line 11: the alias \*loop is inside its own anchor/],
   [`${PLAIN}x-loop: *none\n`, /line 10: no anchor has this name/],
   [`${PLAIN}---\nrules: {}\n`, /line 10: a second document/],
+  [`${PLAIN}---\n# nothing yet\n---\nrules: {}\n`, /line 12: a second document/],
+  [`---\n---\n${PLAIN}...\n---\n---\nrules: {}\n`, /line 14: a second document/],
+  [PLAIN + "---\n".repeat(100_000), /too many --- lines/],
   [`version: 2\n${PLAIN}`, /line 1: this pentad reads only files of version 1$/],
   [
     Uint8Array.from(PLAIN.replace("Grüße", ""), (char) => char.charCodeAt(0)),
