@@ -1,4 +1,5 @@
 /** Parses transaction numbers and points in time that clients send. @module */
+import { UNCHANGED_TXN } from "../base/id.ts";
 import { ProblemError } from "../base/problem/problem.ts";
 import type { Point } from "../config/mod.ts";
 
@@ -25,6 +26,11 @@ export function pointOf(text: string): Point {
   throw new ProblemError("api.bad-request", why);
 }
 
+/** True for the ID of a change that committed nothing. */
+export function isUnchanged(text: string): boolean {
+  return Math.floor(Number(text) / UNCHANGED_TXN) === 1;
+}
+
 function clip(text: string): string {
   return text.slice(0, 64);
 }
@@ -34,7 +40,7 @@ function parseTxn(text: string): number | null {
   const digits = /^(0x[0-9a-f]{1,13}|\d{1,15})$/i.exec(text.trim());
   if (digits === null) return null;
   const index = Number(text);
-  return Number.isSafeInteger(index) ? index : null;
+  return isUnchanged(text) ? index - UNCHANGED_TXN : index;
 }
 
 /** Parses a point in the history: a transaction number or a time; null if the text is invalid. */

@@ -89,6 +89,13 @@ export function txnText(index: number): string {
   return `0x${index.toString(16)}`;
 }
 
+/**
+ * Added to a file's version, this gives the `txn_id` of a change that had nothing to do. Such an ID
+ * names the same point in the history as the version, but undoing it changes nothing. No log gets
+ * this long, so an older daemon refuses the ID instead of undoing somebody else's transaction.
+ */
+export const UNCHANGED_TXN = 2 ** 48;
+
 /** Formats an event id, for example `1.9f3c2a7e.884120`. */
 export function formatEventId(id: EventId): string {
   return `${id.node}.${id.boot.slice(0, 8)}.${id.seq}`;

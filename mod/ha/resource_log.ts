@@ -38,6 +38,8 @@ export interface WrittenStep {
   readonly status: FileChange | null;
   readonly commands: FileChange | null;
   readonly resources: FileChange | null;
+  /** The operations on the resource that this transaction began or gave up, such as a restart. */
+  readonly operations?: readonly string[];
 }
 
 /** A transaction, reduced to what the history of one resource needs, because files may be large. */
@@ -52,6 +54,7 @@ export interface StoryStep extends Pick<WrittenStep, "txn_id" | "time" | "author
   readonly service: { readonly old: ServiceEntry | null; readonly now: ServiceEntry | null } | null;
   /** Commands that were given to the manager. */
   readonly orders: readonly string[];
+  readonly operations: readonly string[];
   /** Why the manager refused a command about the resource; empty if it did not. */
   readonly refused: string;
   /**
@@ -95,7 +98,7 @@ export class StoryReader {
 
   /** Returns the reduced transaction, and whether it says anything about the resource itself. */
   read(step: WrittenStep): StoryStep & { readonly own: boolean } {
-    const { txn_id, time, author, reason, status, commands, resources } = step;
+    const { txn_id, time, author, reason, status, commands, resources, operations = [] } = step;
     // Parse the new `ha/manager_status` first, so that the old one stays cached: a
     // caller that reads the transactions in reverse order needs it next.
     const now = this.#statusIn(status?.after ?? null);
@@ -115,8 +118,9 @@ export class StoryReader {
     const orders = commands === null ? [] : ordersIn(commands);
     const refused = refuses(reason, this.#id) ? reason : "";
     const own = service !== null || definition !== null || refused !== "" ||
+      operations.length > 0 ||
       orders.some((line) => line.split(/\s+/)[1] === this.#id);
-    return { txn_id, time, author, nodes, service, orders, refused, definition, own };
+    return { txn_id, time, author, nodes, service, orders, operations, refused, definition, own };
   }
 
   #statusIn(bytes: Uint8Array | null): ManagerStatus {
@@ -170,6 +174,7 @@ class Teller {
 
   hear(step: StoryStep): void {
     const { definition, service } = step;
+    for (const text of step.operations) this.#tell(step, { about: "order", text, own: true });
     if (definition !== null) {
       const { old, now } = definition;
       const text = now === ""

@@ -256,3 +256,60 @@ Deno.test("--data refuses commands that need a daemon, and missing or unreadable
     refused(await ask("config", "ls", "--socket", "s"), "cli.usage", /--data reads files/);
   });
 });
+
+Deno.test("undoing a config set that changed nothing leaves the earlier change alone", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const config = async (...words: string[]) => done(await cli(["config", ...words]));
+    const first = JSON.parse((await config("set", "a.conf", "x", "--json")).out);
+    const { txn_id: id, version } = JSON.parse((await config("set", "a.conf", "x", "--json")).out);
+    assert.equal(version, first.version);
+    assert.ok((await config("set", "a.conf", "x")).err.includes(`txn_id=${id},`));
+    node.calls.length = 0;
+    assert.deepEqual(JSON.parse((await config("undo", id, "--json")).out).files, []);
+    assert.match((await config("undo", String(Number(id)), "--dry-run")).err, /nothing to undo/);
+    assert.equal(node.calls.length, 0);
+    await config("history", "--after", id, "--limit", "1");
+    assert.deepEqual(node.calls, [{ history: { limit: 1, path: null, after: version } }]);
+  });
+});
+
+Deno.test("ha log has a line for an operation on the resource or its group, and for its failure", async () => {
+  await withPast(async (world) => {
+    const store = (digit: string, fields: object, isNew: boolean) => {
+      const id = digit.repeat(16);
+      const operation = {
+        id,
+        kind: "ha restart",
+        subject: "group:shop",
+        digest: "",
+        locks: [],
+        author: "",
+        node: "",
+        boot: "",
+        status: "running",
+        started_at: 0,
+        ended_at: null,
+        timeout_s: 1,
+        progress: "",
+        notes: [],
+        state: { turns: [{ ids: ["exec:web"] }] },
+        result: null,
+        problem: null,
+        ...fields,
+      };
+      world.apply(write(`ha/operations/${id}`, JSON.stringify(operation), isNew));
+    };
+    world.apply([{ op: "mkdir", path: "ha" }, { op: "mkdir", path: "ha/operations" }]);
+    store("1", {}, true);
+    store("1", { progress: "restarting" }, false);
+    store("1", { status: "failed", state: null }, false);
+    store("2", { subject: "exec:web2", state: null }, true);
+    store("3", { subject: "exec:web", state: null }, true);
+    const { out } = done(await cli(["--data", world.directory, "ha", "log", "exec:web", "--json"]));
+    assert.deepEqual(JSON.parse(out).lines.map(({ text }: { text: string }) => text), [
+      "ha restart group:shop",
+      "ha restart group:shop: failed",
+      "ha restart exec:web",
+    ]);
+  });
+});

@@ -4,11 +4,11 @@
  *
  * @module
  */
-import { txnText } from "../../base/id.ts";
+import { txnText, UNCHANGED_TXN } from "../../base/id.ts";
 import * as z from "zod";
 import { EXPORT_ITEM } from "../document/stream_schemas.ts";
 import { EXPORT_HEADERS, LINES_TYPE } from "../http/export.ts";
-import { pointOf, txnOf } from "../points.ts";
+import { isUnchanged, pointOf, txnOf } from "../points.ts";
 import { type Call, json, type Route, route } from "../route.ts";
 import { DIFFS, HISTORY, TRANSACTION } from "../schemas.ts";
 import { mustOwn } from "../transact.ts";
@@ -151,6 +151,7 @@ async function undo(call: Call<z.infer<typeof DRY_RUN>, unknown>): Promise<Respo
   const { node, parameters, query, requestId, author, request } = call;
   const txn = txnOf(parameters.txn ?? "");
   const dryRun = query["dry-run"] === "true";
+  if (isUnchanged(parameters.txn ?? "")) return undoNothing(call, txn, dryRun);
   const given = request.headers.has("Pentad-Reason");
   const reason = given ? call.reason : `undo of ${txnText(txn)}`;
   const { index, crc32, files, omitted } = await node.undo({
@@ -163,5 +164,21 @@ async function undo(call: Call<z.infer<typeof DRY_RUN>, unknown>): Promise<Respo
     dry_run: dryRun,
     txn_id: index === null ? null : txnText(index),
     ...{ version: index, crc32, files, omitted },
+  });
+}
+
+/** The undo of a change that committed nothing is itself such a change. */
+function undoNothing({ node }: Call<unknown, unknown>, version: number, dryRun: boolean): Response {
+  const undone = UNCHANGED_TXN + version;
+  const change = dryRun
+    ? { txn_id: null, version: null, crc32: null }
+    : { txn_id: txnText(undone), version, crc32: Number(node.overview().config.crc32) };
+  return json({
+    schema: "pentad.undo/1",
+    undone,
+    dry_run: dryRun,
+    ...change,
+    files: [],
+    omitted: 0,
   });
 }

@@ -5,7 +5,7 @@
  * @module
  */
 import { equalBytes, toHex } from "../../base/codec/bytes.ts";
-import { txnText } from "../../base/id.ts";
+import { txnText, UNCHANGED_TXN } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
@@ -86,17 +86,18 @@ async function isWritten(
   const version = await versionIfSame("local").catch(() => 0) &&
     await versionIfSame("quorum").catch(() => 0);
   if (version === 0) return false;
+  const txn = txnText(UNCHANGED_TXN + version);
   if (cli.print.format === "json") {
     const { config } = await cli.client.get<StatusDocument>("/v1/status");
     const change = {
-      txn_id: txnText(version),
+      txn_id: txn,
       version,
       crc32: Number(config.crc32),
       changed: false,
     };
     cli.print.json({ schema: "pentad.change/1", ...change });
   }
-  cli.print.note(`unchanged since txn_id=${txnText(version)}, version ${version}`);
+  cli.print.note(`unchanged since txn_id=${txn}, version ${version}`);
   return true;
 }
 

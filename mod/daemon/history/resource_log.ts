@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { COMMANDS_FILE } from "../../base/tree_paths.ts";
+import { COMMANDS_FILE, isOperationPath } from "../../base/tree_paths.ts";
 import type { ResourceLog, ResourceLogRequest } from "../../api/node/running_node.ts";
 import { type ClusterSpec, nameOf } from "../../base/cluster/cluster.ts";
 import { changesOf, type PathChange, pathsNamed, transactionOf } from "../../config/mod.ts";
@@ -18,6 +18,7 @@ import {
 } from "../../ha/mod.ts";
 import type { DatabaseView } from "../../host/linux/database/read_only.ts";
 import type { HistoryRecord } from "../../host/ports.ts";
+import { readOperation, titleOf } from "../../operations/journal.ts";
 import { NEWEST_FIRST } from "./archive.ts";
 
 /** Maximum number of HA transactions that one answer is based on. */
@@ -39,7 +40,7 @@ export function resourceLog(
   const steps: StoryStep[] = [];
   let [told, bytes, more] = [0, 0, false];
   for (const record of view.records({ ...NEWEST_FIRST, undo: true })) {
-    const written = stepOf(record);
+    const written = stepOf(record, id);
     if (written === null) continue;
     more = told >= limit || steps.length >= STEPS_MAX || bytes >= BYTES_MAX;
     if (more) break;
@@ -56,12 +57,15 @@ export function resourceLog(
  * Returns what a transaction changed in the HA files; null if it changed nothing there, or if the
  * change is no longer stored.
  */
-function stepOf(record: HistoryRecord): WrittenStep | null {
+function stepOf(record: HistoryRecord, id: string): WrittenStep | null {
   const transaction = transactionOf(record);
   if (transaction === null || record.problem !== "") return null;
   const paths = pathsNamed(transaction);
-  const changes = FILES.some((path) => paths.has(path)) ? changesOf(record) : null;
+  const hasFile = FILES.some((path) => paths.has(path));
+  const changes = hasFile || [...paths].some(isOperationPath) ? changesOf(record) : null;
   if (changes === null) return null;
+  const operations = changes.flatMap((change) => describeOperation(change, id) ?? []);
+  if (!hasFile && operations.length === 0) return null;
   const of = (path: string): FileChange | null => {
     const change = changes.find((each) => each.path === path);
     return change === undefined
@@ -72,7 +76,23 @@ function stepOf(record: HistoryRecord): WrittenStep | null {
     ...{ txn_id: record.index, time: transaction.time },
     ...{ author: transaction.author, reason: transaction.reason },
     ...{ status: of(STATUS_FILE), commands: of(COMMANDS_FILE), resources: of(RESOURCES_FILE) },
+    operations,
   };
+}
+
+/** Names the operation on a resource that a change begins or gives up; null for other changes. */
+function describeOperation({ path, before, after }: PathChange, id: string): string | null {
+  if (!isOperationPath(path)) return null;
+  const name = path.slice(path.lastIndexOf("/") + 1);
+  const [old, now] = [before, after].map((row) => readOperation({ read: () => dataOf(row) }, name));
+  if (!now || old?.status === now.status) return null;
+  // An operation on a group names the members only in its state, as does one that has dependents.
+  const named = JSON.stringify([now.subject, (old ?? now).state]);
+  if (!named.includes(JSON.stringify(id))) return null;
+  if (!old) return titleOf(now);
+  return now.status === "failed" || now.status === "undone"
+    ? `${titleOf(now)}: ${now.status}`
+    : null;
 }
 
 function dataOf(row: PathChange["before"]): Uint8Array | null {

@@ -145,6 +145,7 @@ async function ofOthers({ voter }: Site): Promise<void> {
 async function ofGroup({ active, voter }: Site): Promise<void> {
   const pid = await mainPid(active);
   await voter.must("pentad", "ha", "restart", GROUP);
+  assert.match(await voter.must("pentad", "ha", "log", UNIT), /\tha restart group:site\t/);
   assert.ok(!["0", pid].includes(await mainPid(active)));
   const events = await active.must("pentad", "events", "--stream", "ha");
   const order = [...events.matchAll(/ ((?:ip-site|systemd-nginx) started)/g)].map(([, it]) => it);

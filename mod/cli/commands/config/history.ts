@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { txnText } from "../../../base/id.ts";
+import { txnText, UNCHANGED_TXN } from "../../../base/id.ts";
 import { toHex } from "../../../base/codec/bytes.ts";
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type {
@@ -126,10 +126,12 @@ export function undoCommand(cli: Cli): CommandUnknownOpts {
     .action(async (txn, { dryRun = false, reason: why, request }) => {
       const id = request ?? toHex(crypto.getRandomValues(new Uint8Array(8)));
       const answer = await undo(cli, txn, { dryRun, why, id });
-      if (dryRun) cli.exit = EXIT.changes;
+      const isEmpty = Number(txn) >= UNCHANGED_TXN;
+      if (dryRun && !isEmpty) cli.exit = EXIT.changes;
       if (cli.print.format === "json") return cli.print.json(answer);
       printDiffs(cli.print, answer);
-      if (dryRun) cli.print.note("dry run: nothing was changed");
+      if (isEmpty) cli.print.note("nothing to undo: that command changed nothing");
+      else if (dryRun) cli.print.note("dry run: nothing was changed");
       else cli.print.note(`committed txn_id=${answer.txn_id}, version ${answer.version}`);
     });
 }
