@@ -136,6 +136,8 @@ export const REASONS = {
     "survives, the watchdog will reset the host",
   "ha.monitor-failed": "{id} failed on {node}: {why}",
   "ha.check-failed": "{id} failed check {misses} of {max} on {node}: {why}",
+  "ha.check-needs-dependents":
+    "{id} has passed no check yet, and a check may need what starts after it",
   "ha.restarted": "{id} is restarting on {node}, attempt {tries} of {max}",
   "ha.restarted-alone":
     "{id} is restarting on {node}, attempt {tries}: without a quorum, no other node can take " +

@@ -10,6 +10,7 @@ import { CHECKS_FRAME } from "../ha/checks/wire.ts";
 import { USAGE } from "../ha/load/usage_wire.ts";
 import { NEWS, TRANSFER_NEWS } from "../ha/migration_wire.ts";
 import { EXPIRING } from "../ha/node/expiring_addresses.ts";
+import { UPTIMES } from "../ha/node/uptimes.ts";
 import { RESTARTS } from "../ha/policy/restarts.ts";
 import { READINESS } from "../ha/readiness/wire.ts";
 import { TROUBLE } from "../ha/trouble_wire.ts";
@@ -40,6 +41,7 @@ export const LAYOUTS = {
   "ha-usage": USAGE as Schema<unknown>,
   "ha-transfers": TRANSFER_NEWS as Schema<unknown>,
   "ha-expiring": EXPIRING as Schema<unknown>,
+  "ha-uptimes": UPTIMES as Schema<unknown>,
 } as const;
 export type Layout = keyof typeof LAYOUTS;
 
@@ -74,6 +76,7 @@ export const HA_LAYOUTS: Readonly<Record<number, Layout>> = {
   8: "ha-restarts",
   9: "ha-usage",
   12: "ha-transfers",
+  21: "ha-uptimes",
   90: "ha-expiring",
 };
 

@@ -39,6 +39,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "ha.instance-failed": "a resource that runs on several nodes has failed on one of them",
   "ha.restarts": "a resource failed and is being restarted",
   "ha.similar-names": "two resources have names that differ only in letter case",
+  "ha.late-check": "the check of a resource needs a resource that starts later, and delays it",
   "ha.starting": "a resource has been started, and has not passed its first check yet",
   "ha.local-data": "a container's data would not follow it to another node",
   "ha.protected": "a resource survives the loss of its host",

@@ -8,6 +8,7 @@ import { perNode } from "../base/instances.ts";
 import { hostOf } from "../base/address.ts";
 import { clauseOf, isProblemCode, PROBLEMS } from "../base/problem/problem.ts";
 import {
+  LATE_CHECK,
   LOCAL_DATA,
   NO_DISK_FOLLOWS,
   OUTDATED,
@@ -541,6 +542,11 @@ function ofResource(
     if (detail.startsWith(UNREADY)) return [];
     const what = `${id} is not running on ${node} yet: ${detail}`;
     return [{ grade: "warn", code: awaited === null ? "ha.restarts" : "ha.waits", what, fix: log }];
+  }
+  if (state === "started" && detail === LATE_CHECK) {
+    const fix = `let its monitor ask at 127.0.0.1, or name the service's IP address in it ` +
+      `(pentad ha set ${id} --monitor …)`;
+    return [{ grade: "warn", code: "ha.late-check", what: `${id}: ${detail}`, fix }];
   }
   if (state === "started" && detail.includes(UNSTARTABLE)) {
     const fix = "correct the definition before the resource next has to move or fail over";

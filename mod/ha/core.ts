@@ -495,6 +495,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
           this.#predecessor.onEnded();
           if (!this.#agent.ready) this.#restart.onAdopted();
         }
+        this.#board.uptimes.onListed(event.ages);
         return this.#agent.onListed(event);
       case "exited":
         return this.#agent.onExited(event.id, event.how, definitions);
@@ -536,6 +537,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (isBack) this.#readiness.onMemberBack();
     if (state === "online") this.#predecessor.onEnded();
     if (state !== "down") this.#ejected.forget(node);
+    if (state !== "online") this.#board.uptimes.onLost(node);
     if (state !== "online") this.#reports.onLost(node);
     else if (boot !== null) this.#reports.onHeard(node, boot);
   }
@@ -671,7 +673,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (this.#usages.onFrame(from, bytes)) return;
     if (this.#restarts.onFrame(from, bytes)) return;
     if (this.#readiness.onFrame(from, bytes)) return;
+    if (this.#board.uptimes.onFrame(from, bytes)) return;
     const report = this.#reports.onFrame(from, bytes);
+    this.#board.uptimes.onReport(from, report);
     if (report?.departure !== "over") return;
     const words = { words: "clean-stop", boot: bootId(report.boot) } as const;
     this.#words.set(from, { ...words, at: this.#context.now });

@@ -53,6 +53,8 @@ export type HaEvent =
      * (`startSum`), if known.
      */
     readonly sums?: ReadonlyMap<ResourceId, string>;
+    /** For how long each of them has been running; absent if the host cannot tell. */
+    readonly ages?: ReadonlyMap<ResourceId, Millis>;
     /** What earlier daemons have recorded; absent if there is nothing. */
     readonly stages?: ReadonlyMap<ResourceId, Stage>;
     /** True on a Proxmox VE host, whose guests cannot move; see `ownership/pinned.ts`. */

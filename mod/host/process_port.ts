@@ -200,6 +200,8 @@ export interface ProcessPort {
   sumOf(id: ResourceId): string | null;
   /** Returns the ID of the process that {@link start} created; null once that has exited. */
   mainPid?(id: ResourceId): number | null;
+  /** Returns how long ago these resources were started, also by an earlier daemon, where known. */
+  readAges?(ids: readonly ResourceId[]): ReadonlyMap<ResourceId, Millis>;
   /** Records a resource's stage until the host reboots; null removes the record. */
   recordStage(id: ResourceId, stage: Stage | null): void;
   /** Returns the recorded stages, also those of resources that are no longer running. */

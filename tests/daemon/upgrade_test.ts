@@ -223,6 +223,7 @@ async function upgradeAll(machines: ServedMachines, release: Release, next: stri
   let before = await whatRuns(machines);
   // A starting process is briefly a shell, and then briefly has no command line.
   while (before.length < 2 * NAMES.length) before = await whatRuns(machines);
+  const runningAt = performance.now();
   const load = new Load(machines, 3);
   try {
     await load.more(WRITES);
@@ -246,6 +247,14 @@ async function upgradeAll(machines: ServedMachines, release: Release, next: stri
     await machines.delayNextStart(1, START_SECONDS);
     await change(1, newName, `${next} --wait 60 upgrade ${next}`);
     await change(2, newName, `${next} --wait 60 upgrade ${next}`);
+    // Every daemon is younger than the resources by now. The host tells ages in whole seconds.
+    const leastS = (performance.now() - runningAt) / 1000 - 2;
+    const { resources } = await machines.until(
+      2,
+      "the uptimes are known",
+      (status) => status.resources.every(({ running_s }) => typeof running_s === "number"),
+    );
+    assert.deepEqual(resources.filter(({ running_s }) => Number(running_s) < leastS), []);
     await change(1, oldName, `${PATIENT} rollback`);
   } finally {
     await load.stop();

@@ -83,6 +83,8 @@ export class DeskNode {
   readonly keeper: { until: Instant };
   /** The checksums of the definitions with which resources were started here. */
   sums = new Map<ResourceId, string>();
+  /** The ages of the running resources, if the host tells them. */
+  ages: ReadonlyMap<ResourceId, number> | null = null;
   /** Stops that have not completed yet. */
   readonly stopping = new Map<number, ResourceId>();
   /** Machines whose memory is being transferred. */
@@ -387,7 +389,12 @@ export class Desk {
         return this.feed(to, { kind: "frame", from: node.id, bytes: effect.bytes });
       }
       case "list":
-        return this.feed(node, { kind: "listed", running: [...node.running], sums: node.sums });
+        return this.feed(node, {
+          kind: "listed",
+          running: [...node.running],
+          sums: node.sums,
+          ...(node.ages && { ages: node.ages }),
+        });
       case "sample":
         return this.feed(node, { kind: "sampled", load: 0, memory: 0, ioDelay: 0 });
       case "look": {

@@ -26,3 +26,5 @@ export const NO_DISK_FOLLOWS = "no disk moves with it";
 export const UNREADY = "it has not passed its first check";
 /** Replaces {@link UNREADY} once the start is unusually slow. */
 export const UNREADY_LONG = `${UNREADY} for over a minute`;
+/** Reports a start that lasted until its time limit, because the check needs a later resource. */
+export const LATE_CHECK = "its check passed only once its dependents ran, which delays every start";

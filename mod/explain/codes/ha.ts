@@ -190,6 +190,11 @@ export const HA: Explanations = {
     "a busy service or host, or an early sign of a failure",
     "nothing yet; if it happens often, raise --failure-threshold, or find out why the service is slow",
   ],
+  "ha.check-needs-dependents": [
+    "the resources that start after it no longer wait for its first check",
+    "a check that names the address of one of them, or a start that has used up its time",
+    "nothing if the check then passes; otherwise run pentad ha logs RESOURCE",
+  ],
   "ha.restarted": [
     "the resource failed and is being restarted on the same node before any attempt to move it",
     "a crash, or a failed check",
@@ -567,6 +572,11 @@ export const HA: Explanations = {
     "the resources that start after it wait; it fails after start_timeout, or 120 s without one",
     "a slow start, such as the crash recovery of a database; or a check that can never pass",
     "wait; if it needs longer, run pentad ha set RESOURCE --start-timeout SECONDS",
+  ],
+  "ha.late-check": [
+    "each start and takeover takes start_timeout, or 120 s without one",
+    "a monitor that asks through a later member of its group, such as the address by its name",
+    "let the monitor ask at 127.0.0.1, or name the service's IP address in it",
   ],
   "ha.instance-failed": [
     "the resource runs on fewer nodes, and its followers cannot use this one",

@@ -3,6 +3,7 @@ import type { NodeId, ResourceId } from "../../base/id.ts";
 import { formatReason, type Reason, reason } from "../../base/reason.ts";
 import type { ServiceState } from "../../streams.ts";
 import type { Instance, ServiceEntry } from "../files/manager_status.ts";
+import { hasPassed } from "../policy/first_check.ts";
 import { type Report, stateIn, STOPPED } from "../wire.ts";
 
 /** One instance as users see it. */
@@ -52,7 +53,7 @@ export function summaryOf(
 function shown(id: ResourceId, instance: Instance, report: Report | null): ShownInstance {
   const { node, state: decided, why } = instance;
   const seen = report === null ? STOPPED : stateIn(report, id);
-  const comes = decided === "started" && seen.state !== "running";
+  const comes = decided === "started" && !hasPassed(seen);
   const state = comes ? "request_start" : decided === "failed" ? "error" : decided;
   return { node, state, reason: why === null ? "" : formatReason(why), detail: seen.why };
 }

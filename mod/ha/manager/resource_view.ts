@@ -5,11 +5,13 @@
  * @module
  */
 import type { NodeId, ResourceId } from "../../base/id.ts";
-import { after, type Instant, NEVER } from "../../base/time.ts";
+import { after, earliest, type Instant, NEVER } from "../../base/time.ts";
 import { pausing } from "../../base/slices.ts";
 import { formatReason, type Reason, reason } from "../../base/reason.ts";
 import type { ServiceState } from "../../streams.ts";
 import { STEADY_MS } from "../node/agent.ts";
+import { Uptimes } from "../node/uptimes.ts";
+import { hasPassed } from "../policy/first_check.ts";
 import type { Retries } from "../policy/retries.ts";
 import type { HaContext } from "../context.ts";
 import type { HaFiles } from "../files/ha_files.ts";
@@ -35,7 +37,7 @@ export interface Shown {
   readonly home: NodeId | null;
   readonly wanted: string;
   readonly reason: string;
-  /** When the resource began to run without interruption; null if it does not run. */
+  /** When the resource began to run without interruption; null if it does not run, or unknown. */
   readonly runsSince: Instant | null;
   /** Why the resource last failed on its node, as that node reported it. */
   readonly detail: string;
@@ -67,8 +69,10 @@ export class ResourceBoard {
   readonly #sentences = new WeakMap<Reason, string>();
 
   readonly #retries: Retries;
+  readonly uptimes: Uptimes;
 
   constructor(context: HaContext, retries: Retries) {
+    this.uptimes = new Uptimes(context);
     this.#context = context;
     this.#retries = retries;
   }
@@ -110,6 +114,7 @@ export class ResourceBoard {
     // Cache each node's report, because this node's own report is rebuilt from all local resources
     // every time it is requested.
     const reportOf = once(present);
+    this.uptimes.onReport(this.#context.self, reportOf(this.#context.self));
     for (const [id, entry] of pausing(files.status.services)) {
       if (entry.instances !== undefined) {
         this.#showInstances(id, entry, { files, present: reportOf });
@@ -120,7 +125,7 @@ export class ResourceBoard {
       const local = node === null ? null : reportOf(node);
       const seen = stateIn(local ?? NOTHING, id);
       const { why: detail } = seen;
-      const running = seen.state === "running";
+      const running = hasPassed(seen);
       const before = this.#shown.get(id);
       // If the resource's node is isolated (alive, but unable to exchange heartbeats with this
       // node, and perhaps with any other), assume that the resource is still running.
@@ -135,9 +140,10 @@ export class ResourceBoard {
       const { home } = entry;
       const standby = this.#standbyOf(watch.gate, files.rules, { id, at: node });
       const same = before?.state === state && before.node === node && !before.instances;
-      const runsSince = state !== "started" ? null : same ? before.runsSince : this.#context.now;
+      const runsSince = state === "started" ? this.uptimes.findStart(id, node) : null;
       const isSame = same && before.home === home && before.wanted === wanted &&
-        before.reason === why && before.detail === detail && before.standby === standby;
+        before.reason === why && before.detail === detail && before.standby === standby &&
+        before.runsSince === runsSince;
       if (!isSame) {
         const plain = { id, state, node, home, wanted, reason: why, runsSince, detail };
         const shown = withArrival(plain, entry);
@@ -153,13 +159,8 @@ export class ResourceBoard {
       if (state === "started") this.#steadyAt.set(id, after(this.#context.now, STEADY_MS));
       else this.#steadyAt.delete(id);
       this.#retries.onState(id, state, entry);
-      this.#context.tell({
-        fact: "ha.resource",
-        id,
-        state,
-        node,
-        because: this.#because(id, entry, state),
-      });
+      const because = this.#because(id, entry, state);
+      this.#context.tell({ fact: "ha.resource", id, state, node, because });
     }
     this.#removeMissing(files.status.services);
   }
@@ -171,6 +172,8 @@ export class ResourceBoard {
   ): void {
     const name = (node: NodeId) => this.#context.name(node);
     const { state, because, detail, instances } = summaryOf(id, entry, { present, name });
+    const starts = instances.filter((each) => each.state === "started")
+      .flatMap(({ node }) => this.uptimes.findStart(id, node) ?? []);
     const before = this.#shown.get(id);
     this.#shown.set(id, {
       id,
@@ -179,7 +182,7 @@ export class ResourceBoard {
       home: null,
       wanted: files.definitions.resources.get(id)?.wanted ?? "removed",
       reason: because === null ? "" : this.#sentence(because),
-      runsSince: state === "started" ? before?.runsSince ?? this.#context.now : null,
+      runsSince: state === "started" && starts.length > 0 ? earliest(...starts) : null,
       detail,
       instances,
     });

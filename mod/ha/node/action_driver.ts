@@ -327,7 +327,14 @@ export class ActionDriver {
   #listed(running: readonly ResourceId[], hasPmxcfs = false): HaEvent {
     const stages = this.#ports.process.stages();
     const sums = this.#sumsOf(running);
-    const event = { kind: "listed", running, sums, ...(stages.size > 0 && { stages }) } as const;
+    const ages = this.#ports.process.readAges?.(running);
+    const event = {
+      kind: "listed",
+      running,
+      sums,
+      ...(ages && { ages }),
+      ...(stages.size > 0 && { stages }),
+    } as const;
     if (this.#drivers.get("vm")?.transfers !== undefined) {
       return { ...event, transfersGuests: true };
     }

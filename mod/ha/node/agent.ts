@@ -9,7 +9,7 @@ import type { OwnNetwork } from "../../base/cluster/own_network.ts";
 import { clipText } from "../../base/codec/bytes.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import { formatReason, type Reason, reason } from "../../base/reason.ts";
-import { OUTDATED, UNCHECKED } from "../../base/problem/running_faults.ts";
+import { LATE_CHECK, OUTDATED, UNCHECKED, UNREADY } from "../../base/problem/running_faults.ts";
 import { pausing } from "../../base/slices.ts";
 import { after, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import { addressesExpire } from "../../base/timing.ts";
@@ -50,6 +50,7 @@ import {
   pollPauseMs,
   unreadyText,
 } from "../policy/first_check.ts";
+import { EarlyDependents } from "../policy/early_dependents.ts";
 import { type Ending, endingOf, Hooks } from "../policy/hooks.ts";
 import { isCrashLoop, type Restarts, withCrash } from "../policy/restarts.ts";
 import { Stages } from "../policy/stages.ts";
@@ -143,6 +144,7 @@ export class Agent {
   readonly #hooks: Hooks;
   readonly #checks: OwnChecks;
   readonly #stages: Stages;
+  readonly #early: EarlyDependents;
   readonly #restarts: Restarts;
   /** The state of all resources when {@link Agent.tend} was last called. */
   #view: OrderView | null = null;
@@ -167,6 +169,7 @@ export class Agent {
     this.#preparations = new Preparations(context, this.#locals);
     this.#hooks = new Hooks(context);
     this.#stages = new Stages(context);
+    this.#early = new EarlyDependents(context, this.#locals);
     this.requested = new RequestedActions(context, this.#locals, this.#stages);
   }
 
@@ -338,8 +341,10 @@ export class Agent {
       local.state = "running";
       local.ranHere = true;
       local.since = this.#context.now;
-      if (this.#stages.of(id) === "starting") local.monitorAt = this.#context.now;
-      else this.#onUp(local, definitions.resources.get(id));
+      if (this.#stages.of(id) === "starting") {
+        local.monitorAt = this.#context.now;
+        this.#early.review(local, this.#view);
+      } else this.#onUp(local, definitions.resources.get(id));
       return;
     }
     const because = reason("ha.start-failed", { id, node, why: failure });
@@ -420,9 +425,14 @@ export class Agent {
     const resource = definitions.resources.get(local.id);
     const health = this.#checks.healthOf(local, found);
     if (health.state === "running") {
-      if (!local.isUp) this.#onUp(local, resource);
+      if (!local.isUp) {
+        this.#early.onPassed(local, resource);
+        this.#onUp(local, resource);
+      }
       local.misses = 0;
       const isUnchecked = health.why?.startsWith(UNCHECKED) === true;
+      // What the start has shown about a check does not apply to the one that replaces it.
+      if (local.passed !== null && local.passed !== local.check) local.trial = null;
       if (!isUnchecked) local.passed = local.check;
       if (health.why !== undefined) local.why = health.why;
       else if (local.why.startsWith(UNCHECKED)) local.why = "";
@@ -484,7 +494,8 @@ export class Agent {
     if (local.isUp || resource === undefined || health.state !== "failed") return false;
     const { now } = this.#context;
     const ageMs = now - local.since;
-    if (ageMs >= firstCheckLimitMs(resource)) return false;
+    this.#early.review(local, this.#view, health.why);
+    if (!this.#early.excuses(local) && ageMs >= firstCheckLimitMs(resource)) return false;
     local.unready = unreadyText(health.why, ageMs);
     local.monitorAt = after(now, pollPauseMs(resource, ageMs));
     return true;
@@ -733,6 +744,7 @@ export class Agent {
     local.misses = 0;
     local.passed = null;
     local.unready = "";
+    local.trial = null;
     const isChecked = awaitsFirstCheck(resource) || this.#checks.has(resource.id);
     this.#stages.set(resource.id, isChecked ? "starting" : null);
     local.sum = sumIn(resource);
@@ -896,8 +908,12 @@ export class Agent {
 }
 
 /** The status note shown to users for a resource on this node; empty if there is none. */
-function remarkOn({ held, state, why, isOutdated, isUp, unready }: Local): string {
+function remarkOn({ held, state, why, isOutdated, isUp, unready, trial }: Local): string {
   if (held !== null) return formatReason(held);
+  if (state === "running" && trial !== null) {
+    if (!isUp) return unready || UNREADY;
+    if (trial.isLate && why === "" && !isOutdated) return LATE_CHECK;
+  }
   if (state === "running" && !isUp && why === "" && unready !== "") return unready;
   if (!isOutdated || state !== "running" || why.includes(OUTDATED)) return why;
   return why === "" ? OUTDATED : `${OUTDATED}; ${why}`;

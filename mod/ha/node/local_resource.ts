@@ -61,8 +61,9 @@ const REPORTED: Readonly<Record<LocalPhase, LocalState>> = {
 };
 
 /** Returns the state of a resource as reported to the other nodes. */
-export function reportedState({ state, held, isUp }: Local): LocalState {
+export function reportedState({ state, held, isUp, trial }: Local): LocalState {
   if (held !== null && state === "running") return "stopping";
+  if (state === "running" && trial !== null) return "running";
   if (state === "running" && !isUp) return "starting";
   // Report a resource whose start is being held back as stopped: no part of it is running, so no
   // node needs to wait for it to stop.
@@ -97,6 +98,11 @@ export interface Local {
   isUp: boolean;
   /** Says that the resource has not passed its first check yet; empty if no check has failed. */
   unready: string;
+  /**
+   * Set if the dependents of this run have not waited for its first check; see
+   * `early_dependents.ts`. `isLate`: they first waited for as long as a start may take.
+   */
+  trial: { readonly until: Instant; readonly isLate: boolean; isOver: boolean } | null;
   /** Why the resource is going down, for its hook; null if it is not. */
   ending: Ending | null;
   /** The hook from the resource's last known definition. */
@@ -159,6 +165,7 @@ export function freshLocal(id: ResourceId, now: Instant): Local {
     ranHere: false,
     isUp: false,
     unready: "",
+    trial: null,
     ending: null,
     onStop: undefined,
     misses: 0,

@@ -14,7 +14,7 @@ const POLL_MAX_MS: Millis = 2000;
  * Applies without `start_timeout`. It is enough for an ordinary crash recovery, and it is also how
  * long a service that runs but never answers holds up its own move.
  */
-const DEFAULT_LIMIT_MS: Millis = 120_000;
+export const DEFAULT_LIMIT_MS: Millis = 120_000;
 /** A start that takes longer than this is worth a warning. */
 const LONG_MS: Millis = 60_000;
 
@@ -42,4 +42,11 @@ export function unreadyText(why: string, ageMs: Millis): string {
  */
 export function pollPauseMs({ monitorIntervalMs }: Resource, ageMs: Millis): Millis {
   return Math.min(monitorIntervalMs, POLL_MAX_MS, Math.max(POLL_MIN_MS, ageMs / 4));
+}
+
+/** False also for a resource that its node reports as running only to let its dependents start. */
+export function hasPassed(
+  { state, why }: { readonly state: string; readonly why: string },
+): boolean {
+  return state === "running" && !why.startsWith(UNREADY);
 }

@@ -34,6 +34,7 @@ const REPEATED: ReadonlySet<Reason["code"]> = new Set([
   "ha.started",
   "ha.start-failed",
   "ha.check-failed",
+  "ha.check-needs-dependents",
   "ha.monitor-failed",
   "ha.restarted",
   "ha.hook",

@@ -1,5 +1,5 @@
 /** A simulated process, and what its command line means in the simulated world. @module */
-import type { ResourceId } from "../../base/id.ts";
+import { isResourceId, type ResourceId } from "../../base/id.ts";
 
 /** The processes of one resource, which always start and exit together. */
 export interface Proc {
@@ -86,4 +86,10 @@ export function readyAfterMs([program = ""]: readonly string[]): number {
 export function isFailingCommand(command: readonly string[]): boolean {
   const [program] = command;
   return program === "false" || program === "/bin/false";
+}
+
+/** The resource that must run on the same host for a monitor such as `through-exec:proxy`. */
+export function parseNeeded([program = ""]: readonly string[]): ResourceId | null {
+  const id = /^through-(.+)$/.exec(program)?.[1] ?? "";
+  return isResourceId(id) ? id : null;
 }

@@ -16,7 +16,7 @@ import type { HostKeeper } from "./keeper.ts";
 import type { Incarnation } from "./incarnation.ts";
 import { draw, type Range } from "../options.ts";
 import type { HostProcesses, Program } from "../plant.ts";
-import { isDeafCommand, isFailingCommand, type Proc, readyAfterMs } from "./proc.ts";
+import { isDeafCommand, isFailingCommand, parseNeeded, type Proc, readyAfterMs } from "./proc.ts";
 import type { World } from "../world.ts";
 
 type Done = (failure: string | null) => void;
@@ -85,7 +85,10 @@ export class SimProcesses implements ProcessPort {
     if (!this.#parts.incarnation.act()) return;
     this.#later(this.#world.options.processMonitorMs, () => {
       const proc = this.#parts.processes.get(ask.id);
-      done(proc === null ? { state: "stopped" } : healthOf(proc, ask.command, this.#world.now));
+      const needed = parseNeeded(ask.command ?? []);
+      const isMet = needed === null || this.#parts.processes.get(needed) !== null;
+      const command = isMet ? ask.command : ["false"];
+      done(proc === null ? { state: "stopped" } : healthOf(proc, command, this.#world.now));
     });
   }
 

@@ -27,9 +27,16 @@ export const POLICY_MUTANTS: readonly Mutant[] = [
   {
     name: "a resource that passes no check is starting for ever",
     file: "ha/node/agent.ts",
-    find: "if (ageMs >= firstCheckLimitMs(resource)) return false;",
+    find: "if (!this.#early.excuses(local) && ageMs >= firstCheckLimitMs(resource)) return false;",
     put: "",
     ...story(263),
+  },
+  {
+    name: "dependents wait for a check that needs them",
+    file: "ha/node/local_resource.ts",
+    find: 'if (state === "running" && trial !== null) return "running";',
+    put: "",
+    ...story(690),
   },
   {
     name: "on_stop is forgotten when the keeper has killed the resource",

@@ -32,6 +32,7 @@ import { lastLine } from "./output.ts";
 import { runPaths } from "./run_directory.ts";
 import { boundLog, readRecords, runMonitor } from "./session.ts";
 import { startFault, startSession, wordsOf, writeRecords } from "./session.ts";
+import { readAges } from "./resource_ages.ts";
 import { readStages, writeStage } from "./stage_records.ts";
 import { findPmxcfs } from "../fs/pmxcfs.ts";
 import { inMemory } from "../fs/lease_thread.ts";
@@ -216,6 +217,10 @@ export class LinuxProcessPort implements ProcessPort {
   mainPid(id: ResourceId): number | null {
     const entry = this.#entries.get(id);
     return entry === undefined || entry.quiet ? null : entry.main.pid;
+  }
+
+  readAges(ids: readonly ResourceId[]): ReadonlyMap<ResourceId, Millis> {
+    return readAges(this.#paths.held, ids.map((id) => [id, this.#entries.get(id)?.main]));
   }
 
   recordStage(id: ResourceId, stage: Stage | null): void {
