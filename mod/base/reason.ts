@@ -246,6 +246,8 @@ export const REASONS = {
   "storage.disk-lost": "disk {disk} is not responding: {why}",
   "storage.pulse-seen": "{node} is writing its disk heartbeat",
   "storage.pulse-silent": "{node} has not written a disk heartbeat for {ms} ms",
+  "storage.sole-copy":
+    "{node} has the only current copy of a database or disk, so it may claim the vote first",
   "storage.head-start":
     "{node} holds {theirs} disk locks and this node holds {ours}, so {node} may claim the " +
     "witness vote {ms} ms earlier",

@@ -152,6 +152,7 @@ const TROUBLE: Readonly<Record<string, Meaning>> = {
 const NOISE: ReadonlySet<string> = new Set([
   ...["ha.requested", "ha.guard-held", "heartbeat.started", "storage.pulse-seen", "storage.ready"],
   ...["storage.head-start", "storage.tested", "join.invited", "config.follows"],
+  "storage.sole-copy",
 ]);
 
 /**

@@ -570,6 +570,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         this.#expiring.onApplied(fact.whole);
         if (idle) return;
         this.#readiness.onApplied(fact);
+        this.#reports.onApplied();
         this.#shortenWatchdog();
         this.#tellFaults();
         this.#tellMisnamed();

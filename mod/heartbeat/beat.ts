@@ -1,4 +1,5 @@
 /** Converts between this node's state and the content of a heartbeat. @module */
+import { SOLE_COPY_WEIGHT } from "../base/cluster/vitals.ts";
 import type { ClusterSpec } from "../base/cluster/cluster.ts";
 import type { NodeId } from "../base/id.ts";
 import type { Position, View, Vitals } from "../streams.ts";
@@ -35,7 +36,10 @@ export function beatOf({ spec, self, view, echoes, position, vitals }: BeatParts
     ioDelay: thousandths(vitals?.ioDelay),
     armed: vitals?.armed ?? false,
     guardMarginMs: cut(vitals?.guardMarginMs, U32_MAX),
-    diskLocks: cut(vitals?.diskLocks, U16_MAX),
+    // The highest value stands for the only current copy.
+    diskLocks: (vitals?.diskLocks ?? 0) >= SOLE_COPY_WEIGHT
+      ? U16_MAX
+      : cut(vitals?.diskLocks, U16_MAX - 1),
     resources: cut(vitals?.resources, U16_MAX),
   };
 }
@@ -48,7 +52,7 @@ export function vitalsOf(beat: Beat, sender: NodeId): Vitals {
     ioDelay: beat.ioDelay / 1000,
     armed: beat.armed,
     guardMarginMs: beat.guardMarginMs,
-    diskLocks: beat.diskLocks,
+    diskLocks: beat.diskLocks === U16_MAX ? SOLE_COPY_WEIGHT : beat.diskLocks,
     resources: beat.resources,
     ...(lowSpaceIn(beat, sender) && { lowSpace: true }),
     ...(shortWatchdogIn(beat, sender) && { shortWatchdog: true }),

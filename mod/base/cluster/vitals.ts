@@ -49,3 +49,9 @@ export interface Vitals {
   /** True once this incarnation shortens its watchdog (`padding.ts`); it does so until it ends. */
   readonly shortWatchdog?: boolean;
 }
+
+/**
+ * Added to `diskLocks` by a node that has the only current copy of a database or a replicated disk.
+ * It outweighs all locks, also in the eyes of a released version.
+ */
+export const SOLE_COPY_WEIGHT = 2 ** 48;

@@ -92,6 +92,12 @@ export const STORAGE: Explanations = {
     "the node is down, or has lost access to the disk",
     "run pentad storage show on that node to see whether it can reach the disk",
   ],
+  "storage.sole-copy": [
+    "the nodes of a pair cannot reach each other; the only one that can run a database or disk " +
+    "gets the first chance to claim the witness vote",
+    "the other node is down, and this node's copy had not caught up",
+    "bring the other node back",
+  ],
   "storage.head-start": [
     "the nodes of a pair cannot reach each other; the node whose resources rely more on " +
     "shared disks gets the first chance to claim the witness vote, because it would have " +

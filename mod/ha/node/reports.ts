@@ -6,7 +6,8 @@
  * @module
  */
 import { equalBytes } from "../../base/codec/bytes.ts";
-import type { NodeId } from "../../base/id.ts";
+import { isResourceId, type NodeId } from "../../base/id.ts";
+import { SOLE_COPY_WEIGHT } from "../../base/cluster/vitals.ts";
 import type { MemberHealth, Vitals } from "../../streams.ts";
 import type { HostSample } from "../../host/ports.ts";
 import type { Agent } from "./agent.ts";
@@ -225,11 +226,28 @@ export class StatusReports {
     }
   }
 
+  /** Called when the tree has changed. A link that broke replication may be about to fail too. */
+  onApplied(): void {
+    const hadSoleCopy = (this.#vitals?.diskLocks ?? 0) >= SOLE_COPY_WEIGHT;
+    if (hadSoleCopy !== this.#hasSoleCopy()) this.tellVitals();
+  }
+
+  /** Data that an administrator has stopped is not worth the other node's services. */
+  #hasSoleCopy(): boolean {
+    const { records, definitions } = this.#parts.files;
+    if (records.isEmpty) return false;
+    return records.listSoleCopies(this.#context.name(this.#context.self)).some((id) => {
+      const wanted = isResourceId(id) ? definitions.resources.get(id)?.wanted : undefined;
+      return wanted !== "stopped" && wanted !== "disabled";
+    });
+  }
+
   /** Publishes this node's vitals, with the load if it was just measured. */
   tellVitals(load: Partial<HostSample> = {}): void {
     const { files, lease, arming, agent } = this.#parts;
     const { resources } = files.definitions;
     const busy = agent.busy();
+    const locks = busy.reduce((sum, id) => sum + locksOf(resources.get(id)), 0);
     const before = this.#vitals;
     const margin = lease.held ? lease.until - this.#context.now : 0;
     const lowSpace = load.lowSpace ?? before?.lowSpace ?? false;
@@ -239,7 +257,8 @@ export class StatusReports {
       ioDelay: load.ioDelay ?? before?.ioDelay ?? 0,
       armed: arming.armed,
       guardMarginMs: Math.max(0, Math.round(margin)),
-      diskLocks: busy.reduce((sum, id) => sum + locksOf(resources.get(id)), 0),
+      diskLocks: locks +
+        (this.#hasSoleCopy() ? SOLE_COPY_WEIGHT : 0),
       resources: busy.length,
       ...(lowSpace && { lowSpace }),
       ...(arming.isShort && { shortWatchdog: true }),

@@ -5,7 +5,11 @@
  * @module
  */
 import { notesOf } from "../../base/cluster/database_lineage.ts";
-import { databaseAt, databaseResource } from "../../base/cluster/replicated_database.ts";
+import {
+  databaseAt,
+  databaseResource,
+  trustedNodes,
+} from "../../base/cluster/replicated_database.ts";
 import { parseDatabase, type ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
 import { diskAt, isGrowthFault, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
@@ -57,6 +61,14 @@ export class DataRecords {
 
   database(id: ResourceId): ReplicatedDatabase | undefined {
     return this.#databases.get(id);
+  }
+
+  /** The resources of the disks and databases of which only this node has a current copy. */
+  listSoleCopies(node: string): readonly string[] {
+    const isSole = (current: readonly string[]) => current.length === 1 && current[0] === node;
+    const disks = [...this.#disks].filter(([, { current }]) => isSole(current));
+    const databases = [...this.#databases].filter(([, each]) => isSole(trustedNodes(each)));
+    return [...disks.map(([name]) => `disk:${name}`), ...databases.map(([id]) => id)];
   }
 
   /** Where the data of a scheduled copy appears; null for another disk. */

@@ -1,4 +1,5 @@
 /** Reads the pulse slots of other nodes from one disk. @module */
+import { SOLE_COPY_WEIGHT } from "../../base/cluster/vitals.ts";
 import { reason } from "../../base/reason.ts";
 import type { StorageFact } from "../../streams.ts";
 import { BLOCK_BYTES } from "../layout/block.ts";
@@ -37,7 +38,7 @@ function tellPulse(context: StorageContext, fact: StorageFact): void {
   context.tell(fact);
   if (fact.fact !== "storage.pulse") return;
   const node = context.name(fact.node);
-  const text = `pulse: ${node}, locks=${fact.diskLocks}` +
+  const text = `pulse: ${node}, locks=${fact.diskLocks % SOLE_COPY_WEIGHT}` +
     (fact.words === "none" ? "" : `, words=${fact.words}`);
   context.say(text, reason("storage.pulse-seen", { node }), true);
 }

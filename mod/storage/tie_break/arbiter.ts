@@ -16,6 +16,7 @@
  */
 import { counted } from "../../base/text/counted.ts";
 import { memberOf, voters, witnessVotes } from "../../base/cluster/cluster.ts";
+import { SOLE_COPY_WEIGHT } from "../../base/cluster/vitals.ts";
 import type { NodeId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
 import { after, type Instant, type Millis } from "../../base/time.ts";
@@ -60,17 +61,36 @@ export interface Scales {
 /** The node that may claim the witness vote first, and why. */
 export interface Verdict {
   readonly first: NodeId;
-  readonly why: "holds" | "locks" | "tie";
+  readonly why: "holds" | "copy" | "locks" | "tie";
 }
 
 /**
- * Picks the node that claims the witness vote first: its current holder, else the one with more
+ * Picks the node that claims the witness vote first: its current holder, else the one with the
+ * only current copy of some data, else the one with more
  * disk locks (the weight of its running resources), else the one with the lower node id.
  */
 export function judge({ self, peer, ours, theirs, held }: Scales): Verdict {
   if (held) return { first: self, why: "holds" };
+  if (hasSoleCopy(ours) !== hasSoleCopy(theirs)) {
+    return { first: hasSoleCopy(ours) ? self : peer, why: "copy" };
+  }
   if (ours !== theirs) return { first: ours > theirs ? self : peer, why: "locks" };
   return { first: self < peer ? self : peer, why: "tie" };
+}
+
+function hasSoleCopy(weight: number): boolean {
+  return weight >= SOLE_COPY_WEIGHT;
+}
+
+/**
+ * Combines a node's weight in its last pulse with that in its last heartbeat. Pulses on a remote
+ * witness are rare, and which copies are current changes only while the two nodes hear each other.
+ */
+export function mergeWeights(pulsed: number | null | undefined, heard: number | null): number {
+  if (heard === null) return pulsed ?? 0;
+  // A heartbeat has no room for the locks beside that weight, and both nodes must judge alike.
+  const told = Math.min(heard, SOLE_COPY_WEIGHT);
+  return hasSoleCopy(told) === hasSoleCopy(pulsed ?? told) ? pulsed ?? told : told;
 }
 
 /** Returns a sentence that says which node would win the tie-break, and why. */
@@ -85,6 +105,9 @@ export function verdictText(
     ? [scales.ours, scales.theirs]
     : [scales.theirs, scales.ours];
   if (why === "holds") return `${name} goes first: it holds the witness vote`;
+  if (why === "copy") {
+    return `${name} goes first: it has the only current copy of a database or disk`;
+  }
   if (why === "locks") {
     return `${name} goes first: it holds ${count(more)}, and ${other} holds ${count(fewer)}`;
   }
@@ -116,6 +139,8 @@ export function partner({ spec, self }: StorageContext): NodeId | null {
  * silent since `since`.
  */
 export function claimAt(scales: Scales, since: Instant, headStartMs: Millis): Instant {
+  // A node that runs nothing has no lease to save, so it leaves the only copy all the time it has.
+  if (scales.ours === 0 && judge(scales).why === "copy") return after(since, 2 * headStartMs);
   return judge(scales).first === scales.self ? since : after(since, headStartMs);
 }
 
@@ -266,5 +291,5 @@ function failed(why: string): { readonly end: "failed"; readonly why: string } {
 }
 
 function count(locks: number): string {
-  return counted(locks, "disk lock");
+  return counted(locks % SOLE_COPY_WEIGHT, "disk lock");
 }

@@ -4,12 +4,13 @@
  *
  * @module
  */
+import { SOLE_COPY_WEIGHT } from "../../base/cluster/vitals.ts";
 import type { NodeId } from "../../base/id.ts";
 import { type Reason, reason } from "../../base/reason.ts";
 import { after, EPOCH, type Instant, latest, NEVER } from "../../base/time.ts";
 import type { MemberHealth, MemberState, WitnessRegister } from "../../streams.ts";
 import { claim, claimAt, ejectNode, judge, opponent, partner, type Scales } from "./arbiter.ts";
-import { slowText, verdictText } from "./arbiter.ts";
+import { mergeWeights, slowText, verdictText } from "./arbiter.ts";
 import type { StorageContext } from "../context.ts";
 import type { Ballot } from "../layout/layout.ts";
 import type { Lun } from "../disk/lun.ts";
@@ -50,8 +51,8 @@ export class Witness {
    */
   #retired = false;
   #notBefore: Instant = EPOCH;
-  #oursKnown = 0;
-  #theirs = 0;
+  #oursKnown: number | null = null;
+  #theirs: number | null = null;
   #said = "";
 
   /**
@@ -377,8 +378,8 @@ export class Witness {
     return {
       self: this.#context.self,
       peer,
-      ours: ours ?? this.#oursKnown,
-      theirs: seen?.slot.diskLocks ?? this.#theirs,
+      ours: mergeWeights(ours, this.#oursKnown),
+      theirs: mergeWeights(seen?.slot.diskLocks, this.#theirs),
       held: this.#held,
     };
   }
@@ -493,10 +494,12 @@ export class Witness {
   #sayOrder(): void {
     const scales = this.#scales();
     if (scales === null || this.#said !== "" || judge(scales).first === scales.self) return;
-    const { ours, theirs } = scales;
+    const [ours, theirs] = [scales.ours % SOLE_COPY_WEIGHT, scales.theirs % SOLE_COPY_WEIGHT];
     const ms = this.#context.timing.headStartMs;
     const node = this.#context.name(scales.peer);
-    const because = reason("storage.head-start", { node, ours, theirs, ms });
+    const because = judge(scales).why === "copy"
+      ? reason("storage.sole-copy", { node })
+      : reason("storage.head-start", { node, ours, theirs, ms });
     this.#context.say(`${node} did not claim the witness vote in time`, because);
   }
 

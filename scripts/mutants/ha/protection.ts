@@ -6,6 +6,24 @@ const READERS = "tests/cli/output/protection_test.ts";
 
 export const PROTECTION_MUTANTS: readonly Mutant[] = [
   {
+    name: "hand-over: a node leaves while the other one still needs its vote",
+    file: "ha/node/shutdown.ts",
+    find: "if (isStarting && now < after(this.#emptyAt, STUCK_MS)) return false;",
+    put: "",
+    shape: "tests/sim/protection/shutdown_test.ts",
+    only: "a reboot hands",
+    seeds: 1,
+  },
+  {
+    name: "sole copy: the only current copy has no weight in a tie-break",
+    file: "ha/node/reports.ts",
+    find: "if (records.isEmpty) return false;",
+    put: "if (!records.isEmpty) return false;",
+    shape: "tests/sim/protection/tie_break_test.ts",
+    only: "wins",
+    seeds: 1,
+  },
+  {
     name: "verdict: a node that a rule excludes counts as a standby",
     file: "ha/protection/ratings.ts",
     find: "if (closed !== null && !isLed) return",
