@@ -53,6 +53,11 @@ export interface AddressPort {
    * is no change for {@link watch}. An address that goes during the call may be created again.
    */
   renew(specs: readonly AddressSpec[], seconds: number): readonly Renewal[];
+  /**
+   * Ends the TCP connections of an address that is leaving the host or has left it, as far as that
+   * is possible, and sees to it that their clients notice.
+   */
+  closeConnections?(spec: AddressSpec): void;
   /** Removes the address. Returns null (also if it was not there), or the reason for a failure. */
   remove(spec: Pick<AddressSpec, "address" | "interface">): string | null;
   /**

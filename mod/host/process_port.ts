@@ -229,8 +229,11 @@ export type FailureScope = "once" | "node" | "everywhere";
 
 /** Whether a resource is running, according to its monitor. */
 export type ProcessHealth =
-  /** `why` is a status message to report even though the resource is running. */
-  | { readonly state: "running"; readonly why?: string }
+  /**
+   * `why` is a status message to report even though the resource is running. `repair` says, for the
+   * log, what the check has put right.
+   */
+  | { readonly state: "running"; readonly why?: string; readonly repair?: string }
   /** `isOrderly`: it has shut down or rebooted by itself, which is no failure. */
   | { readonly state: "stopped"; readonly isOrderly?: true }
   | {

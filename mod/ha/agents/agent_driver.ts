@@ -61,6 +61,8 @@ export interface StopSpec<Of extends Action = Action> extends StartSpec<Of> {
 
 export interface MonitorSpec<Of extends Action = Action> extends StopSpec<Of> {
   readonly intervalMs: Millis;
+  /** True if the check must repair nothing, because HA is disarmed. */
+  readonly isReadOnly?: boolean;
 }
 
 /** A resource to reload; `action` holds the settings that it was started with. */

@@ -423,6 +423,9 @@ export class Agent {
     // A check that began before the resource was restarted says nothing about it now.
     if (local.state !== "running" || local.op !== null || tag < local.started) return;
     const resource = definitions.resources.get(local.id);
+    if (found.state === "running" && found.repair !== undefined) {
+      this.#context.say(`${spoken(local.id)}: ${found.repair}`, null);
+    }
     const health = this.#checks.healthOf(local, found);
     if (health.state === "running") {
       if (!local.isUp) {
@@ -865,7 +868,12 @@ export class Agent {
     local.monitor = this.#context.tag();
     local.check = checkOf(resource);
     const { monitorTimeoutMs: timeoutMs, monitorIntervalMs: intervalMs } = resource;
-    const spec = { ...this.#specOf(resource, machines), timeoutMs, intervalMs };
+    const spec = {
+      ...this.#specOf(resource, machines),
+      timeoutMs,
+      intervalMs,
+      ...(permit.hold && { isReadOnly: true }),
+    };
     // Somebody else is migrating the guest. Its new node adopts it once it has ended here.
     if (this.#transfers !== null && hasLeft(spec)) {
       local.monitorAt = after(now, this.#context.timing.haRoundMs);

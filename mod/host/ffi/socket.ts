@@ -26,6 +26,12 @@ const SYMBOLS = {
   // ssize_t sendto(int sockfd, const void *buf, size_t len, int flags,
   //                const struct sockaddr *dest_addr, socklen_t addrlen);
   sendto: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"], result: "isize" },
+  sendInBackground: {
+    name: "sendto",
+    parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"],
+    result: "isize",
+    nonblocking: true,
+  },
   // ssize_t recv(int sockfd, void *buf, size_t len, int flags);
   recv: { parameters: ["i32", "buffer", "usize", "i32"], result: "isize" },
   // int close(int fd);
@@ -112,6 +118,16 @@ export class RawSocket {
     const size = BigInt(bytes.length);
     const sent = Number(this.#libc.sendto(this.#fd, bytes, size, 0, to, to.length));
     return sent < 0 ? errno() : 0;
+  }
+
+  /** For a request that may block in the kernel. Resolves with whether all of it was sent. */
+  async sendInBackground(
+    bytes: Uint8Array<ArrayBuffer>,
+    to: Uint8Array<ArrayBuffer>,
+  ): Promise<boolean> {
+    const size = BigInt(bytes.length);
+    const sent = await this.#libc.sendInBackground(this.#fd, bytes, size, 0, to, to.length);
+    return Number(sent) === bytes.length;
   }
 
   /** Returns a received packet in a new buffer; null if there is none, or if it cannot be read. */

@@ -51,6 +51,13 @@ export class HostAddresses {
     return this.#revived.has(address) || this.#procOf(address)?.halted === false;
   }
 
+  /** Adds the address of a resource, which may have lost it before. */
+  add(address: string, seconds: number): void {
+    const proc = this.#procOf(address);
+    if (proc !== undefined) this.#processes.halt(proc, false);
+    this.replace(address, seconds);
+  }
+
   /** Sets the lifetime of an address. Like Linux, it creates one that is missing. */
   replace(address: string, seconds: number): void {
     assert(seconds >= 1 && seconds === Math.floor(seconds), "A lifetime is whole seconds");

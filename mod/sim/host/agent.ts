@@ -176,7 +176,7 @@ export class SimAddresses implements AddressPort {
 
   add({ address }: AddressSpec, seconds: number): string | null {
     if (!this.#incarnation.act()) return "The daemon is dead";
-    this.#addresses.replace(address, this.#isReleased ? Infinity : seconds);
+    this.#addresses.add(address, this.#isReleased ? Infinity : seconds);
     return null;
   }
 

@@ -8,6 +8,21 @@ const EVIDENCE = { shape: "tests/ha/manager/expiring_test.ts", seeds: 1 } as con
 
 export const ADDRESS_MUTANTS: readonly Mutant[] = [
   {
+    name: "restoring: any lease entitles a node to an address that has gone",
+    file: "ha/agents/ip/lifetimes.ts",
+    find: 'if (results[at] === "renewed") each.ownedUntil',
+    put: "each.ownedUntil",
+    ...LIFETIMES,
+  },
+  {
+    name: "restoring: an address comes back while HA is disarmed",
+    file: "ha/agents/ip/ip_driver.ts",
+    find: "isReadOnly || ",
+    put: "",
+    shape: "tests/sim/addresses/removal_test.ts",
+    seeds: 1,
+  },
+  {
     name: "expiry: the kernel is taken to be on time",
     file: "base/timing.ts",
     find: "ADDRESS_OVERHANG_MS + KERNEL_EXPIRY_MS + slackMs,",

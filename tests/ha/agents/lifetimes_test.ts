@@ -132,3 +132,17 @@ Deno.test("addresses beyond the limit are permanent, and are not listed", () => 
   assert.equal(host.listed.length, EXPIRING_MAX);
   assert.equal(host.ends.get(`10.0.0.${EXPIRING_MAX}`), Infinity);
 });
+
+Deno.test("a missing address is owned only until the end of the last lease that renewed it", () => {
+  const host = holding(10_000);
+  host.ends.clear();
+  host.now = 2000;
+  host.lifetimes.follow(instant(12_000));
+  assert.equal(host.lifetimes.isOwned(ID), true);
+  host.now = 10_000;
+  assert.equal(host.lifetimes.isOwned(ID), false);
+  const next = new Host();
+  next.lifetimes.adopt(ID, SPEC);
+  next.lifetimes.follow(instant(10_000));
+  assert.equal(next.lifetimes.isOwned(ID), false, "it went before this daemon had a lease");
+});

@@ -12,6 +12,7 @@ import { boottime } from "../../../mod/host/ffi/pidfd.ts";
 import { pause } from "../../../mod/host/linux/process/process_tracker.ts";
 import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import type { IpAction } from "../../../mod/ha/agents/action.ts";
+import { REMOVALS_MAX } from "../../../mod/ha/agents/ip/removals.ts";
 import { Namespaces, namespacesMissing } from "../../support/namespaces.ts";
 import { AgentNode, Helper, must } from "../agent_world.ts";
 
@@ -20,6 +21,22 @@ if (MISSING !== null) console.log(`skipped: ${MISSING}`);
 
 const VIP = resourceId("ip:vip");
 const NEIGHBOUR = 2;
+const RESET = 7;
+/** The kernel completes connections that nobody accepts. The second socket serves both families. */
+const SILENT_SERVER = `Deno.listen({ hostname: "0.0.0.0", port: 7004 });
+  Deno.listen({ hostname: "::", port: 7006 });
+  console.log("ready");
+  setInterval(() => {}, 1e6);`;
+const WAITING_CLIENT = `const [hostname, port] = Deno.args;
+  const socket = await Deno.connect({ hostname, port: Number(port) });
+  console.log("ready");
+  setTimeout(() => Deno.exit(1), 120_000);
+  await socket.read(new Uint8Array(1)).catch((e) => Deno.exit(e.code === "ECONNRESET" ? ${RESET} : 1));`;
+
+function canDestroySockets(): Promise<boolean> {
+  const script = "zgrep -s INET_DIAG_DESTROY=y /proc/config.gz /boot/config-$(uname -r) || true";
+  return must("sh", "-c", script).then((text) => text !== "");
+}
 
 /** Two nodes and another host. */
 class Stage {
@@ -93,6 +110,14 @@ class Stage {
     return helper;
   }
 
+  /** Runs a script on a host, and waits for its first output. */
+  async evaluate(at: number, ...words: string[]): Promise<Deno.ChildProcess> {
+    const [program = "", ...args] = [...this.network.prefix(at), Deno.execPath(), "eval", ...words];
+    const child = new Deno.Command(program, { args, stdout: "piped" }).spawn();
+    for await (const _ of child.stdout) break;
+    return child;
+  }
+
   /** What the server behind an address answers to the third host. */
   async ask(address: string): Promise<string> {
     const url = address.includes(":") ? `[${address}]` : address;
@@ -162,14 +187,45 @@ for (const family of [4, 6] as const) {
     await sees(capture, { address: action.address, mac });
   });
 
-  test(`the removal of an IPv${family} address is reported without a check`, async (stage) => {
+  test(`an IPv${family} address that is removed comes back, but not for ever`, async (stage) => {
     const action = stage.action(family);
     const [a] = stage.nodes;
     assert.equal((await a.start(VIP, action)).failure, null);
-    const loss = a.nextLoss();
+    await a.lease(boottime() + 600_000);
+    await a.list();
     const written = `${action.address}/${family === 4 ? 24 : 64}`;
-    await must(...stage.network.prefix(0), "ip", "address", "del", written, "dev", "eth0");
-    assert.equal(await loss, `"eth0" does not have the address ${action.address}`);
+    const remove = () =>
+      must(...stage.network.prefix(0), "ip", "address", "del", written, "dev", "eth0");
+    for (let count = 0; count < REMOVALS_MAX; count++) {
+      await Promise.all([a.nextSuspect(), remove()]);
+      assert.equal((await a.health(VIP, action)).state, "running");
+    }
+    assert.deepEqual((await stage.lifetimes(action.address)).map(Number.isFinite), [true]);
+    const [loss] = await Promise.all([a.nextLoss(), remove()]);
+    assert.equal(loss, `"eth0" does not have the address ${action.address}`);
+  });
+
+  test(`the waiting clients of an IPv${family} address get a reset, and no others`, async (stage) => {
+    const action = stage.action(family);
+    const [a, b] = stage.nodes;
+    await using _server = await stage.evaluate(0, SILENT_SERVER);
+    const connect = (address: string, port = 7006) =>
+      stage.evaluate(NEIGHBOUR, WAITING_CLIENT, address, String(port));
+    await using bystander = await connect(family === 4 ? stage.network.address(0) : "fd00:1::1");
+    // After a kill, the address is gone before its connections, so only the tickles can help.
+    for (const isKill of [false, true]) {
+      await a.lease(boottime() + 600_000);
+      assert.equal((await a.start(VIP, action)).failure, null);
+      await using first = await connect(action.address);
+      await using second = await connect(action.address, 7000 + family);
+      assert.equal((await (isKill ? a.killAll() : a.stop(VIP))).failure, null);
+      if (!isKill && await canDestroySockets()) await Promise.all([first.status, second.status]);
+      assert.equal((await b.start(VIP, action)).failure, null);
+      for (const client of [first, second]) assert.equal((await client.status).code, RESET);
+      assert.equal((await b.stop(VIP)).failure, null);
+    }
+    bystander.kill();
+    assert.equal((await bystander.status).signal, "SIGTERM");
   });
 
   test(`outgoing traffic uses the host's own IPv${family} address, not a floating one`, async (stage) => {
@@ -382,6 +438,24 @@ test("a monitor reports a removed address, and a link that is down", async (stag
   const gone = await a.health(VIP, action);
   assert.deepEqual(gone, { state: "failed", why: `"eth0" does not have the address ${address}` });
   assert.equal((await a.stop(VIP)).failure, null);
+});
+
+test("after a flush, an address comes back behind the host's own", async (stage) => {
+  const [action, own, [a]] = [stage.action(4), stage.network.address(0), stage.nodes];
+  const ip = (...words: string[]) => must(...stage.network.prefix(0), "ip", "-4", ...words);
+  await a.lease(boottime() + 600_000);
+  assert.equal((await a.start(VIP, action)).failure, null);
+  await Promise.all([a.nextSuspect(), ip("address", "flush", "dev", "eth0")]);
+  const [health] = await Promise.all([a.health(VIP, action), a.nextSuspect()]);
+  assert.deepEqual(health, { state: "running" });
+  await ip("address", "add", `${own}/24`, "dev", "eth0");
+  // The driver asks for another check until it has seen the subnet.
+  for (let again = a.nextSuspect();; await again, again = a.nextSuspect()) {
+    const next = await a.health(VIP, action);
+    assert.equal(next.state, "running");
+    if ("repair" in next) break;
+  }
+  assert.match(await ip("-o", "address", "show", "to", action.address), /secondary/);
 });
 
 test("the removal of an interface is reported without a check", async (stage) => {

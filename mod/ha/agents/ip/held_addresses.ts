@@ -35,6 +35,14 @@ export class HeldAddresses {
     this.#announcer.begin(id, spec, adopted);
   }
 
+  has(id: ResourceId): boolean {
+    return this.#held.has(id);
+  }
+
+  list(): readonly (readonly [ResourceId, AddressSpec])[] {
+    return Array.from(this.#held, ([id, { spec }]) => [id, spec]);
+  }
+
   remove(id: ResourceId): void {
     this.#announcer.end(id);
     this.#held.delete(id);

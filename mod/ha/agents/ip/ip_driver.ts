@@ -6,7 +6,7 @@
  */
 import type { ResourceId } from "../../../base/id.ts";
 import { parseIp } from "../../../base/ip.ts";
-import type { Millis } from "../../../base/time.ts";
+import { after, type Millis } from "../../../base/time.ts";
 import type {
   AddressPort,
   AddressSpec,
@@ -17,9 +17,11 @@ import type {
 import type { IpAction } from "../action.ts";
 import { HeldAddresses } from "./held_addresses.ts";
 import { Lifetimes } from "./lifetimes.ts";
+import { Removals } from "./removals.ts";
 import { type Done, holdFor, type KindDriver, once, printNote, readNote } from "../agent_driver.ts";
 import {
   type ExpiryDriver,
+  type MonitorSpec,
   NOT_FOUND,
   type Starting,
   type StartSpec,
@@ -28,6 +30,13 @@ import {
   undoHeld,
 } from "../agent_driver.ts";
 import type { Failure } from "../ocf/ocf.ts";
+
+/** How often an address that was removed looks whether its subnet is back. */
+const SUBNET_POLL_MS: Millis = 100;
+/** At the end of a lease, closing connections must not hold up the kill. */
+const AFTER_KILL_MS: Millis = 200;
+
+type Check = Pick<MonitorSpec<IpAction>, "id" | "defined" | "isReadOnly">;
 
 /** The host services that the driver uses. */
 export interface IpPorts {
@@ -40,6 +49,8 @@ export class IpDriver implements KindDriver<IpAction> {
   readonly #ports: IpPorts;
   readonly #held: HeldAddresses;
   readonly #lifetimes: Lifetimes;
+  readonly #removals = new Removals();
+  #onSuspected: (id: ResourceId) => void = () => {};
   readonly expiry: ExpiryDriver = {
     follow: (until) => this.#lifetimes.follow(until),
     inherit: (id) => {
@@ -114,9 +125,14 @@ export class IpDriver implements KindDriver<IpAction> {
     if (renewed !== null && processes.note(id) === null) {
       this.#ports.address.remove(renewed);
     }
+    this.#removals.forget(id);
+    const place = renewed ?? placeIn(processes.note(id) ?? "");
+    if (place !== null) this.#ports.address.closeConnections?.(place);
     // An address has no processes, and its next node must not wait for a search for them.
     processes.undo(id, (why) => {
       if (why === null) processes.free(id);
+      // A quick client has connected again in between.
+      if (place !== null) this.#ports.address.closeConnections?.(place);
       done(why === null ? null : once(why));
     });
   }
@@ -126,7 +142,8 @@ export class IpDriver implements KindDriver<IpAction> {
    * does not count as failed: a failure would trigger a stop, the stop would fail for the same
    * reason as the check, and a failed stop makes the node fence itself.
    */
-  monitor({ id }: Pick<StartSpec, "id">, done: (health: ProcessHealth) => void): void {
+  monitor(check: Check, done: (health: ProcessHealth) => void): void {
+    const { id } = check;
     const unknown = (why: string) => done(unchecked(`failed: ${why}`));
     const note = this.#ports.process.note(id);
     if (note === null) return done({ state: "stopped" });
@@ -135,6 +152,8 @@ export class IpDriver implements KindDriver<IpAction> {
     const seen = this.#ports.address.look(place);
     if (seen !== true) {
       if (seen.present === null) return unknown(seen.why);
+      const restored = seen.present ? null : this.#restore(check, place);
+      if (restored !== null) return done(restored);
       // After a restart of the daemon, the carrier's return must be announced too.
       if (seen.present) this.#held.add(id, place, true);
       return done({ state: "failed", why: seen.why, ...(seen.present && { isLinkDown: true }) });
@@ -148,12 +167,57 @@ export class IpDriver implements KindDriver<IpAction> {
    * they are no longer announced.
    */
   onKilled(): void {
+    const { address, clock } = this.#ports;
+    for (const [id, place] of address.closeConnections === undefined ? [] : this.#held.list()) {
+      clock.timer(() => {
+        if (!this.#held.has(id)) address.closeConnections?.(place);
+      }).set(after(clock.now(), AFTER_KILL_MS));
+    }
     this.#held.removeAll();
     this.#lifetimes.forgetAll();
   }
 
   onLost(listener: (id: ResourceId, why: string) => void): void {
-    this.#held.onLost = listener;
+    this.#held.onLost = (id, why) => {
+      this.#removals.record(id, this.#ports.clock.now());
+      // A check adds it again, because only the core knows whether the resource is to be left alone.
+      if (this.#mayRestore(id)) this.#onSuspected(id);
+      else listener(id, why);
+    };
+  }
+
+  onSuspected(listener: (id: ResourceId) => void): void {
+    this.#onSuspected = listener;
+  }
+
+  #mayRestore(id: ResourceId): boolean {
+    const { process: processes, address, clock } = this.#ports;
+    const place = placeIn(processes.note(id) ?? "");
+    return place !== null && address.link(place.interface) !== "missing" &&
+      this.#lifetimes.isOwned(id) && this.#removals.mayUndo(id, clock.now());
+  }
+
+  /** Adds an address again that a network manager has removed; null if that counts as a failure. */
+  #restore({ id, defined, isReadOnly }: Check, place: AddressSpec): ProcessHealth | null {
+    const { process: processes, clock } = this.#ports;
+    if (this.#held.has(id)) this.#removals.record(id, clock.now());
+    this.#held.remove(id);
+    if (isReadOnly || !this.#mayRestore(id)) return null;
+    // Ahead of the host's own address, it would become the source of the host's connections.
+    if (defined?.kind === "ip" && "why" in this.#placeOf(defined)) {
+      clock.timer(() => this.#onSuspected(id)).set(after(clock.now(), SUBNET_POLL_MS));
+      return { state: "running" };
+    }
+    processes.renew(id);
+    if (processes.refusal(id) !== null) return null;
+    const failure = this.#lifetimes.add(id, place);
+    processes.made(id);
+    if (failure !== null) return null;
+    this.#held.add(id, place, false);
+    return {
+      state: "running",
+      repair: `it was removed from "${place.interface}", and added again`,
+    };
   }
 
   #take(spec: Starting<IpAction>, place: AddressSpec, done: Done): void {

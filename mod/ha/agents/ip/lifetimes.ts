@@ -26,6 +26,8 @@ interface Tracked {
   readonly spec: AddressSpec;
   /** The latest time at which its lifetime ends; null if that is not known. */
   end: Instant | null;
+  /** The end of the last lease under which the host was seen to have it. */
+  ownedUntil?: Instant;
 }
 
 /** Renews the lifetimes of this node's addresses. */
@@ -77,6 +79,14 @@ export class Lifetimes {
     this.#choose(id);
     this.#tracked.set(id, { id, spec, end: null });
     this.#settle();
+  }
+
+  /**
+   * True if no other node can have been given the address. Holding a lease is not enough: an address
+   * may have expired and moved before this daemon got one.
+   */
+  isOwned(id: ResourceId): boolean {
+    return this.#clock.now() < (this.#tracked.get(id)?.ownedUntil ?? EPOCH);
   }
 
   /** Stops renewing an address, and returns it; null if it was not being renewed. */
@@ -136,6 +146,7 @@ export class Lifetimes {
         if (each.end !== EPOCH) this.#promised.add(each.id);
       } else if (this.#promised.has(each.id)) {
         // Another node may be about to take the address, or may have it already.
+        each.ownedUntil = EPOCH;
         if (this.#port.remove(each.spec) === null) each.end = EPOCH;
         else isRenewed = false;
       }
@@ -149,7 +160,9 @@ export class Lifetimes {
     const results = this.#port.renew(addresses.map(({ spec }) => spec), seconds);
     // A lifetime counts from the system call, and this process may have been stopped before it.
     const end = after(this.#clock.now(), seconds * SECOND_MS);
+    const ownedUntil = seconds === Infinity ? NEVER : this.#until ?? EPOCH;
     for (const [at, each] of addresses.entries()) {
+      if (results[at] === "renewed") each.ownedUntil = ownedUntil;
       if (results[at] === "renewed") each.end = end;
       else if (results[at] === "absent") each.end = EPOCH;
     }

@@ -14,6 +14,7 @@ import type { LinkState, Renewal } from "../../address_port.ts";
 import { AF_NETLINK, AF_PACKET, RawSocket } from "../../ffi/socket.ts";
 import { AddressProbe, packetAddress, probeFailure } from "./address_probe.ts";
 import { announceFrames, formatMac } from "./arp_ndp.ts";
+import { closeConnections, preloadSocketDiagnostics } from "./connections.ts";
 import { LinkWatch } from "./link_watch.ts";
 import { type AddressInfo, changeRequest, dumpRequest, keepOthersRequest } from "./netlink.ts";
 import { type LinkInfo, NETLINK_ROUTE, type NetlinkNews, readNews } from "./netlink.ts";
@@ -164,6 +165,8 @@ export class LinuxAddressPort implements AddressPort {
   }
 
   renew(specs: readonly AddressSpec[], seconds: number): readonly Renewal[] {
+    // Every address is renewed as soon as it has been added or adopted.
+    preloadSocketDiagnostics();
     const known = this.#host();
     // Never from memory, because a renewal would bring back an address that has just been removed.
     const all = readAll("addresses");
@@ -179,6 +182,14 @@ export class LinuxAddressPort implements AddressPort {
       if (codes.length === 0) return "absent";
       return codes.every((code) => code === 0) ? "renewed" : "failed";
     });
+  }
+
+  closeConnections(spec: AddressSpec): void {
+    const [address, host] = [parseIp(spec.address), this.#host()];
+    if (address === null || typeof host === "number") return;
+    // A server behind a load balancer with direct routing keeps the address on its loopback.
+    const copies = host.addresses.filter((each) => equalBytes(each.address, address));
+    if (copies.length === placesOf(spec, host).length) closeConnections(address);
   }
 
   remove(spec: Pick<AddressSpec, "address" | "interface">): string | null {
