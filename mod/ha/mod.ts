@@ -18,7 +18,6 @@ export { FIND_ENGINES } from "./agents/container/engine.ts";
 export { RELOAD_MS, signalIn } from "./agents/reload.ts";
 export type { LogSource } from "./agents/resource_kind.ts";
 export { kindOfAction } from "./kinds.ts";
-export { agentPath } from "./agents/ocf/ocf.ts";
 export { REDIS_ACCOUNTS, REDIS_DEFAULTS, REDIS_PROMOTION } from "./agents/ocf/redis.ts";
 export {
   formatMariaDbCommand,
@@ -36,10 +35,7 @@ export {
   ENGINES,
   filesOf,
   killCommand,
-  notifyCommand,
   pidFile,
-  type PromotableCall,
-  promotableEnvironment,
 } from "./agents/ocf/promotable.ts";
 export { DISARM_FILE, type Mode, modeIn, printMode } from "./files/mode.ts";
 export {

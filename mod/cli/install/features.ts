@@ -54,6 +54,7 @@ export interface Feature {
 }
 
 const PAF_AGENT = "/usr/lib/ocf/resource.d/heartbeat/pgsqlms";
+const REDIS_AGENT = "/usr/lib/ocf/resource.d/heartbeat/redis";
 const LATER_SETTINGS = ["readers", "softdog", "api.read_token", "api.certificate", "api.key"];
 
 export const FEATURES: readonly Feature[] = [
@@ -197,6 +198,13 @@ export const FEATURES: readonly Feature[] = [
       cluster.hasFile(PAF_AGENT) ? [] : sectionsIn(RESOURCES_FILE, usesPafAgent)(cluster),
   },
   {
+    name: "built-in-database-agents",
+    what: "its own agents for MariaDB and Redis",
+    remedy: "install the packages resource-agents and bc",
+    uses: (cluster) =>
+      cluster.hasFile(REDIS_AGENT) ? [] : sectionsIn(RESOURCES_FILE, usesPackagedAgent)(cluster),
+  },
+  {
     // An older daemon would promote an instance that may be old, or start a half-copied one.
     name: "unconfirmed-instances",
     what: "databases that are being compared or copied",
@@ -332,6 +340,10 @@ function fieldsOf(text: string): Readonly<Record<string, unknown>> {
 
 function usesPafAgent(section: ConfigSection): boolean {
   return wordOf(section, "agent")?.endsWith("heartbeat:pgsqlms") === true;
+}
+
+function usesPackagedAgent(section: ConfigSection): boolean {
+  return /heartbeat:(mariadb|redis)$/.test(wordOf(section, "agent") ?? "");
 }
 
 function sharesConfig({ properties }: ConfigSection): boolean {

@@ -53,9 +53,6 @@ if [ -e "$data/PG_VERSION" ]; then
 fi
 install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"`;
 
-const AGENT = `
-[ -e "/usr/lib/ocf/resource.d/heartbeat/$engine" ] || refuse "install the package resource-agents"`;
-
 const REDIS_CHECK = `${HAS_DATA.redis}
 [ -x "$bin" ] || refuse "there is no \\"$bin\\": install the package redis-server"
 folder=$(sed -n 's/^dir  *//p' "$config" 2>/dev/null | tail -n 1 | tr -d '"')
@@ -71,8 +68,8 @@ const REDIS_STOP = `
 
 /** A copy that the administrator has made may stay. mariadb-backup leaves one of these files in it. */
 const MARIADB_CHECK = `${HAS_DATA.mariadb}
-command -v mariadbd >/dev/null && command -v mbstream >/dev/null && command -v bc >/dev/null ||
-  refuse "install the packages mariadb-server, mariadb-backup and bc"
+command -v mariadbd >/dev/null && command -v mbstream >/dev/null ||
+  refuse "install the packages mariadb-server and mariadb-backup"
 is_copy() { [ -e "$data/mariadb_backup_binlog_info" ] || [ -e "$data/xtrabackup_binlog_info" ]; }
 is_copy || ! has_data "$data" ||
   refuse "\\"$data\\" holds a database with data: stop its server, and move its files away"`;
@@ -104,9 +101,9 @@ export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseS
 function mariadbScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { datadir: data = "/var/lib/mysql", config = "/etc/mysql/my.cnf" } = parameters;
   const { pid = "/var/run/mysqld/mysqld.pid" } = parameters;
-  const values = { engine: "mariadb", data, config, pid };
+  const values = { data, config, pid };
   return {
-    check: script(values, AGENT, MARIADB_CHECK),
+    check: script(values, MARIADB_CHECK),
     setUp: {
       pack: script(values, MARIADB_FILES, PACK),
       unpack: script(values, MARIADB_CHECK, MARIADB_STOP, MARIADB_CHECK, MARIADB_CLEAR, UNPACK),
@@ -138,11 +135,11 @@ function postgresqlScripts(parameters: DatabaseNeed["parameters"]): DatabaseScri
 function redisScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { bin = "/usr/bin/redis-server", client_bin: client = "/usr/bin/redis-cli" } = parameters;
   const { config = "/etc/redis/redis.conf", port = "6379" } = parameters;
-  const values = { engine: "redis", bin, client, config, port };
+  const values = { bin, client, config, port };
   return {
-    check: script(values, AGENT, REDIS_CHECK),
+    check: script(values, REDIS_CHECK),
     setUp: {
-      pack: script(values, 'set -- "$config"', PACK),
+      pack: script({ files: parameters.shared_config || config }, 'set -- "$files"', PACK),
       unpack: script(values, REDIS_CHECK, REDIS_STOP, UNPACK),
     },
   };

@@ -1,19 +1,11 @@
 /**
- * Runs a database's OCF agent on this host. The agent runs separately from the HA resource, so that
+ * Starts and kills a database's server on this host, separately from the HA resource, so that
  * follower instances keep running when the resource stops.
  *
  * @module
  */
 import type { Millis } from "../../base/time.ts";
-import {
-  agentPath,
-  type Engine,
-  killCommand,
-  notifyCommand,
-  type OcfAction,
-  type PromotableCall,
-  promotableEnvironment,
-} from "../../ha/mod.ts";
+import { type Engine, killCommand, type OcfAction } from "../../ha/mod.ts";
 import type { AgentPlaces } from "../../host/ports.ts";
 import type { ResourceId } from "../../base/id.ts";
 import { boundLog } from "../../host/linux/process/session.ts";
@@ -26,19 +18,11 @@ import { outputOf } from "../../host/linux/system/command.ts";
 import { canUseUnits, startServerUnit } from "./unit/server_unit.ts";
 import type { ServerCommand } from "./unit/unit_text.ts";
 
-/** Prefix of the line in which an agent reports why it failed. */
-const REASON = "ocf-exit-reason:";
+const KILL_MS: Millis = 10_000;
 /** Begins the line that precedes the output of each operation. */
 const BEGINS = "pentad: operation ";
 const REASON_MAX = 240;
 const LOG_BYTES_MAX = 1024 * 1024;
-
-/**
- * Shell script that runs a command and appends its output, and that of any server it starts, to the
- * log file `$0`. These processes inherit none of the daemon's privileges.
- */
-const INTO_LOG = `${AS_ORDINARY}; exec >>"$0" 2>&1; ` +
-  `echo "${BEGINS}$OCF_RESKEY_CRM_meta_name"; exec "$@"`;
 
 /** Runs a server as the user `$1` and the group `$2`, with the log `$0`, and prints its ID. */
 const DETACH = `${AS_ORDINARY}; user=$1 group=\${2:-$(id -g "$1")}; shift 2
@@ -62,59 +46,6 @@ export class DatabaseAgent {
 
   constructor(parts: DatabaseAgentParts) {
     this.parts = parts;
-  }
-
-  /**
-   * Runs an operation; returns its exit status. `writer` is the address of the writable instance to
-   * replicate from.
-   */
-  async run(
-    operation: PromotableCall["operation"],
-    limitMs: Millis,
-    writer: string | null = null,
-  ): Promise<number> {
-    const { action, places } = this.parts;
-    return await this.#run([agentPath(action, places), operation], { operation, limitMs, writer });
-  }
-
-  /** Like {@link run}, but throws an Error with the agent's reason if the operation fails. */
-  async must(
-    operation: PromotableCall["operation"],
-    limitMs: Millis,
-    writer: string | null = null,
-  ): Promise<void> {
-    const status = await this.run(operation, limitMs, writer);
-    if (status === 0) return;
-    const why = this.#reason();
-    throw new Error(
-      `the agent's ${operation} exited with ${status}${why === "" ? "" : `: ${why}`}`,
-    );
-  }
-
-  /**
-   * Sends a notification to the OCF agent. Agents ignore notifications that they do not need, and
-   * never report a failure.
-   */
-  async notify(
-    about: readonly ["pre" | "post", string],
-    { limitMs, writer = null, more = {} }: {
-      readonly limitMs: Millis;
-      readonly writer?: string | null;
-      readonly more?: Readonly<Record<string, string>>;
-    },
-  ): Promise<void> {
-    const { action, places } = this.parts;
-    const command = notifyCommand(action, places, about);
-    await this.#run(command, { operation: "notify", limitMs, writer, more });
-  }
-
-  /**
-   * Runs a program that starts a server, whose output then goes to the log. If the program fails,
-   * throws an Error with the last line of the log that matches `reason`.
-   */
-  async launch(command: readonly string[], limitMs: Millis, reason: RegExp): Promise<void> {
-    const status = await this.#run(command, { operation: "start", limitMs, writer: null });
-    if (status !== 0) throw new Error(`Its server does not start: ${this.lastLine(reason)}`);
   }
 
   /** Starts the server, whose output goes to the log. Does not wait until it is ready. */
@@ -163,52 +94,16 @@ export class DatabaseAgent {
 
   /** Kills the server immediately. */
   async kill(): Promise<void> {
-    const { action, engine } = this.parts;
-    await this.#run(killCommand(action, engine), {
-      operation: "stop",
-      limitMs: 10_000,
-      writer: null,
-    });
-  }
-
-  async #run(
-    command: readonly string[],
-    { operation, limitMs, writer, more = {} }: {
-      readonly operation: PromotableCall["operation"];
-      readonly limitMs: Millis;
-      readonly writer: string | null;
-      readonly more?: Readonly<Record<string, string>>;
-    },
-  ): Promise<number> {
-    const { id, action, node, places, log } = this.parts;
-    boundLog(log);
-    const call = { id, action, node, operation, timeoutMs: limitMs, intervalMs: 10_000, writer };
-    const child = new Deno.Command("/bin/sh", {
-      args: ["-c", INTO_LOG, log, ...command],
-      env: { ...promotableEnvironment(call, places), ...more },
-      ...{ clearEnv: true, cwd: "/", detached: true },
-      ...{ stdin: "null", stdout: "null", stderr: "null" },
-    }).spawn();
-    const timer = setTimeout(() => killGroup(child.pid), limitMs);
-    const { code } = await child.status;
-    clearTimeout(timer);
-    return code;
-  }
-
-  /** Returns the failure reason that the OCF agent logged in its last operation. */
-  #reason(): string {
-    return this.lastLine(new RegExp(`(?<=^${REASON})`));
-  }
-}
-
-/**
- * Kills an agent that has timed out, along with the programs it is waiting for. Servers are not
- * affected, because they have left its process group.
- */
-function killGroup(pid: number): void {
-  try {
-    Deno.kill(-pid, "SIGKILL");
-  } catch {
-    // The agent has already exited.
+    const { action, engine, places } = this.parts;
+    await outputOf(
+      ["sh", "-c", `${AS_ORDINARY}; exec "$@"`, "sh", ...killCommand(action, engine)],
+      {
+        env: { PATH: places.path, LC_ALL: "C" },
+        clearEnv: true,
+        cwd: "/",
+        detached: true,
+        signal: AbortSignal.timeout(KILL_MS),
+      },
+    );
   }
 }

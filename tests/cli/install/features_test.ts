@@ -89,6 +89,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
     "priv/witness.json",
   ],
   "built-in-postgresql-agent": [resources("ocf: shop\n\tagent heartbeat:pgsqlms\n"), "ocf:shop"],
+  "built-in-database-agents": [resources("ocf: shop\n\tagent heartbeat:redis\n"), "ocf:shop"],
   "unconfirmed-instances": [
     {
       files: {

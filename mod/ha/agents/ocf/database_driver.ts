@@ -4,9 +4,8 @@
  * (`mod/daemon/databases/`), and only the node that runs the resource promotes its instance.
  *
  * The driver asks the daemon before it promotes an instance, because only a record committed by a
- * majority shows whether the instance is current. Demotion is left entirely to the daemon: the
- * agents restart their servers to demote them, and a driver's processes are killed when the
- * resource stops.
+ * majority shows whether the instance is current. Demotion is left entirely to the daemon, because a
+ * driver's processes are killed when the resource stops.
  *
  * @module
  */
@@ -28,8 +27,8 @@ import {
   undoHeld,
 } from "../agent_driver.ts";
 import { DATABASE_ANSWERS, DATABASE_MONITOR, type DatabaseEvent } from "./database_events.ts";
-import { type Failure, failureOf } from "./ocf.ts";
-import { type Engine, killCommand, promotableEnvironment, promoteCommand } from "./promotable.ts";
+import { type Failure, failureOf, ocfEnvironment } from "./ocf.ts";
+import { agentCommand, type Engine, killCommand } from "./promotable.ts";
 
 /**
  * How long to wait for permission to become the writer. A database server may have a long log to
@@ -69,11 +68,8 @@ export class DatabaseDriver {
     const { places } = this.#processes;
     this.#processes.operate({
       ...{ id, timeoutMs, role: "start", output: "all" },
-      command: promoteCommand(action, places),
-      environment: promotableEnvironment(
-        { ...spec, operation: "promote", timeoutMs, writer: null },
-        places,
-      ),
+      command: agentCommand(action, places, "promote"),
+      environment: ocfEnvironment({ ...spec, operation: "promote", timeoutMs }, places),
     }, (result) => {
       const failure = failureOf("promote", result);
       if (failure !== null) return done(failure);

@@ -1,8 +1,6 @@
 /**
- * The promotable agents that pentad runs: `promote` makes an instance the writer, `demote` a follower.
- * The agents were written for Pacemaker. pentad provides stand-ins for the Pacemaker programs that
- * they call. Pacemaker would choose the writer by the scores that the agents report; pentad chooses
- * it before calling them.
+ * The database servers that pentad runs. Each has a built-in agent with the name and the parameters
+ * of the promotable agent that Pacemaker would use.
  *
  * @module
  */
@@ -11,7 +9,7 @@ import type { AgentPlaces } from "../../../host/ports.ts";
 import type { OcfAction } from "../action.ts";
 import type { BuiltInAgent } from "./built_in.ts";
 import { MARIADB_AGENT } from "./mariadb.ts";
-import { agentPath, type OcfCall, ocfEnvironment } from "./ocf.ts";
+import { agentPath } from "./ocf.ts";
 import { POSTGRESQL_AGENT, POSTGRESQL_METADATA } from "./postgresql.ts";
 import { REDIS_AGENT } from "./redis.ts";
 
@@ -32,7 +30,7 @@ export const ENGINES = {
     isSynchronous: true,
   },
   redis: {
-    ...{ agent: "heartbeat:redis", package: "resource-agents", process: "(redis|valkey)-server" },
+    ...{ agent: "heartbeat:redis", package: "redis-server", process: "(redis|valkey)-server" },
     instancesMax: INSTANCES_MAX,
     isSynchronous: false,
   },
@@ -48,7 +46,7 @@ export function engineOf({ provider, type }: Pick<OcfAction, "provider" | "type"
   return found === undefined ? null : found[0] as Engine;
 }
 
-const BUILT_IN_AGENTS: Readonly<Partial<Record<Engine, BuiltInAgent>>> = {
+const BUILT_IN_AGENTS: Readonly<Record<Engine, BuiltInAgent>> = {
   mariadb: MARIADB_AGENT,
   postgresql: { metadata: POSTGRESQL_METADATA, script: POSTGRESQL_AGENT },
   redis: REDIS_AGENT,
@@ -57,53 +55,8 @@ const BUILT_IN_AGENTS: Readonly<Partial<Record<Engine, BuiltInAgent>>> = {
 /** Returns null for an agent that has to be installed. */
 export function findBuiltInAgent(action: OcfAction): BuiltInAgent | null {
   const engine = engineOf(action);
-  return engine === null ? null : BUILT_IN_AGENTS[engine] ?? null;
+  return engine === null ? null : BUILT_IN_AGENTS[engine];
 }
-
-/** The arguments of a call to a promotable agent, in addition to the operation itself. */
-export interface PromotableCall extends Omit<OcfCall, "operation"> {
-  readonly operation: OcfCall["operation"] | "promote" | "demote" | "notify";
-  /**
-   * The address of the writer to follow; null if there is none. Starting an instance with a
-   * writer's address marks that instance as out of date, so any data that only it has may be
-   * discarded.
-   */
-  readonly writer: string | null;
-}
-
-/** The environment variables with which a promotable agent runs one operation. */
-export function promotableEnvironment(
-  { writer, ...call }: PromotableCall,
-  places: AgentPlaces,
-): Record<string, string> {
-  const { node } = call;
-  const { OCF_RESOURCE_INSTANCE: name = "", ...environment } = ocfEnvironment(call, places);
-  const meta = {
-    ...{ promotable: "true", master_max: "1", clone_max: "2", notify: "true" },
-    // Name this node as both the current and the next writer, so that the agent skips its own
-    // election. pentad has already chosen the writer.
-    ...{ notify_master_uname: node, notify_master_resource: name },
-    ...{ notify_promote_uname: node, notify_promote_resource: name },
-  };
-  return {
-    ...environment,
-    OCF_RESOURCE_INSTANCE: name,
-    SHELL: "/bin/bash",
-    // The first directory in PATH contains pentad's stand-ins for the Pacemaker programs that
-    // agents call.
-    HA_SBIN_DIR: places.path.split(":")[0] ?? "",
-    ...(writer !== null && { PENTAD_WRITER: writer }),
-    ...Object.fromEntries(
-      Object.entries(meta).map(([key, value]) => [`OCF_RESKEY_CRM_meta_${key}`, value]),
-    ),
-  };
-}
-
-/**
- * A shell function that sends the agent `$agent` a notification of type `$1` for operation `$2`.
- */
-const NOTIFY = "notify() { OCF_RESKEY_CRM_meta_notify_type=$1 " +
-  'OCF_RESKEY_CRM_meta_notify_operation=$2 "$agent" notify; }; ';
 
 /** The command that runs one operation of any OCF agent. */
 export function agentCommand(
@@ -115,24 +68,6 @@ export function agentCommand(
   return builtIn === null
     ? [agentPath(action, places), operation]
     : ["sh", "-c", builtIn.script, "sh", operation];
-}
-
-/** The command that makes a running follower the writer. */
-export function promoteCommand(action: OcfAction, places: AgentPlaces): readonly string[] {
-  if (findBuiltInAgent(action) !== null) return agentCommand(action, places, "promote");
-  const script = `agent=$1; ${NOTIFY}notify pre promote; "$agent" promote || exit; ` +
-    "notify post promote; exit 0";
-  return ["sh", "-c", script, "sh", agentPath(action, places)];
-}
-
-/** Returns the command that runs an agent's `notify` action once. */
-export function notifyCommand(
-  action: OcfAction,
-  places: AgentPlaces,
-  [type, operation]: readonly ["pre" | "post", string],
-): readonly string[] {
-  const script = `agent=$1; ${NOTIFY}notify "$2" "$3"`;
-  return ["sh", "-c", script, "sh", agentPath(action, places), type, operation];
 }
 
 /** Returns the path of the database server's PID file, determined the same way as in the agent. */
@@ -177,7 +112,7 @@ export function filesOf(action: OcfAction, engine: Engine): readonly string[] {
  * and, unless `$3` is empty, runs in the directory `$3`. These checks are needed because after a
  * reboot the id may belong to another process. The server is suspended first, so that it cannot
  * start another process for a client while its children are killed: a child could still confirm a
- * transaction. The agent's own stop operation is not used: it would take too long once a lease has
+ * transaction. An orderly shutdown would take too long once a lease has
  * expired.
  */
 const KILL = 'read -r pid _ 2>/dev/null <"$1" || exit 0; ' +

@@ -15,7 +15,7 @@ import { exclusiveMount } from "../systemd/boot.ts";
 import { needNoBootMount } from "../systemd/readiness.ts";
 import { isPromotable, misspelled, type OcfMetadata, parseMetadata } from "./metadata.ts";
 import { agentPath, healthOf, ocfEnvironment } from "./ocf.ts";
-import { engineOf, findBuiltInAgent } from "./promotable.ts";
+import { engineOf } from "./promotable.ts";
 
 const CALL_MS: Millis = 20_000;
 /** By convention, these parameters name a program or a file that must exist before the start. */
@@ -43,8 +43,8 @@ export function providedByAgent({ type, parameters }: OcfAction): readonly strin
 }
 
 export function inspectAgent(action: OcfAction, host: Inspection): void {
-  const engine = engineOf(action);
-  if (findBuiltInAgent(action) !== null) return;
+  // The daemon keeps a database's instance running, and records what that lacks.
+  if (engineOf(action) !== null) return;
   const { places } = host.ports.process;
   const path = agentPath(action, places);
   const name = `ocf:${action.provider}:${action.type}`;
@@ -54,8 +54,7 @@ export function inspectAgent(action: OcfAction, host: Inspection): void {
     return host.lacks({ cause: "agent-missing", what: `the agent ${name} is missing`, remedy });
   }
   needProgram(host, path, { path: places.path });
-  // The daemon keeps a database's instance running, and records what that lacks.
-  if (engine !== null || facts?.state !== "present" || !facts.isExecutable) return;
+  if (facts?.state !== "present" || !facts.isExecutable) return;
   if (facts.defect !== undefined) return;
   needDevice(action, host);
   // Installing or removing a package changes the directories of PATH.

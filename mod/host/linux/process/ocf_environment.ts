@@ -28,9 +28,7 @@ const NAMES = [
  * a message. The options `-n` and `-N` have different meanings in different programs, so the script
  * parses the options of each program separately.
  *
- * For promotable agents, whose instances pentad manages, the script also answers queries about the
- * writable instance, whose address it reads from the environment variable PENTAD_WRITER. As
- * `pacemakerd`, the script prints a Pacemaker version, because agents check the version before they
+ * As `pacemakerd`, the script prints a Pacemaker version, because agents check the version before they
  * ask `crm_node` for the name of this node.
  */
 const STAND_IN = `#!/bin/sh
@@ -38,17 +36,8 @@ const STAND_IN = `#!/bin/sh
 program=\${0##*/}
 store="\${0%/*}/attributes"
 refuse() { echo "$program: this host is run by pentad: $*" >&2; exit 1; }
-case $program$OCF_RESKEY_CRM_meta_promotable in
-pacemakerd*) echo "Pacemaker 2.1.5"; exit 0 ;;
-cibadmintrue) exit 0 ;;
-crm_montrue)
-  [ -z "$PENTAD_WRITER" ] || echo "<resource id=\\"$OCF_RESOURCE_INSTANCE\\" role=\\"Promoted\\"" \\
-    "active=\\"true\\" orphaned=\\"false\\" failed=\\"false\\"/>"
-  exit 0 ;;
-crm_resourcetrue)
-  case "$*" in *"--get-parameter notify"*) echo true; exit 0 ;; esac ;;
-esac
 case $program in
+pacemakerd) echo "Pacemaker 2.1.5"; exit 0 ;;
 crm_node)
   case $1 in
   -n|--name|-N*|--name-for-id*) echo "$PENTAD_NODE_NAME"; exit 0 ;;
@@ -82,8 +71,7 @@ case $what in
 update) printf '%s\\n' "$value" >"$store/.$name.$$" && mv "$store/.$name.$$" "$store/$name" ;;
 delete) rm -f "$store/$name" ;;
 query)
-  if [ -n "$PENTAD_WRITER" ] && [ "\${name%_REPL_INFO}" != "$name" ]; then value=$PENTAD_WRITER
-  elif [ -f "$store/$name" ]; then value=$(cat "$store/$name")
+  if [ -f "$store/$name" ]; then value=$(cat "$store/$name")
   elif [ -n "$default" ]; then value=$default
   else echo "Error performing operation: No such device or address" >&2; exit 105; fi
   if [ "$program" = attrd_updater ] && [ -z "$quiet" ]; then
