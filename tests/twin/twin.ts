@@ -124,9 +124,7 @@ export class Twin {
   async awaitWarnings(): Promise<void> {
     await poll(LIMITS_S.named, async () => {
       await this.#noteWarnings();
-      return this.#caveats.filter(({ action, since }) =>
-        !this.#named.has(action) && performance.now() < since + LIMITS_S.named * 1000
-      );
+      return this.#unnamed.filter(({ since }) => performance.now() < since + LIMITS_S.named * 1000);
     });
   }
 
@@ -209,6 +207,10 @@ export class Twin {
     return this.#observer.report([{ rule: "serves", service: this.service, text }]);
   }
 
+  get #unnamed(): OpenCaveat[] {
+    return this.#caveats.filter(({ action, isKept }) => !isKept && !this.#named.has(action));
+  }
+
   async #doToBoth(what: string, work: Work): Promise<boolean> {
     const [plain, pair] = await Promise.allSettled([work(this.#plain), work(this.pair)]);
     if (plain.status === "rejected") {
@@ -250,7 +252,7 @@ export class Twin {
   }
 
   async #noteWarnings(): Promise<void> {
-    const unnamed = this.#caveats.filter(({ action }) => !this.#named.has(action));
+    const unnamed = this.#unnamed;
     if (!this.pair.isProtected || unnamed.length === 0) return;
     const complaints = await this.#readComplaints();
     for (const { action, subject } of unnamed) {

@@ -19,6 +19,8 @@ export interface Caveat {
   readonly subject: RegExp;
   /** Makes both sides equal again, whether or not a move has lost the thing. */
   readonly remedy: Work;
+  /** pentad promises to keep it: the status may warn, but that excuses no difference. */
+  readonly isKept?: boolean;
   /** The standby cannot run without it, so the remedy follows as soon as the status asks. */
   readonly isUrgent?: boolean;
   /** One server forgets it in a restart, so the remedy comes before the next one. */

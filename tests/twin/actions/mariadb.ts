@@ -31,6 +31,7 @@ function useEngine(table: string, engine: string): Row {
     probes: [sees(`select sum(n) from ${table}`)],
     caveat: {
       subject: new RegExp(table),
+      isKept: engine !== "MEMORY",
       isVolatile: engine === "MEMORY",
       remedy: admin(`drop table ${table}; ${fill(table)}`),
     },
@@ -73,7 +74,11 @@ export const MARIADB: Readonly<Record<string, Row>> = {
     manual: "GRANT: Global Privileges",
     run: admin("grant all on *.* to deployer identified by 'secret'"),
     probes: [sees("select current_user", { user: "deployer" })],
-    caveat: { subject: /deployer/, remedy: admin("revoke read_only admin on *.* from deployer") },
+    caveat: {
+      subject: /deployer/,
+      isKept: true,
+      remedy: admin("revoke read_only admin on *.* from deployer"),
+    },
   },
   "secure-installation": {
     manual: "mariadb-secure-installation",
@@ -180,6 +185,7 @@ export const MARIADB: Readonly<Record<string, Row>> = {
     probes: [sees("select count(*) from information_schema.locales")],
     caveat: {
       subject: /locales/i,
+      isKept: true,
       remedy: inOrder(configure("plugins", "plugin_load_add = locales"), restart),
     },
   },

@@ -37,6 +37,7 @@ export const REDIS: Readonly<Record<string, Row>> = {
     probes: [sees("config get maxmemory-policy")],
     caveat: {
       subject: /maxmemory-policy/,
+      isKept: true,
       isVolatile: true,
       remedy: admin(`${POLICY}\nconfig rewrite`),
     },
@@ -88,7 +89,12 @@ export const REDIS: Readonly<Record<string, Row>> = {
     manual: "ACL: Create and edit user ACLs with the ACL SETUSER command",
     run: admin(WORKER),
     probes: [sees("llen jobs:mail", { user: "mailer", password: "secret" })],
-    caveat: { subject: /mailer/, isVolatile: true, remedy: admin(`${WORKER}\nconfig rewrite`) },
+    caveat: {
+      subject: /mailer/,
+      isKept: true,
+      isVolatile: true,
+      remedy: admin(`${WORKER}\nconfig rewrite`),
+    },
   },
   "delete-user": {
     manual: "ACL DELUSER",

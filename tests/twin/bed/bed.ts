@@ -8,7 +8,7 @@ import { systemdHostMissing } from "../../support/systemd_host.ts";
 import { FACTS, type Service, SERVICES } from "../services.ts";
 import { Client } from "./client.ts";
 import { provideDebianRoot } from "./debian_root.ts";
-import { Rack } from "./rack.ts";
+import { Rack } from "../../support/rack.ts";
 import { INSTALL_DRBD, SharedDisk } from "./shared_disk.ts";
 
 export const NODES = ["nodeA", "nodeB"] as const;

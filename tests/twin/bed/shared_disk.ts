@@ -1,6 +1,6 @@
 /** A loop device that both hosts share, in place of DRBD, which namespaces cannot have. @module */
 import { must } from "../../../scripts/lab/shell.ts";
-import type { Rack } from "./rack.ts";
+import type { Rack } from "../../support/rack.ts";
 
 export const DISK_MIB = 128;
 

@@ -1,7 +1,7 @@
 /** Hosts with systemd on one switch, each with a disk that outlives its boots. @module */
-import { must, until } from "../../../scripts/lab/shell.ts";
-import { Namespaces } from "../../support/namespaces.ts";
-import { OWN_DISK, type Ran, SystemdHost } from "../../support/systemd_host.ts";
+import { must, until } from "../../scripts/lab/shell.ts";
+import { Namespaces } from "./namespaces.ts";
+import { OWN_DISK, type Ran, SystemdHost } from "./systemd_host.ts";
 
 /** Only so that a command that hangs ends with a clear message. */
 const COMMAND_LIMIT_S = 900;
