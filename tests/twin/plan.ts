@@ -48,6 +48,22 @@ export function drawPlan(seed: number, count: number, services: readonly Service
   return steps;
 }
 
+/**
+ * Returns rounds, each of lanes that run side by side. Between two faults, each service has a lane
+ * for its actions, because most of an action's time is spent waiting.
+ */
+export function splitIntoRounds(steps: readonly Step[]): Step[][][] {
+  const rounds: Step[][] = [];
+  for (const step of steps) {
+    const last = rounds.at(-1);
+    if (step.kind === "action" && last?.[0]?.kind === "action") last.push(step);
+    else rounds.push([step]);
+  }
+  return rounds.map((round) => [
+    ...Map.groupBy(round, (step) => step.kind === "action" && step.action.service).values(),
+  ]);
+}
+
 export function formatStep(step: Step): string {
   if (step.kind === "action") return step.action.name;
   if (step.kind === "protect") return "protect";

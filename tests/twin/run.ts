@@ -6,7 +6,7 @@ import { NEEDS_RESTART } from "./actions/action.ts";
 import { Bed, COMMAND_LIMIT_S, findPeer, finishAll } from "./bed/bed.ts";
 import { type Fault, FAULTS } from "./faults.ts";
 import type { Violation } from "./oracle.ts";
-import { formatStep, type Step } from "./plan.ts";
+import { formatStep, splitIntoRounds, type Step } from "./plan.ts";
 import { FACTS, type Service } from "./services.ts";
 import { type Observer, Twin } from "./twin.ts";
 
@@ -34,7 +34,8 @@ export class Run implements Observer {
   readonly #found: string[] = [];
   #bed: Bed | null = null;
   #twins: Twin[] = [];
-  #step = "set-up";
+  /** The step that each service is in. */
+  readonly #titles = new Map<Service, string>();
   #lastChange = 0;
   #closing = Promise.resolve();
 
@@ -48,15 +49,16 @@ export class Run implements Observer {
     this.say(`--services ${services} --only ${steps.map(formatStep)}`);
     try {
       let bed = await this.#open();
-      for (const [at, step] of steps.entries()) {
+      for (const round of splitIntoRounds(steps)) {
         if (this.#working.length <= services.length / 2) {
           this.say("too many services are broken; a new bed");
           await this.#protect(bed = await this.#open());
         }
-        this.say(this.#step = `step ${at} ${formatStep(step)}`);
-        await this.#take(bed, step);
+        await finishAll(round.map(async (lane) => {
+          for (const step of lane) await this.#take(bed, step);
+        }));
       }
-      this.say(this.#step = "the end");
+      this.#announce("the end");
       await this.#awaitSpread();
       await this.#each(async (twin) => {
         await twin.expectQuiet();
@@ -82,7 +84,7 @@ export class Run implements Observer {
   async report(violations: readonly Violation[]): Promise<void> {
     if (violations.length === 0) return;
     for (const { rule, service, text } of violations) {
-      this.#found.push(`${this.#step}: ${service} breaks "${rule}": ${text}`);
+      this.#found.push(`${this.#titles.get(service)}: ${service} breaks "${rule}": ${text}`);
       this.say(`VIOLATION ${this.#found.at(-1)}`);
     }
     await this.#showEvidence();
@@ -103,6 +105,11 @@ export class Run implements Observer {
     return this.#twins.filter(({ isBroken }) => !isBroken);
   }
 
+  #announce(title: string, services = this.#options.services): void {
+    this.say(title);
+    for (const service of services) this.#titles.set(service, title);
+  }
+
   #each(work: (twin: Twin) => Promise<void>): Promise<void> {
     return finishAll(this.#working.map(work));
   }
@@ -118,6 +125,9 @@ export class Run implements Observer {
   }
 
   async #take(bed: Bed, step: Step): Promise<void> {
+    if (this.#found.length > 0 && !this.#options.keepsGoing) throw new Stop();
+    const title = `step ${this.#options.steps.indexOf(step)} ${formatStep(step)}`;
+    this.#announce(title, step.kind === "action" ? [step.action.service] : undefined);
     if (step.kind === "protect") return await this.#protect(bed);
     if (step.kind === "fault") return await this.#disturb(bed, FAULTS[step.fault], step.service);
     const twin = this.#working.find(({ service }) => service === step.action.service);
@@ -147,7 +157,7 @@ export class Run implements Observer {
       if (twin.service !== "nginx") twin.addCaveat(`${twin.service}'s old process`, NEEDS_RESTART);
     }
     for (const node of ["nodeB", "nodeA"] as const) {
-      this.say(this.#step = `upgrade of ${node}`);
+      this.#announce(`upgrade of ${node}`);
       const readVersion = async () =>
         (await bed.readStatus(findPeer(node)))?.nodes
           .find(({ name, state }) => name === node && state === "online")?.version;

@@ -44,7 +44,8 @@ export interface Action extends Row {
   readonly service: Service;
 }
 
-export const APT = "apt-get install -qqy --no-download --no-install-recommends -o Dpkg::Use-Pty=0";
+export const APT =
+  "flock -o /run/apt.lock apt-get install -qqy --no-download --no-install-recommends -o Dpkg::Use-Pty=0";
 
 export function admin(statements: string): Work {
   return (side) => side.admin(statements);

@@ -278,7 +278,7 @@ export const MARIADB: Readonly<Record<string, Row>> = {
     manual: "PURGE BINARY LOGS; Rotating Logs on Unix and Linux",
     run: inOrder(
       admin("flush logs; purge binary logs before now() + interval 1 day"),
-      everywhere("logrotate -f /etc/logrotate.d/mariadb"),
+      everywhere("logrotate -s /dev/null -f /etc/logrotate.d/mariadb"),
     ),
     probes: [sees("select @@read_only")],
   },

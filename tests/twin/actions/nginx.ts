@@ -105,7 +105,9 @@ export const NGINX: Readonly<Record<string, Row>> = {
   },
   "rotate-logs": {
     manual: "Controlling nginx: Rotating Log-files",
-    run: everywhere("echo >> /var/log/nginx/access.log; logrotate -f /etc/logrotate.d/nginx"),
+    run: everywhere(
+      "echo >> /var/log/nginx/access.log; logrotate -s /dev/null -f /etc/logrotate.d/nginx",
+    ),
     probes: [prints("readlink /proc/$(pgrep -ox nginx)/fd/* | grep access.log")],
   },
   "upgrade-on-the-fly": {

@@ -228,7 +228,7 @@ export const POSTGRESQL: Readonly<Record<string, Row>> = {
   },
   "rotate-logs": {
     manual: "Routine Database Maintenance Tasks: Log File Maintenance",
-    run: everywhere("logrotate -f /etc/logrotate.d/postgresql-common"),
+    run: everywhere("logrotate -s /dev/null -f /etc/logrotate.d/postgresql-common"),
     probes: [prints("pg_lsclusters -h | cut -d ' ' -f 1-4")],
   },
   "unlogged-table": {
