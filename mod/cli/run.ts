@@ -24,6 +24,9 @@ export async function run(
     // pentad starts its helper processes with these command lines; users never type them.
     if (argv[0] === "disk-worker") return codeOf(await wiring.diskWorker(argv.slice(1)));
     if (argv[0] === "keeper") return codeOf(await wiring.keeper(argv.slice(1)));
+    if (argv[0] === "data-worker") {
+      return await (await import("../host/linux/data/data_worker.ts")).runDataWorker(argv.slice(1));
+    }
     if (argv[0] === "simulator") {
       cli.globals = { socket: argv[1] };
       return await (await import("./simulate/simulator.ts")).runSimulator(cli);

@@ -1,0 +1,47 @@
+/**
+ * Identifies a file with statx(2). Unlike the runtime's stat, this keeps all bits of the inode
+ * number, and does not ask a file server, which may be dead.
+ *
+ * @module
+ */
+import { cString, openLibc } from "./libc.ts";
+
+const AT_FDCWD = -100;
+const AT_NO_AUTOMOUNT = 0x800;
+const AT_STATX_DONT_SYNC = 0x4000;
+const STATX_TYPE_AND_INO = 0x101;
+/** `struct statx` has the same layout on all architectures. */
+const STATX_BYTES = 256;
+const OFFSETS = { mode: 28, inode: 32, major: 136, minor: 140 } as const;
+const [S_IFMT, S_IFDIR, S_IFREG] = [0o170000, 0o040000, 0o100000];
+
+const SYMBOLS = {
+  // int statx(int dirfd, const char *path, int flags, unsigned int mask, struct statx *buf);
+  statx: { parameters: ["i32", "buffer", "i32", "u32", "buffer"], result: "i32" },
+} as const satisfies Deno.ForeignLibraryInterface;
+
+export interface Inode {
+  /** `DEVICE:INODE`, as find(1) prints `%D:%i`. */
+  readonly id: string;
+  readonly type: "directory" | "file" | "other";
+}
+
+const bytes = new Uint8Array(STATX_BYTES);
+const view = new DataView(bytes.buffer);
+let library: Deno.DynamicLibrary<typeof SYMBOLS>["symbols"] | null = null;
+
+/** Follows links, also those in /proc. Returns null if the file is gone or out of reach. */
+export function identifyFile(path: string): Inode | null {
+  const flags = AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
+  const { statx } = library ??= openLibc(SYMBOLS);
+  if (statx(AT_FDCWD, cString(path), flags, STATX_TYPE_AND_INO, bytes) !== 0) return null;
+  const major = BigInt(view.getUint32(OFFSETS.major, true));
+  const minor = BigInt(view.getUint32(OFFSETS.minor, true));
+  // makedev(3), for the 12 bits that the kernel's major numbers have.
+  const device = (minor & 0xffn) | (major << 8n) | ((minor & ~0xffn) << 12n);
+  const format = view.getUint16(OFFSETS.mode, true) & S_IFMT;
+  return {
+    id: `${device}:${view.getBigUint64(OFFSETS.inode, true)}`,
+    type: format === S_IFDIR ? "directory" : format === S_IFREG ? "file" : "other",
+  };
+}

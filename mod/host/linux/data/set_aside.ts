@@ -1,0 +1,114 @@
+/**
+ * Sets a user's data aside, and puts it back. Nothing here deletes a file, and a second run finishes
+ * an interrupted one.
+ *
+ * @module
+ */
+import { type DataUser, describeUser, isInTheWay } from "../../../base/shell/data_worker.ts";
+import { firstOf } from "../../../base/text/first_of.ts";
+import { folderOf, isThere } from "../fs/files.ts";
+import { mountAt, readMounts } from "../fuse/mountinfo.ts";
+import { outputOf } from "../system/command.ts";
+import { mustFitInto } from "./room.ts";
+import { findUsers } from "./users.ts";
+
+const NAMED_MAX = 3;
+/** Without Debian's flag, an upgrade of MariaDB takes the directory for one of MySQL. */
+const STAYING = ["lost+found", "debian-*.flag"];
+
+export class StillMountedError extends Error {}
+
+/** Throws if one of the paths has a user for which `isObstacle` is true. */
+export async function mustBeUnused(
+  paths: readonly string[],
+  isObstacle: (user: DataUser) => boolean,
+): Promise<void> {
+  const users = (await findUsers(paths, { isObstacle })).filter(isObstacle);
+  if (users.length === 0) return;
+  throw new Error(`${firstOf(users.map(describeUser), NAMED_MAX, "; ")}; stop that first`);
+}
+
+interface Move {
+  readonly paths: readonly string[];
+  /** The directory that gets them. */
+  readonly folder: string;
+  /** The new path, if a single one changes its name. */
+  readonly newPath?: string;
+  /** True if a service is down until this is done, so that nobody may hold it up. */
+  readonly isUrgent: boolean;
+}
+
+async function moveData({ paths, folder, newPath, isUrgent }: Move): Promise<void> {
+  // Whoever comes by way of a directory above sees a rename like any other change.
+  if (!isUrgent) {
+    await mustBeUnused(paths, (user) => isInTheWay(user) && user.usage !== "mounts-parent");
+  }
+  await mustFitInto(folder, paths);
+  Deno.mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const words = newPath === undefined
+    ? ["-t", folder, "--", ...paths]
+    : ["-T", "--", ...paths, newPath];
+  await run("mv", "--backup=numbered", ...words);
+  await run("sync", "-f", "--", folder, ...new Set(paths.map(folderOf)));
+}
+
+/** Renames a file or directory that nobody uses. If `kept` exists, an earlier run has done that. */
+export async function setAside(path: string, kept: string): Promise<void> {
+  if (isThere(kept)) await run("sync", "-f", "--", folderOf(kept));
+  else await moveData({ paths: [path], folder: folderOf(kept), newPath: kept, isUrgent: false });
+}
+
+/** Renames a file or directory that is in the way of a service's start. */
+export function displace(path: string, newPath: string): Promise<void> {
+  return moveData({ paths: [path], folder: folderOf(newPath), newPath, isUrgent: true });
+}
+
+/** Renames `source`, if it exists, to `path`. What is there becomes `kept`, unless it is empty. */
+export async function putInPlace(source: string, path: string, kept: string): Promise<void> {
+  if (!isThere(source)) return void await run("sync", "-f", "--", folderOf(path));
+  if (mountAt(readMounts(), path) !== null) throw new StillMountedError(`${path} is still mounted`);
+  if (isThere(path) && (await outputOf(["rmdir", "--", path])).code !== 0) {
+    await displace(path, kept);
+  }
+  await displace(source, path);
+}
+
+/**
+ * Moves the entries of a database's directory that pass the `tests` of find(1) into `folder`, which
+ * exists afterwards only if it holds something. The directory may be a mount point, so it stays.
+ */
+export async function setEntriesAside(
+  directory: string,
+  folder: string,
+  tests: readonly string[],
+): Promise<void> {
+  if (!isThere(`${directory}/`)) return;
+  const real = Deno.realPathSync(directory);
+  const others = STAYING.flatMap((name) => ["!", "-name", name]);
+  const found = await run(
+    "find",
+    real,
+    "-mindepth",
+    "1",
+    "-maxdepth",
+    "1",
+    ...others,
+    ...tests,
+    "-print0",
+  );
+  // No server starts without `mysql`. `PG_VERSION` tells a second run that something is left.
+  const rank = (path: string) =>
+    path.endsWith("/mysql") ? -1 : path.endsWith("/PG_VERSION") ? 1 : 0;
+  const paths = found.split("\0").filter((path) => path !== "" && path !== folder)
+    .sort((a, b) => rank(a) - rank(b));
+  if (paths.length > 0) await moveData({ paths, folder, isUrgent: false });
+  if (!isThere(folder)) return;
+  await run("chown", "--no-dereference", `--reference=${real}`, "--", folder);
+  await outputOf(["rmdir", "--", folder]);
+}
+
+async function run(...command: readonly string[]): Promise<string> {
+  const { code, out, err } = await outputOf(command);
+  if (code === 0) return out;
+  throw new Error(err.trim().split("\n")[0] || `${command[0]} exited with ${code}`);
+}
