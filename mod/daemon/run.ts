@@ -11,6 +11,7 @@ import { isProblemCode, ProblemError, PROBLEMS } from "../base/problem/problem.t
 import { formatMillis } from "../base/time.ts";
 import { SAMPLE_MS } from "../base/timing.ts";
 import type { Settings } from "../base/settings.ts";
+import { useSelfCommand } from "../host/linux/data/worker_command.ts";
 import { Journal, JOURNAL_SOCKET, type JournalFields } from "../host/linux/system/journal.ts";
 import { ServiceNotifier } from "../host/linux/system/systemd.ts";
 import type { EventLine, Overview } from "../node/mod.ts";
@@ -73,6 +74,7 @@ export async function runDaemon(
   const protection = new LoadProtection();
   useCipher(hostCipher() ?? RUNTIME_CIPHER);
   useCrc32(hostCrc32());
+  useSelfCommand(selfCommand);
   const release = memoryReleaser();
   withoutLease(() => makeStateDirectory(settings.state));
   withoutLease(() => makeRunDirectory(settings.run));

@@ -107,6 +107,8 @@ export interface AgentPlaces {
    * PATH for the programs that agents run. It begins with pentad's replacements for cluster tools.
    */
   readonly path: string;
+  /** The variables with which a script finds the data worker. */
+  readonly worker?: Readonly<Record<string, string>>;
 }
 
 /**

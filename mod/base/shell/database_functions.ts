@@ -30,24 +30,6 @@ has_data() {
 } as const;
 
 /**
- * `move_data FROM TO [TEST...]` moves the entries of a data directory that pass the tests of find(1).
- * The directory itself may be a mount point, so it stays. So does Debian's flag, without which an
- * upgrade of MariaDB takes the data for that of MySQL. `mysql` goes first, because a directory
- * without it is never started. A second run finishes an interrupted one.
- */
-export const MOVE_DATA = `
-move_data() (
-  from=$1 to=$2; shift 2
-  [ -d "$from" ] || exit 0
-  mkdir -p -m 700 "$to"; chown --reference="$from" "$to"
-  [ ! -d "$from/mysql" ] || mv --backup=numbered -t "$to" "$from/mysql"
-  find "$from/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name 'debian-*.flag' "$@" \\
-    -exec mv --backup=numbered -t "$to" {} +
-  sync -f "$to" "$from"
-  rmdir --ignore-fail-on-non-empty "$to"
-)`;
-
-/**
  * `end_server PID_FILE NAME SIGNAL` shuts a server down in order, and waits for its exit. It needs
  * no password, unlike the servers' own commands.
  */

@@ -5,7 +5,8 @@
  * @module
  */
 import type { DatabaseNeed } from "../../api/node/membership_node.ts";
-import { END_SERVER, HAS_DATA, MOVE_DATA } from "../../base/shell/database_functions.ts";
+import { DATA_WORKER } from "../../base/shell/data_worker.ts";
+import { END_SERVER, HAS_DATA } from "../../base/shell/database_functions.ts";
 import { script } from "./host_script.ts";
 
 export interface DatabaseScripts {
@@ -14,7 +15,7 @@ export interface DatabaseScripts {
   readonly setUp: {
     /** For the survivor: prints the configuration as a tar archive. */
     readonly pack: string;
-    /** For the new host: stops the server, and reads that archive. */
+    /** For the new host: stops the server, and reads that archive. Needs the data worker. */
     readonly unpack: string;
   };
 }
@@ -44,13 +45,16 @@ const POSTGRESQL_STOP = `
 control() { runuser -u "$user" -- "$bin/pg_ctl" -D "$data" -s "$@"; }
 ! control status >/dev/null 2>&1 || control -w -m fast stop`;
 
-/** The directory may be a mount point. PG_VERSION goes last, so that a second run finishes the move. */
+const SET_ASIDE = `${DATA_WORKER}
+data_worker set-entries-aside "$data" "\${data%/}.before-pentad.$(date -u +%FT%H%M%SZ)"`;
+
+/** As on the hosts that `protect` has set up, which is what a shared configuration shows. */
+const MASK = `
+[ -z "$unit" ] || [ ! -d /run/systemd/system ] ||
+  { systemctl -q disable --now "$unit"; systemctl -q mask "$unit"; } >&2`;
+
 const POSTGRESQL_CLEAR = `
-if [ -e "$data/PG_VERSION" ]; then
-  aside=$(mktemp -d "\${data%/}.before-pentad.XXXX")
-  find "$data/" -mindepth 1 -maxdepth 1 ! -name PG_VERSION ! -name lost+found -exec mv -t "$aside" {} +
-  mv "$data/PG_VERSION" "$aside/"
-fi
+if [ -e "$data/PG_VERSION" ]; then ${SET_ASIDE}; fi
 install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"`;
 
 const REDIS_CHECK = `${HAS_DATA.redis}
@@ -84,8 +88,12 @@ const MARIADB_STOP = `${END_SERVER}
   systemctl disable --now mariadb >&2
 end_server "$pid" mariadbd TERM`;
 
-const MARIADB_CLEAR = `${MOVE_DATA}
-move_data "$data" "\${data%/}.before-pentad.$(date -u +%FT%H%M%SZ)"`;
+/** Returns the package's unit for a database that `protect` has made; otherwise an empty text. */
+function findUnit({ shared_config: folder = "" }: DatabaseNeed["parameters"]): string {
+  const [, version, cluster] = /^\/etc\/postgresql\/([^/]+)\/([^/]+)$/.exec(folder) ?? [];
+  if (version !== undefined) return `postgresql@${version}-${cluster}`;
+  return folder === "/etc/mysql" ? "mariadb" : folder === "/etc/redis" ? "redis-server" : "";
+}
 
 export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseScripts {
   switch (engine) {
@@ -101,12 +109,12 @@ export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseS
 function mariadbScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { datadir: data = "/var/lib/mysql", config = "/etc/mysql/my.cnf" } = parameters;
   const { pid = "/var/run/mysqld/mysqld.pid" } = parameters;
-  const values = { data, config, pid };
+  const values = { data, config, pid, unit: findUnit(parameters) };
   return {
     check: script(values, MARIADB_CHECK),
     setUp: {
       pack: script(values, MARIADB_FILES, PACK),
-      unpack: script(values, MARIADB_CHECK, MARIADB_STOP, MARIADB_CHECK, MARIADB_CLEAR, UNPACK),
+      unpack: script(values, MARIADB_CHECK, MARIADB_STOP, MARIADB_CHECK, MASK, SET_ASIDE, UNPACK),
     },
   };
 }
@@ -114,7 +122,7 @@ function mariadbScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts
 function postgresqlScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { system_user: user = "", bindir: bin = "", pgdata: home = "" } = parameters;
   const { datadir: data = home, start_opts: options = "" } = parameters;
-  const values = { user, bin, home, data, options };
+  const values = { user, bin, home, data, options, unit: findUnit(parameters) };
   return {
     check: script(values, POSTGRESQL_CHECK),
     setUp: {
@@ -125,6 +133,7 @@ function postgresqlScripts(parameters: DatabaseNeed["parameters"]): DatabaseScri
         POSTGRESQL_CHECK,
         POSTGRESQL_STOP,
         POSTGRESQL_CHECK,
+        MASK,
         POSTGRESQL_CLEAR,
         UNPACK,
       ),
@@ -135,12 +144,12 @@ function postgresqlScripts(parameters: DatabaseNeed["parameters"]): DatabaseScri
 function redisScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { bin = "/usr/bin/redis-server", client_bin: client = "/usr/bin/redis-cli" } = parameters;
   const { config = "/etc/redis/redis.conf", port = "6379" } = parameters;
-  const values = { bin, client, config, port };
+  const values = { bin, client, config, port, unit: findUnit(parameters) };
   return {
     check: script(values, REDIS_CHECK),
     setUp: {
       pack: script({ files: parameters.shared_config || config }, 'set -- "$files"', PACK),
-      unpack: script(values, REDIS_CHECK, REDIS_STOP, UNPACK),
+      unpack: script(values, REDIS_CHECK, REDIS_STOP, MASK, UNPACK),
     },
   };
 }

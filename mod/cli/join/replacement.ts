@@ -7,6 +7,7 @@
 import type { DatabaseNeed, HostNeed } from "../../api/node/membership_node.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
+import { workerVariables } from "../../base/shell/data_worker.ts";
 import { isThere } from "../../explain/mod.ts";
 import type { ProgramResult } from "../../host/linux/net/ssh.ts";
 import { commandOf } from "../../host/linux/system/command.ts";
@@ -17,7 +18,7 @@ import { isProblem } from "../client/config_change.ts";
 import { databaseScripts } from "./database_scripts.ts";
 import { deployFault, runThere } from "./far_program.ts";
 import { checkScript, titleOf } from "./host_checks.ts";
-import { REFUSED } from "./host_script.ts";
+import { REFUSED, script } from "./host_script.ts";
 import type { JoinWork } from "./work.ts";
 
 const LOOK_MS = 500;
@@ -103,7 +104,8 @@ export class Replacement {
     for (const need of this.#needs.filter((each) => each.kind === "database")) {
       const { setUp } = databaseScripts(need);
       const archive = await this.#configurationOf(need, here.node);
-      const refusal = await this.#runThere(need, setUp.unpack, archive);
+      const unpack = script(workerVariables(this.#work.order.remotePentad), setUp.unpack);
+      const refusal = await this.#runThere(need, unpack, archive);
       if (refusal !== null) throw new ProblemError("join.unfit-host", refusal);
       done.push(need.name);
     }

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { MOVE_DATA } from "../../base/shell/database_functions.ts";
+import { DATA_WORKER, NO_ROOM } from "../../base/shell/data_worker.ts";
 import { runScript } from "./script.ts";
 
 const PLACES = `data=$(readlink -f "$1"); aside=$data.before-pentad; shift`;
@@ -13,21 +13,22 @@ const PLACES = `data=$(readlink -f "$1"); aside=$data.before-pentad; shift`;
  * The new copy is taken to be a quarter larger than the old. A link leads to data on another disk,
  * such as a tablespace, which would be left behind.
  */
-const RESERVE = `${PLACES}
+const RESERVE = `${DATA_WORKER}
+${PLACES}
 [ -z "$(find "$data" -maxdepth 2 -type l ! -name '*.conf')" ] || exit 0
-size=$(du -sk "$data" 2>/dev/null | cut -f 1)
+size=$(du -s -B1 "$data" 2>/dev/null | cut -f 1)
 for place in "$data" "$(dirname "$data")"; do
-  [ "$(df -k --output=avail "$place" | tail -n 1)" -gt $((size + size / 4)) ] || exit 0
+  data_worker check-room "$place" $((size + size / 4)) "a new copy" || exit $(($? != ${NO_ROOM}))
 done
 mkdir -p -m 700 "$aside.new"; sync "$(dirname "$data")"
 echo reserved`;
 
 /** Takes the lock on the data, because a script of an earlier daemon may still be running. */
-const MOVE = `${MOVE_DATA}
+const MOVE = `${DATA_WORKER}
 ${PLACES}
 [ -d "$aside.new" ] || exit 0
 exec 9<"$data"; flock 9
-move_data "$data" "$aside.new" "$@"
+data_worker set-entries-aside "$data" "$aside.new" "$@"
 [ -d "$aside.new" ] || exit 0
 kept=$aside.$(date -u +%FT%H%M%SZ)
 mv -T "$aside.new" "$kept"; sync "$(dirname "$data")"

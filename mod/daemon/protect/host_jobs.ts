@@ -1,5 +1,6 @@
 /** Runs the scripts of `protect` and `unprotect` on this host. @module */
 import { messageOf } from "../../base/problem/message_of.ts";
+import { workerEnvironment } from "../../host/linux/data/worker_command.ts";
 import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
 import { startTied } from "../../host/linux/process/tied_command.ts";
 import { resultOf } from "../../host/linux/system/command.ts";
@@ -17,7 +18,7 @@ const TAIL_CHARACTERS = 4096;
 
 /** Runs a script that changes nothing. */
 export async function lookAtHost({ script, args, env }: Script): Promise<ScriptResult> {
-  const bounds = { limitMs: LOOK_MS, bytesMax: LOOK_BYTES_MAX, env: { ...ENVIRONMENT, ...env } };
+  const bounds = { limitMs: LOOK_MS, bytesMax: LOOK_BYTES_MAX, env: extendEnvironment(env) };
   return await resultOf(["sh", "-c", `${AS_ORDINARY}; set -eu\n${script}`, "sh", ...args], bounds)
     .catch((error) => ({ code: 1, out: "", err: messageOf(error) }));
 }
@@ -58,7 +59,7 @@ class RunningJob {
   constructor({ name, script, args, env }: Job) {
     this.name = name;
     this.#child = startTied(["sh", "-euc", script, "sh", ...args], {
-      env: { ...ENVIRONMENT, ...env },
+      env: extendEnvironment(env),
       stderr: "piped",
     });
     this.#ended = this.#watch();
@@ -101,6 +102,10 @@ class RunningJob {
       this.#tails[which] = text.slice(-TAIL_CHARACTERS);
     }
   }
+}
+
+function extendEnvironment(own: Script["env"]): Record<string, string> {
+  return { ...ENVIRONMENT, ...workerEnvironment(), ...own };
 }
 
 async function within<Value>(ms: number, promise: Promise<Value>): Promise<Value | null> {

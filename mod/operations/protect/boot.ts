@@ -2,16 +2,35 @@
 import type { Plan, UnitFacts } from "./plan.ts";
 import { hostTask, type Task } from "./task.ts";
 
-/** `sync` makes the links durable: after a power cut, the unit must not start next to pentad's. */
+/**
+ * `disable` would also remove the link by which systemd knows a unit whose file is elsewhere. Such a
+ * unit only loses the links that start it, and its aliases, with which it would count as enabled.
+ * `sync` makes that durable: after a power cut, the unit must not start next to pentad's.
+ */
 const LEAVE = `[ $# -gt 0 ] || exit 0
-systemctl --quiet disable -- "$@"
+cd /etc/systemd/system
+for unit; do
+  if [ -L "$unit" ] || [ -L "\${unit%@*}@.\${unit##*.}" ]; then
+    for link in * *.wants/* *.requires/* *.upholds/*; do
+      [ -L "$link" ] && [ "$link" != "$unit" ] || continue
+      if [ "\${link#*/}" = "$unit" ] || [ "$link" -ef "$unit" ]; then rm -- "$link"; fi
+    done
+  else systemctl --quiet --no-reload disable -- "$unit"; fi
+done
+systemctl daemon-reload
 sync -f /etc/systemd
 systemctl stop -- "$@"`;
 
-/** Takes pairs of a command and a unit. The journal says more about a failure than systemctl. */
+/** Takes pairs of a command and a unit. A failure is explained by what the unit has said since. */
 const ENTER = `while [ $# -gt 0 ]; do
   if [ "$1" = start ]; then systemctl reset-failed -- "$2" 2> /dev/null || :; fi
-  systemctl --quiet "$1" -- "$2" || { journalctl -q -n 3 -o cat -u "$2" >&2; exit 1; }
+  since=$(date +@%s.%6N)
+  said=$(systemctl "$1" -- "$2" 2>&1) || {
+    printf '%s\\n' "$said" | head -n 1
+    journalctl --sync || :
+    journalctl -q -o cat --since "$since" "_SYSTEMD_UNIT=$2" | tail -n 2
+    exit 1
+  } >&2
   shift 2
 done
 sync -f /etc/systemd`;

@@ -33,10 +33,15 @@ const HOST_OWN = [
 /** Prints the real path, or nothing if that is not a directory. */
 const RESOLVE = `[ ! -d "$1" ] || realpath -- "$1"`;
 
-/** Prints the bytes and the number of files, and then each owner, as in `user 33`. */
-const MEASURE = String.raw`find "$1" -xdev -ignore_readdir_race -printf '%y %n %b %U %G\n' | awk '
-  { bytes += 512 * $3 / ($1 == "d" || $2 < 1 ? 1 : $2); owners["user " $4]; owners["group " $5] }
-  END { printf "%.0f %.0f\n", bytes, NR; for (owner in owners) print owner }'`;
+/**
+ * Prints the bytes, the number of files and the bytes of the files that were written in the last ten
+ * minutes; and then each owner, as in `user 33`.
+ */
+const MEASURE = String.raw`find -H "$1" -xdev -ignore_readdir_race -printf '%y %n %b %U %G %T@\n' |
+  awk -v now="$(date +%s)" '
+  { size = 512 * $3 / ($1 == "d" || $2 < 1 ? 1 : $2); bytes += size; owners["user " $4]; owners["group " $5] }
+  $1 == "f" && now - $6 < 600 { busy += size }
+  END { printf "%.0f %.0f %.0f\n", bytes, NR, busy; for (owner in owners) print owner }'`;
 
 /** Prints what is in the way of a mount at "$1", with the original at "$2". */
 const STATE = String
@@ -68,7 +73,7 @@ export function* resolveDirectories(given: readonly Directory[]): Asking<readonl
   throw cannotProtect(`a service can have at most ${DIRECTORIES_MAX} directories`);
 }
 
-function mustBeMountable(path: string): void {
+export function mustBeMountable(path: string): void {
   const own = HOST_OWN.find((folder) => isWithin(folder, path) || isWithin(path, folder));
   if (own !== undefined || path === "/tmp") {
     throw cannotProtect(
@@ -119,22 +124,33 @@ export interface Measured {
   readonly owners: readonly string[];
 }
 
+export function* measureTree(
+  path: string,
+): Asking<{ readonly sums: Required<Omit<DiskPlan, "size">>; readonly owners: readonly string[] }> {
+  const [first = "", ...owners] = yield* lookForLines(MEASURE, path);
+  const [bytes = 0, files = 0, busyBytes = 0] = first.split(" ").map(Number);
+  return { sums: { bytes, files, busyBytes }, owners };
+}
+
 /** Reads through all directories. Throws if they would not fit on a disk of the size `asked`. */
 export function* measure(service: Service, asked: string | undefined): Asking<Measured> {
   if (service.directories.length === 0) return { disk: null, owners: [] };
   const owners = new Set<string>();
   let [bytes, files] = [service.extraBytes ?? 0, service.extraFiles ?? 0];
+  let busyBytes = service.extraBusyBytes ?? 0;
   for (const { path, hasForeignOwners } of service.directories) {
-    const [sums = "", ...found] = yield* lookForLines(MEASURE, path);
-    const [itsBytes = 0, itsFiles = 0] = sums.split(" ").map(Number);
-    bytes += itsBytes;
-    files += itsFiles;
+    const { sums, owners: found } = yield* measureTree(path);
+    bytes += sums.bytes;
+    files += sums.files;
+    busyBytes += sums.busyBytes;
     if (!hasForeignOwners) found.forEach((owner) => owners.add(owner));
   }
   const usual = Math.ceil(2 * Math.max(1, bytes, files * BYTES_PER_INODE) / GIB) * GIB;
   const size = asked === undefined ? usual : parseSize(asked);
   if (size === null) throw cannotProtect(`"${asked}" is not a valid size (for example, 100G)`);
-  if (size * USABLE >= bytes) return { disk: { size, bytes, files }, owners: [...owners] };
+  if (size * USABLE >= bytes) {
+    return { disk: { size, bytes, files, busyBytes }, owners: [...owners] };
+  }
   throw cannotProtect(
     `${formatBytes(bytes)} of files do not fit on a disk of ${formatBytes(size)}; ` +
       `without --size, it gets ${formatBytes(usual)}`,

@@ -1,6 +1,6 @@
 /** The first step of `protect`: the hosts, the recipe, and what the service consists of. Pure. @module */
 import { FIRST_RELEASE } from "../../base/build/build.ts";
-import { isHostAddress, parseIp } from "../../base/ip.ts";
+import { isHostAddress, parseIp, sameNetwork } from "../../base/ip.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
@@ -12,6 +12,7 @@ import type { Plan, ProtectRequest } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeFor } from "./recipes.ts";
 import { type Needs, needsOf } from "./survey.ts";
+import { look } from "./task.ts";
 
 /** Returns a plan without hosts. `others` are the plans of the protected services. */
 export function* firstLook(
@@ -20,11 +21,11 @@ export function* firstLook(
   cluster: Cluster,
 ): Asking<{ readonly plan: Plan; readonly needs: Needs }> {
   const source = cluster.status.node?.name ?? "";
-  const { address = null } = request;
-  if (address !== null) checkAddress(address);
+  if (request.address !== undefined) checkAddress(request.address);
   const standby = standbyOf(request, source, cluster);
   mustBeArmed(cluster);
   mustAllTakePart(cluster);
+  const address = request.address === undefined ? null : yield* addPrefix(request.address);
   const recipe = recipeFor(request.service);
   const found = yield* recipe.inspect(request, cluster);
   if (others.some(({ service }) => service.name === found.name)) {
@@ -49,6 +50,18 @@ function checkAddress(address: string): void {
   throw usage(`"${address}" is not a valid address (for example, 192.0.2.10/24)`);
 }
 
+/** Takes a missing prefix from this host's subnet. Without such a subnet, the survey refuses. */
+function* addPrefix(address: string): Asking<string> {
+  const bytes = parseIp(address);
+  if (bytes === null) return address;
+  const shown = yield* look("ip -oneline address || :");
+  const prefixes = [...shown.matchAll(/ inet6? (\S+)\/(\d+)/g)].flatMap(([, own = "", bits]) => {
+    const [ownBytes, prefix] = [parseIp(own), Number(bits)];
+    return ownBytes !== null && prefix > 0 && sameNetwork(ownBytes, bytes, prefix) ? [prefix] : [];
+  });
+  return prefixes.length === 0 ? address : `${address}/${Math.max(...prefixes)}`;
+}
+
 function standbyOf({ standby }: ProtectRequest, source: string, cluster: Cluster): string {
   const members = membersOf(cluster);
   const others = members.filter((name) => name !== source);
@@ -69,6 +82,11 @@ function standbyOf({ standby }: ProtectRequest, source: string, cluster: Cluster
 function mustAllTakePart({ status }: Cluster): void {
   for (const { name, state, version, self } of status.nodes) {
     if (!isThere(state)) throw cannotProtect(`${name} is ${state}, and every node must be online`);
+    if (self && state === "maintenance") {
+      throw cannotProtect(
+        `${name} is in maintenance, so the service could not start there; end that first`,
+      );
+    }
     if (self || (version !== undefined && version.split("+")[0] !== FIRST_RELEASE.version)) {
       continue;
     }

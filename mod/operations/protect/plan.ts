@@ -42,6 +42,9 @@ export interface Service<Details = unknown> {
   /** Room on the disk for what the recipe itself stores there. */
   readonly extraBytes?: number;
   readonly extraFiles?: number;
+  readonly extraBusyBytes?: number;
+  /** Lines of the plan about what the preflight has found. */
+  readonly notes?: readonly string[];
   readonly details: Details;
 }
 
@@ -66,6 +69,8 @@ export interface DiskPlan {
   /** What the directories held when they were inspected. */
   readonly bytes: number;
   readonly files: number;
+  /** The size of the files that the service keeps changing, which are copied in the pause. */
+  readonly busyBytes?: number;
 }
 
 export interface Plan<Details = unknown> {

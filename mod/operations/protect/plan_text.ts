@@ -8,8 +8,10 @@ import { originalOf, type Plan } from "./plan.ts";
 
 /** For the manager's rounds and the commits between the stop and the start. */
 const BASE_PAUSE_S = 3;
-/** The last copy looks at every file twice. */
-const FILES_PER_S = 20_000;
+/** The last copy looks at every file several times. */
+const FILES_PER_S = 15_000;
+/** A changed file is copied whole, at about half of what a gigabit link carries. */
+const BYTES_PER_S = 50e6;
 
 export function outcomeSchema() {
   return z.strictObject({
@@ -30,7 +32,7 @@ export type Outcome = z.infer<ReturnType<typeof outcomeSchema>>;
 export function outcomeOf(plan: Plan, lines: readonly string[], standby: string | null): Outcome {
   const { service, source, address, disk } = plan;
   const pauseS = BASE_PAUSE_S + plan.service.directories.length +
-    Math.round((disk?.files ?? 0) / FILES_PER_S);
+    Math.round((disk?.files ?? 0) / FILES_PER_S + (disk?.busyBytes ?? 0) / BYTES_PER_S);
   const pause = `the service pauses for about ${pauseS} s, plus the time that it needs to stop ` +
     "and start";
   const essence = [service.resource, service.units, service.directories, address, source, standby];
@@ -39,7 +41,7 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     resource: service.resource,
     node: source,
     standby,
-    plan: [...lines, pause],
+    plan: [...lines, ...service.notes ?? [], pause],
     plan_id: toHex(sha256(encodeText(JSON.stringify(essence)))).slice(0, 16),
     pause_s: pauseS,
   };

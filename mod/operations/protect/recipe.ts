@@ -4,6 +4,7 @@ import type { Asking } from "../calls.ts";
 import type { Cluster } from "../operation.ts";
 import type { Lack } from "./host_calls.ts";
 import type { Plan, ProtectRequest, Service } from "./plan.ts";
+import type { Preflight } from "./preflight.ts";
 import type { Task } from "./task.ts";
 
 const NAME_MAX = 32;
@@ -22,6 +23,8 @@ export interface Recipe<Details> {
   protect(plan: Plan<Details>): readonly Task[];
   /** The node that keeps the service, if that is not simply the one that runs it. */
   keeperOf?(plan: Plan<Details>, cluster: Cluster): string | null;
+  /** Runs on the node that keeps the service, for the plan of `unprotect`. Changes nothing. */
+  inspectWayBack(plan: Plan<Details>): Asking<Preflight>;
   /** In this plan, `source` is the node that keeps the service. */
   unprotect(plan: Plan<Details>): readonly Task[];
 }

@@ -6,6 +6,7 @@ import { ask, type Asking } from "../calls.ts";
 import { placeOf } from "../disks/new_disk.ts";
 import { inspectDirectory } from "./directories.ts";
 import type { Lack } from "./host_calls.ts";
+import { judgeUsers, listUsers } from "./other_users.ts";
 import { type HostFacts, type Plan, type UnitFacts } from "./plan.ts";
 import { lookForLines } from "./task.ts";
 
@@ -76,6 +77,15 @@ export function* survey(
     // An earlier mount leaves an empty directory on the standby, which is not worth keeping.
     if (found.exists && (node === plan.source || !found.isEmpty)) directories.push(directory.path);
     lacks.push(...found.lacks);
+  }
+  // The recipe has looked at the source. The standby's configuration stays where it is.
+  if (node === plan.standby) {
+    const data = plan.service.directories.filter(({ role }) => role === "data").map(({ path }) =>
+      path
+    );
+    lacks.push(
+      ...judgeUsers(yield* listUsers(data, { units: plan.service.units }), "protect").lacks,
+    );
   }
   const volume = yield* volumeOf(plan);
   if (volume !== null && typeof volume !== "string") lacks.push(volume);

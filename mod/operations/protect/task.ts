@@ -1,5 +1,6 @@
 /** One step of `protect` or `unprotect`, and how it reaches a host. Pure. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
+import { TRY_AGAIN } from "../../base/shell/data_worker.ts";
 import { ask, type Asking } from "../calls.ts";
 import { type Cluster, type Stepping, type Wait, waitOrFail } from "../operation.ts";
 import type { Job, Script, ScriptResult } from "./host_calls.ts";
@@ -8,8 +9,9 @@ import type { Plan } from "./plan.ts";
 export const DONE = { isDone: true } as const;
 export type TaskStep = Wait | typeof DONE;
 
-/** The exit status with which a script asks to be run again: EX_TEMPFAIL of sysexits(3). */
-export const TRY_AGAIN = 75;
+export { TRY_AGAIN };
+/** Begins a line on the standard error that a job which succeeds wants the user to see. */
+export const NOTE = "pentad-note: ";
 const ERROR_LINES = 3;
 const ERROR_CHARACTERS_MAX = 600;
 
@@ -23,6 +25,8 @@ export interface Task {
   readonly name: string;
   /** The node whose daemon takes the task; by default, any. */
   readonly node?: string;
+  /** Like `node`, for a task whose undo must not wait for that node. */
+  readonly runsOn?: string;
   /** Throws if the task would be refused. Called before anything changes; its writes are dropped. */
   check?(cluster: Cluster): void;
   run(cluster: Cluster): Stepping<TaskStep>;
@@ -50,7 +54,11 @@ export function* runJob({ service }: Plan, job: Job, cluster: Cluster): Asking<T
   if ("progress" in state) {
     return { wait: state.progress === "" ? job.name : `${job.name}: ${state.progress}` };
   }
-  if (state.code === 0) return DONE;
+  if (state.code === 0) {
+    const notes = state.err.split("\n").filter((line) => line.startsWith(NOTE));
+    for (const line of notes) cluster.note(line.slice(NOTE.length));
+    return DONE;
+  }
   const why = `${job.name}: ${errorOf(state)}`;
   if (state.code === TRY_AGAIN) return waitOrFail(cluster, why);
   throw new ProblemError("ha.task-failed", why);
@@ -74,7 +82,7 @@ export function hostTask(plan: Plan, { name, node, run, undo }: HostWork): Task 
   };
 }
 
-function errorOf({ code, err }: Omit<ScriptResult, "out">): string {
+export function errorOf({ code, err }: Omit<ScriptResult, "out">): string {
   const lines = err.split("\n").map((line) => line.trim()).filter((line) => line !== "");
   const said = lines.slice(-ERROR_LINES).join("; ").slice(0, ERROR_CHARACTERS_MAX);
   return said === "" ? `a command exited with ${code}` : said;

@@ -57,7 +57,7 @@ export function* runTasks(
 ): Asking<ListStep> {
   const at = indexOf(tasks, position);
   const [task, next] = [tasks[at] as Task, tasks[at + 1]];
-  const away = handOver(task.node, cluster);
+  const away = handOver(task.node ?? task.runsOn, cluster);
   if (away !== null) {
     if ("node" in away) return { ...moveTo(task), ...away };
     return isPastReturn(tasks, position) ? away : waitOrFail(cluster, away.wait);
@@ -133,6 +133,6 @@ function hasWritten({ files }: Cluster): boolean {
   return files.changed().length > 0;
 }
 
-function* taken(step: Stepping<TaskStep>): Asking<TaskStep> {
+export function* taken(step: Stepping<TaskStep>): Asking<TaskStep> {
   return Symbol.iterator in step ? yield* step : step;
 }

@@ -4,9 +4,11 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { type Cluster, type FirstStep, operation, type Step, type Wait } from "../operation.ts";
-import { isDefined, isWanted, partsOfService } from "./group/members.ts";
+import { measureTree } from "./directories.ts";
+import { isDefined, isWanted, partsOfService, rootOf } from "./group/members.ts";
 import type { Plan } from "./plan.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
+import { mustPass } from "./preflight.ts";
 import { PROTECT_LOCK } from "./protect.ts";
 import { recipeOf } from "./recipes.ts";
 import { plansIn, removeRecord } from "./record.ts";
@@ -38,15 +40,25 @@ export const UNPROTECT = operation({
     }),
   }),
   result: outcomeSchema,
-  problems: ["ha.cannot-unprotect", "ha.task-failed", "ha.disarmed", "ha.bad-file"],
+  problems: [
+    "ha.cannot-unprotect",
+    "ha.cannot-protect",
+    "ha.task-failed",
+    "ha.disarmed",
+    "ha.bad-file",
+  ],
   timeoutS: 600,
   subject: ({ service }) => service,
   locks: () => [PROTECT_LOCK],
-  begin({ service, plan_id: agreed }, cluster): FirstStep<State, Outcome> {
+  *begin({ service, plan_id: agreed }, cluster): Asking<FirstStep<State, Outcome>> {
     mustBeArmed(cluster);
-    const plan = planFor(service, cluster);
+    const recorded = planFor(service, cluster);
+    checkTasks(tasksOf(recorded), cluster);
+    // A first step cannot travel. On another node, the look just before the stop has to do.
+    const plan = cluster.status.node?.name === recorded.source
+      ? yield* inspect(recorded)
+      : recorded;
     const [tasks, preview] = [tasksOf(plan), outcome(plan)];
-    checkTasks(tasks, cluster);
     if (agreed === undefined) preview.plan.forEach((line) => cluster.note(line));
     else if (agreed !== preview.plan_id) throw refusal("it has moved since the plan was shown");
     const { position, progress } = moveTo(tasks[0] as Task);
@@ -83,7 +95,14 @@ function planFor(given: string, cluster: Cluster): Plan {
     throw refusal(`no part of ${resource} is running; run pentad ha start ${resource}`);
   }
   const standby = source === plan.standby ? plan.source : plan.standby;
-  return { ...plan, source, standby, started: parts.filter((id) => isWanted(cluster, id)) };
+  const started = parts.filter((id) => isWanted(cluster, id));
+  return { ...plan, service: { ...plan.service, notes: [] }, source, standby, started };
+}
+
+function* inspect(plan: Plan): Asking<Plan> {
+  const notes = mustPass(yield* recipeOf(plan).inspectWayBack(plan), "unprotect");
+  const disk = plan.disk && { ...plan.disk, ...(yield* measureTree(rootOf(plan))).sums };
+  return { ...plan, service: { ...plan.service, notes }, disk };
 }
 
 /** The record goes as soon as there is no way back: a second run would bring back old data. */

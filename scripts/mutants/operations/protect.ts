@@ -41,4 +41,13 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
     only: "changed places",
     seeds: 1,
   },
+  {
+    name: "protect: a directory is set aside under its other users",
+    file: "host/linux/data/set_aside.ts",
+    find: "newPath: kept, isUrgent: false",
+    put: "newPath: kept, isUrgent: true",
+    shape: SCRIPTS,
+    only: "with other writers",
+    seeds: 1,
+  },
 ];

@@ -4,6 +4,7 @@ import type { DatabaseNeed, DiskNeed, HostNeed } from "../../../mod/api/node/mem
 import { databaseScripts } from "../../../mod/cli/join/database_scripts.ts";
 import { checkScript } from "../../../mod/cli/join/host_checks.ts";
 import { REFUSED } from "../../../mod/cli/join/host_script.ts";
+import { workerEnvironment } from "../../../mod/host/linux/data/worker_command.ts";
 import { must, ran, until } from "../../../scripts/lab/shell.ts";
 import { mariadbMissing } from "../../daemon/databases/mariadb_world.ts";
 import { BIN, postgresqlMissing } from "../../daemon/databases/postgresql_world.ts";
@@ -12,7 +13,13 @@ import { isSkipped } from "../../support/skip.ts";
 
 /** Returns the refusal of a script; empty if there is none. */
 async function refusalOf(script: string): Promise<string> {
-  const { code, out, err } = await ran(["sh", "-c", script]);
+  const { code, out, err } = await ran([
+    "env",
+    `PENTAD_DATA_WORKER=${workerEnvironment().PENTAD_DATA_WORKER}`,
+    "sh",
+    "-c",
+    script,
+  ]);
   assert.equal(code, out === "" ? 0 : REFUSED, err);
   return out;
 }

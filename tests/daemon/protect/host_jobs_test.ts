@@ -1,6 +1,7 @@
 /** The jobs of `protect` report their progress and their end, and never outlive their turn. */
 import assert from "node:assert/strict";
 import { HostJobs, lookAtHost } from "../../../mod/daemon/protect/host_jobs.ts";
+import { lookAtProject } from "../../../mod/operations/protect/compose/survey.ts";
 import type { Job, JobState } from "../../../mod/operations/protect/host_calls.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 
@@ -61,4 +62,33 @@ Deno.test("a script does not inherit the daemon's standing with the OOM killer",
   const args = ["-n", "500", "--", Deno.execPath(), "eval", program];
   const { stdout } = await new Deno.Command("choom", { args }).output();
   assert.equal(new TextDecoder().decode(stdout), "0\n0\n\n");
+});
+
+/** What podman 5 prints if Docker Compose is installed. Debian 12's podman has no `compose`. */
+const PODMAN_5 = `#!/bin/sh
+echo '>>>> Executing external compose provider "docker-compose". Please see podman-compose(1) <<<<' >&2
+case $* in
+*version*) echo "Docker Compose version 2.26.1" ;;
+*) echo '{"services": {"web": {"image": "app", "command": ["echo $$PASS"]}}}' ;;
+esac`;
+
+Deno.test("podman's banner does not decide which compose program has read a project", async () => {
+  const folder = await Deno.makeTempDir();
+  try {
+    await Deno.writeTextFile(`${folder}/podman`, PODMAN_5, { mode: 0o755 });
+    const asking = lookAtProject({
+      engine: "podman",
+      name: "shop",
+      folder,
+      files: [],
+      hasDefaultFiles: true,
+      envFiles: [],
+    }, []);
+    const env = { PATH: `${folder}:/usr/bin:/bin` };
+    let next = asking.next();
+    while (!next.done) next = asking.next(await lookAtHost({ ...next.value?.args[0] as Job, env }));
+    assert.deepEqual(next.value.services[0]?.fields.command, ["echo $PASS"]);
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
 });

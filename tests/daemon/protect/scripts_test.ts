@@ -1,20 +1,27 @@
 /** The scripts that inspect and move directories, with real rsync and ext4 in a mount namespace. */
 import assert from "node:assert/strict";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
+import { DATA_WORKER, type DataUser } from "../../../mod/base/shell/data_worker.ts";
+import { workerEnvironment } from "../../../mod/host/linux/data/worker_command.ts";
 import type { Asking } from "../../../mod/operations/calls.ts";
+import type { Cluster } from "../../../mod/operations/operation.ts";
 import {
   inspectDirectory,
   measure,
+  measureTree,
   resolveDirectories,
 } from "../../../mod/operations/protect/directories.ts";
 import * as SCRIPTS from "../../../mod/operations/protect/group/scripts.ts";
 import type { Script } from "../../../mod/operations/protect/host_calls.ts";
+import type { Plan } from "../../../mod/operations/protect/plan.ts";
+import { outcomeOf } from "../../../mod/operations/protect/plan_text.ts";
+import { recipeFor } from "../../../mod/operations/protect/recipes.ts";
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import { type Ran, ran } from "../../../scripts/lab/shell.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 
 const missing = Deno.uid() === 0
-  ? programsMissing("rsync", "mkfs.ext4", "setfacl", "setfattr", "python3")
+  ? programsMissing("rsync", "mkfs.ext4", "setfacl", "setfattr", "python3", "busybox", "systemctl")
   : "not root";
 
 const DATA = "/mnt/host/my site";
@@ -50,6 +57,8 @@ class Host {
   run(script: string, ...args: readonly string[]): Promise<Ran> {
     const group = 'setsid sh -euc "$@" & wait $!; code=$?; kill -KILL -$! 2> /dev/null; exit $code';
     return ran([
+      "env",
+      `PENTAD_DATA_WORKER=${workerEnvironment().PENTAD_DATA_WORKER}`,
       "nsenter",
       "-m",
       "-t",
@@ -164,13 +173,13 @@ test("a copy fails without room, next to a writer, and without the disk", async 
     DATA,
     "site",
   );
-  assert.match(writing.err, /\(process \d+\) still writes to \/mnt\/host\/my site/);
+  assert.match(writing.err, /\(process \d+.*\) writes to \/mnt\/host\/my site/);
   await host.must(`fallocate -l 20M ${DISK}/ballast`);
   const full = await host.toDisk("live");
   assert.deepEqual([full.code, /No space left/.test(full.err)], [1, true], full.err);
   await host.must(`mv ${DISK}/ballast ${COPY}/`);
   const back = await host.run(SCRIPTS.COPY_FROM_DISK, "live", DISK, DATA, "site");
-  assert.match(back.err, /my site needs 2\dMiB outside the disk/);
+  assert.match(back.err, /my site needs [\d.]+ MiB in \/mnt\/host/);
   await host.must(`umount --lazy ${DISK}`);
   assert.equal((await host.toDisk("live")).code, TRY_AGAIN);
   assert.equal(await host.must(`ls -A ${DISK}`), "");
@@ -232,4 +241,149 @@ test("directories are resolved, measured, and refused if they cannot move", asyn
   ]);
   assert.deepEqual(await found(DISK), [`${DISK} is a mount point`]);
   assert.deepEqual(await found("/mnt/link"), ["/mnt/link is a file, or leads through a link"]);
+});
+
+/**
+ * Defines `start NAME SCRIPT`, which runs the script in a mount namespace of its own. There, `hold`
+ * becomes a process of that name, and `contain` does so with /mnt/root as its root.
+ */
+const START = `cd /mnt; mkdir -p inside root/data; mkfifo ready; export DATA="${DATA}"
+cp /bin/busybox root/sh
+start() {
+  unshare --mount --propagation slave sh -euc 'idle="printf $0 >/proc/self/comm; echo >&8; read _ <&9"
+    hold() { eval "$idle"; }
+    contain() { mkdir -p root/proc; mount -t proc none root/proc; exec chroot root /sh -c "$idle"; }
+    eval "$1"' "$@" 8> ready 9<> never > /dev/null &
+  read _ < ready
+}
+mkfifo never; mkdir -p "$DATA/sub"; echo old > "$DATA/file"`;
+
+const MAP = `import ctypes, os
+file = os.open("${DATA}/file", os.O_RDWR)
+ctypes.CDLL(None).mmap(None, 4, 3, 1, file, 0)
+os.close(file)
+open("/proc/self/comm", "w").write("mapper")
+os.write(8, b"\\n"); os.read(9, 1)`;
+
+test("other users are found by device and inode, in every mount namespace", async (host) => {
+  const scene = `${DATA_WORKER}\n${START}
+    start writer 'mount --bind "$DATA" inside; exec 3>> inside/file; umount --lazy inside; hold'
+    start worker 'cd "$DATA/sub"; hold'
+    start reader 'exec 3< "$DATA/file"; hold'
+    start mapper 'exec python3 -c "$2"' "$1"
+    start idle 'mount --bind "$DATA/sub" root/data; contain'
+    start manager 'mount --bind host root/data; contain'
+    start backup 'mount --bind -o ro host root/data; contain'
+    start sandbox 'mount --bind "$DATA" "$DATA"; hold'
+    start namesake 'mount -t tmpfs none "$DATA"; cd "$DATA"; exec 3> file; hold'
+    mount --make-shared host
+    start follower 'mount --bind host root/data; contain'
+    data_worker list-users {} "$DATA"`;
+  const users: DataUser[] = (await host.must(scene, MAP)).trim().split("\n").map((line) =>
+    JSON.parse(line)
+  );
+  assert.deepEqual(users.map(({ name, usage }) => `${name.split(" ")[0]} ${usage}`).toSorted(), [
+    "backup views",
+    "idle mounts",
+    "manager mounts-parent",
+    "mapper writes",
+    "reader reads",
+    "worker works",
+    "writer writes",
+  ]);
+});
+
+test("a directory with other writers is not set aside", async (host) => {
+  const scene = `${START}
+    start container 'mount --bind "$DATA" inside; exec 3>> inside/db; hold'
+    start uploader 'cd "$DATA"; hold'
+    ${SCRIPTS.SET_ASIDE}`;
+  const { code, err } = await host.run(scene, DATA, `${DATA}.old`);
+  assert.equal(code, 1);
+  assert.match(
+    err,
+    /^container .* has a bind mount of .*; container .* writes to .*; uploader .* works in/,
+  );
+  assert.equal(await host.must("ls /mnt/host"), "lost+found\nmy site\n");
+});
+
+test("the administrator's shell, the command itself and a sandbox are in nobody's way", async (host) => {
+  const scene = `${DATA_WORKER}\n${START}
+    mount --make-shared host; mkfifo go
+    start sandbox 'mount --bind "$DATA" "$DATA"; echo >&8; read _ < go; echo new > "$DATA/late"; echo >&8'
+    start command 'cd "$DATA"; sh -c "echo >&8; read _ <&9" pentad protect | cat'
+    start terminal '{ echo "cd \\"$DATA\\"; echo > /mnt/ready"; read _ <&9; } |
+      python3 -c "import pty; pty.spawn([\\"sh\\", \\"-i\\"])"'
+    data_worker list-users {} "$DATA"
+    ${SCRIPTS.SET_ASIDE}
+    mkdir "$DATA"; mount --bind disk "$DATA"; { echo > go; read _; } < ready`;
+  const { usage } = JSON.parse(await host.must(scene, DATA, `${DATA}.old`));
+  assert.equal(usage, "visits");
+  assert.equal(await host.must(`cat ${DISK}/late`), "new\n");
+});
+
+test("a large file that keeps changing needs its room once, and counts for the pause", async (host) => {
+  await host.must(`cd ${DISK}; mkdir -p site/db; head -c 16M /dev/urandom > site/db/app.db`);
+  const changes = [
+    ":",
+    "echo row >> db/app.db",
+    "mv db moved",
+    `touch "${DATA}.from-pentad.stamp.next"`,
+  ];
+  for (const change of changes) {
+    await host.must(`cd ${COPY}; ${change}`);
+    await host.must(SCRIPTS.COPY_FROM_DISK, "live", DISK, DATA, "site");
+    await host.must(`diff -r ${COPY} "${DATA}.from-pentad"`);
+  }
+  await host.must(`head -c 1M /dev/urandom > ${COPY}/old; touch -d yesterday ${COPY}/old`);
+  const { sums } = await host.answer(measureTree(COPY));
+  assert.equal(Math.round(sums.busyBytes / 1024 ** 2), 16);
+  const pause = (busyBytes: number) =>
+    outcomeOf({ ...DATABASE, disk: { ...sums, size: 0, busyBytes } }, [], null).pause_s;
+  assert.equal(pause(5e9) - pause(0), 100);
+});
+
+const DATABASE: Plan = {
+  recipe: "mariadb",
+  request: { service: "mariadb", data: [], config: [] },
+  service: {
+    name: "shop",
+    resource: "ocf:shop",
+    units: [],
+    packages: [],
+    users: [],
+    directories: [],
+    details: {
+      unit: "mariadb",
+      config: "/mnt/etc",
+      owner: "root",
+      data: DATA,
+      pid_file: "/mnt/pid",
+      stamp: "now",
+    },
+  },
+  address: null,
+  source: "a",
+  standby: "b",
+  hosts: {},
+  disk: null,
+};
+
+test("a standby's copy on a volume of its own leaves it only if there is room", async (host) => {
+  await host.must(`mount --bind /bin/true /usr/bin/systemctl; mkdir /mnt/etc
+    mount -t tmpfs none "${DATA}"; cd "${DATA}"; mkdir mysql shop; fallocate -l 40M shop/orders.ibd`);
+  const notes: string[] = [];
+  const cluster = { note: (line: string) => void notes.push(line) } as unknown as Cluster;
+  const retire = () =>
+    host.answer(recipeFor("mariadb").unprotect(DATABASE).at(-1)?.run(cluster) as Asking<unknown>);
+  await retire();
+  assert.match(notes.splice(0).join(), /copy stays in .* needs 4[\d.]+ MiB in \/mnt\/host,/);
+  assert.equal(await host.must("cd /mnt/host; ls -d my*/*"), "my site/mysql\nmy site/shop\n");
+  await host.must(`truncate -s 1M "${DATA}/shop/orders.ibd"`);
+  for (const _ of ["once", "again"]) await retire();
+  assert.deepEqual(notes, []);
+  assert.equal(
+    await host.must("cd /mnt/host; ls -d my*/*"),
+    "my site.unprotected.now/mysql\nmy site.unprotected.now/shop\n",
+  );
 });

@@ -8,6 +8,7 @@ import type { Script } from "../../../mod/operations/protect/host_calls.ts";
 import type { Plan } from "../../../mod/operations/protect/plan.ts";
 import { needsOf, survey } from "../../../mod/operations/protect/survey.ts";
 import { UNIT_RECIPE } from "../../../mod/operations/protect/units/unit.ts";
+import { must } from "../../../scripts/lab/shell.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { SystemdHost, systemdHostMissing } from "../../support/systemd_host.ts";
 
@@ -23,6 +24,19 @@ useradd --uid 4321 shop
 systemctl --quiet enable --now nginx`;
 const STANDBY = { status: { node: { name: "nodeB" } } } as Cluster;
 
+const WORKER = "PENTAD_DATA_WORKER=/given/deno run -A --no-check /given/worker.js";
+const MAIN = `import { runDataWorker } from "./mod/host/linux/data/data_worker.ts";
+Deno.exit(await runDataWorker(Deno.args));`;
+
+/** Returns a directory with the data worker. A host sees only this machine's root file system. */
+async function makeGiven(): Promise<string> {
+  const given = await Deno.makeTempDir();
+  await must("cp", "-r", `${import.meta.dirname}/../../../mod`, given);
+  await Deno.copyFile(Deno.execPath(), `${given}/deno`);
+  await Deno.writeTextFile(`${given}/worker.js`, MAIN);
+  return given;
+}
+
 /** Takes a step whose calls are all scripts. */
 async function take<Result extends object>(
   host: SystemdHost,
@@ -32,7 +46,7 @@ async function take<Result extends object>(
   let next = step.next();
   while (!next.done) {
     const { script, args } = next.value?.args[0] as Script;
-    next = step.next(await host.run("sh", "-euc", script, "sh", ...args));
+    next = step.next(await host.run("env", WORKER, "sh", "-euc", script, "sh", ...args));
   }
   return next.value;
 }
@@ -47,7 +61,7 @@ async function inspected(host: SystemdHost): Promise<Plan> {
 }
 
 Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
-  const given = await Deno.makeTempDir();
+  const given = await makeGiven();
   const host = await SystemdHost.make({ given });
   try {
     await host.must("sh", "-euc", PREPARE, "sh", DATA);
@@ -96,6 +110,108 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
     assert.deepEqual(codes, [7, 0, 0, 0, 7]);
   } finally {
     await host.close();
-    await Deno.remove(given);
+    await Deno.remove(given, { recursive: true });
+  }
+});
+
+const LINKED = `mkdir -p /opt/shop /srv/shop; cd /opt/shop; : > env
+printf '#!/bin/sh\\n[ ! -e /run/broken ] || { echo the licence has expired; exit 1; }\\n' > check
+chmod +x check
+printf '%s\\n' [Service] EnvironmentFile=/opt/shop/env WorkingDirectory=/srv/shop ExecStartPre=/opt/shop/check \\
+  'ExecStart=/bin/sleep 9999' [Install] WantedBy=multi-user.target Alias=store.service > shop.service
+systemctl --quiet enable /opt/shop/shop.service; systemctl start shop nginx
+systemd-run -q -u sandboxed --service-type=exec -p ProtectSystem=strict -p ReadWritePaths=/srv/shop sleep 9999`;
+
+/** The service, what spoils it, the refusal, and what mends it. */
+const OBSTACLES = [
+  [
+    "nginx",
+    "echo 'typo;' > /etc/nginx/conf.d/a.conf",
+    /would not start again: .*"typo"/,
+    "rm /etc/nginx/conf.d/a.conf",
+  ],
+  ["shop", "mv env env.old", /\/opt\/shop\/env is missing/, "mv env.old env"],
+  [
+    "shop",
+    "sed -i s,/bin/sleep,/bin/slep, shop.service",
+    /slep is not executable/,
+    "sed -i s,slep,sleep, shop.service",
+  ],
+  ["sandboxed", ":", /it is transient/, ":"],
+  [
+    "shop",
+    "systemd-run -q --unit=other --service-type=exec -p BindPaths=/srv/shop:/mnt sleep 9999",
+    /other.service\) has a bind mount of \/srv\/shop/,
+    "systemctl stop other",
+  ],
+  [
+    "shop",
+    "mount --bind /srv/shop /mnt",
+    /this host, at \/mnt, has [^;]*; remove that mount$/,
+    "umount /mnt",
+  ],
+] as const;
+
+const SECOND = "a unit is stopped only if it would start again, and a linked one keeps its link";
+
+Deno.test({ name: SECOND, ignore: isSkipped(SECOND, missing) }, async () => {
+  const given = await makeGiven();
+  const host = await SystemdHost.make({ given });
+  const sh = (script: string) => host.must("sh", "-euc", script);
+  const inspect = async (
+    name: string,
+    data = name === "shop" ? ["/srv/shop"] : [],
+  ): Promise<Plan> => {
+    const request = { service: name, data, config: [] };
+    const service = await take(host, UNIT_RECIPE.inspect(request, STANDBY));
+    const units = service.units.map((name) => ({ name, isEnabled: true, isActive: true }));
+    const hosts = { a: { units, directories: [], volume: null } };
+    return {
+      recipe: "unit",
+      request,
+      service,
+      address: "192.0.2.1/24",
+      source: "a",
+      standby: "b",
+      hosts,
+      disk: null,
+    };
+  };
+  try {
+    await sh(LINKED);
+    for (const [service, spoil, why, mend] of OBSTACLES) {
+      await sh(`cd /opt/shop; ${spoil}`);
+      await assert.rejects(inspect(service), why);
+      await sh(`cd /opt/shop; ${mend}`);
+    }
+    await assert.rejects(inspect("shop", ["/opt/shop"]), /shop.service would move/);
+
+    const plan = await inspect("shop");
+    assert.deepEqual(plan.service.notes, []);
+    const task = leaveBoot(plan, "a");
+    const undo = () => take(host, task.undo?.(STANDBY, { mayHaveServed: false }) ?? assert.fail());
+    const state = () =>
+      sh("systemctl show --value -p WantedBy,ActiveState,UnitFileState shop | xargs");
+    const before = await state();
+    for (const _ of ["once", "again"]) await take(host, task.run(STANDBY));
+    assert.equal(await state(), "inactive linked");
+    await sh("touch /run/broken");
+    await assert.rejects(undo(), /the licence has expired/);
+    await sh("rm /run/broken");
+    await undo();
+    assert.equal(await state(), before);
+
+    const nginx = await inspect("nginx");
+    const wayBack = async () =>
+      (await take(host, UNIT_RECIPE.inspectWayBack(nginx))).lacks.map(({ what }) => what).join();
+    await sh(
+      "echo 'server { listen 192.0.2.1:81; }' > /etc/nginx/conf.d/a.conf; systemctl restart nginx",
+    );
+    assert.match(await wayBack(), /a.conf has the service listen on 192.0.2.1, which goes away/);
+    await sh("rm /etc/nginx/conf.d/a.conf");
+    assert.equal(await wayBack(), "");
+  } finally {
+    await host.close();
+    await Deno.remove(given, { recursive: true });
   }
 });

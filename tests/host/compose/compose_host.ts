@@ -18,20 +18,27 @@ import { until } from "../../../scripts/lab/shell.ts";
 import { ContainerEngine } from "../../support/container_engine.ts";
 import { AgentNode } from "../agent_world.ts";
 
-const DOCKER = Deno.env.get("PENTAD_DOCKER");
+export const DOCKER = Deno.env.get("PENTAD_DOCKER");
 
+/** Nothing renews it, and it must outlast a test on a busy machine. */
+const LEASE_MS = 3_600_000;
 const SET_UP = `mount -t tmpfs -o size=4g none /var/lib; mkdir -p "$1"; mount --bind "$2" "$1"`;
 const SET_UP_DOCKER = `ip link set lo up
 for each in /run /opt; do mount -t tmpfs none $each; done
 mount --make-rshared /var/lib`;
-const DOCKERD = `echo {} >/run/daemon.json
-exec dockerd --config-file /run/daemon.json --iptables=false --bridge=none --storage-driver=vfs \\
+const DOCKERD = `echo "$2" >/run/daemon.json
+exec dockerd --config-file /run/daemon.json --iptables=false --bridge=none \\
   --cgroup-parent="/$1" --default-ulimit nofile=1024:1024 >/run/dockerd.log 2>&1`;
+const IMAGE_STORES = {
+  classic: { "storage-driver": "vfs" },
+  containerd: { "storage-driver": "native", features: { "containerd-snapshotter": true } },
+};
 const COMPOSE = `compose() { docker-compose "$@" >&2; }`;
 
 export class ComposeHost {
   readonly name: string;
   readonly node: AgentNode;
+  readonly #settings: string;
   readonly #holder: Deno.ChildProcess;
   readonly #prefix: readonly string[];
   readonly #path: string;
@@ -39,7 +46,8 @@ export class ComposeHost {
   readonly #podman = DOCKER === undefined ? new ContainerEngine() : null;
   #dockerd: Deno.ChildProcess | null = null;
 
-  constructor(name: string) {
+  constructor(name: string, store: keyof typeof IMAGE_STORES = "classic") {
+    this.#settings = JSON.stringify(IMAGE_STORES[store]);
     this.name = name;
     const spaces = DOCKER === undefined ? ["--mount"] : ["--mount", "--net"];
     const args = [...spaces, "sh", "-c", "echo; exec cat"];
@@ -58,14 +66,22 @@ export class ComposeHost {
     await this.#podman?.open();
     this.#podman?.install(this.node.folder);
     if (DOCKER !== undefined) await this.#startDocker(DOCKER);
-    this.node.boot();
+    this.node.boot(LEASE_MS);
   }
 
   async #startDocker(tools: string): Promise<void> {
     const { standIns } = runPaths(this.node.folder);
     await this.sh('mkdir -p "$2"; ln -s "$1"/* "$2"; ln -s /bin/true "$2/podman"', tools, standIns);
     await this.sh(SET_UP_DOCKER);
-    const [program = "", ...args] = [...this.#prefix, "sh", "-c", DOCKERD, "sh", this.#group];
+    const [program = "", ...args] = [
+      ...this.#prefix,
+      "sh",
+      "-c",
+      DOCKERD,
+      "sh",
+      this.#group,
+      this.#settings,
+    ];
     this.#dockerd = new Deno.Command(program, { args, env: { PATH: this.#path } }).spawn();
     await until("dockerd answers", 120, () => this.sh("docker info").then(() => true, () => false));
   }

@@ -25,7 +25,7 @@ import type { Task } from "../../../mod/operations/protect/task.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
 import { enginesMissing } from "../../support/container_engine.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
-import { ComposeHost } from "./compose_host.ts";
+import { ComposeHost, DOCKER } from "./compose_host.ts";
 import { BUILD_IMAGES, type Shape, SHAPES } from "./shapes.ts";
 
 const ignore = isSkipped(
@@ -128,12 +128,18 @@ async function run(
   t: Deno.TestContext,
 ) {
   const file = `${folder}/${Object.keys(shape.files).find((path) => /compose\.ya?ml$/.test(path))}`;
+  // The standby has older images by the same names, to which the update goes back.
+  await b.sh(BUILD_IMAGES, "two");
+  await b.sh("for each in app db; do docker tag localhost/$each:1 localhost/$each:two; done");
   await a.sh(BUILD_IMAGES, "one");
   await a.sh(`cd "$1/project"; ${shape.up}`, folder);
   await mustHave(a, shape, "plain");
   const secret = await inWeb(a, 'echo "$SECRET"');
   let plan = await inspect(a, file);
   const action = actionOf(plan);
+  const image =
+    plan.service.details.layout.images.findLast(({ name }) => /\/(app|db):1$/.test(name))?.name ??
+      "";
   const must = async (name: string, body: () => Promise<void>) =>
     assert.ok(await t.step(name, body));
   const start = async (host: ComposeHost) =>
@@ -143,6 +149,13 @@ async function run(
     assert.doesNotMatch(JSON.stringify(plan), /word|from a file/);
     assert.deepEqual(await b.answer(COMPOSE_RECIPE.inspectHost?.(plan, clusterOf(b)) ?? []), []);
     assert.equal((await b.node.look(ID, action)).failure, NOT_FOUND);
+  });
+  await must("another container that mounts the project's data is named", async () => {
+    const other = `docker run --detach --name other --label com.docker.compose.project=elsewhere \\
+      --stop-signal KILL --volume "$1:/data" localhost/app:1 sleep 9999`;
+    await a.sh(other, `${folder}/project`);
+    await assert.rejects(inspect(a, file), /container "other" has a bind mount of/);
+    await a.sh("docker rm --force other");
   });
   await must("an undo after the start brings back the original", async () => {
     const { prepare, stop } = protectTasks(plan);
@@ -190,29 +203,34 @@ async function run(
       Deno.writeTextFileSync(file, text);
       await mustHave(b, shape, "plain again late a b");
       assert.equal(await inWeb(b, 'cat /version; echo "$SECRET"'), `one\n${secret}`);
+      assert.equal(await b.sh('docker run --rm "$1" cat /version', image), "one");
     },
   );
-  await must("an update takes new images and volumes, but no data outside the disk", async () => {
-    const text = Deno.readTextFileSync(file);
-    const withVolume = (source: string) =>
-      text.replace(/^volumes:\n/m, "volumes:\n  fresh:\n").replace(
-        /^services:\n/m,
-        `services:\n  seed: {image: "localhost/app:1", command: [sh], volumes: ["${source}:/seeded"]}\n`,
-      );
-    plan = { ...plan, source: "nodeB", standby: "nodeA" };
-    await b.sh(BUILD_IMAGES, "two");
-    Deno.writeTextFileSync(file, withVolume("/srv/elsewhere"));
-    await assert.rejects(update(b, plan), /\/srv\/elsewhere is not on the project's disk/);
-    Deno.writeTextFileSync(file, withVolume("fresh"));
-    plan = await update(b, plan);
-    assert.equal((await b.node.stop(ID, STOP_MS)).failure, null);
-    await start(b);
-    await mustHave(b, shape, "plain again late a b new");
-    assert.equal(await inWeb(b, "cat /version"), "two");
-    assert.equal(await b.sh('stat -c %u "$1"/.compose/volumes/project_fresh/file', ROOT), "472");
-  });
+  await must(
+    "an update takes older images and new volumes, but no data outside the disk",
+    async () => {
+      const text = Deno.readTextFileSync(file);
+      const withVolume = (source: string) =>
+        text.replace(/^volumes:\n/m, "volumes:\n  fresh:\n").replace(
+          /^services:\n/m,
+          `services:\n  seed: {image: "localhost/app:1", command: [sh], volumes: ["${source}:/seeded"]}\n`,
+        );
+      plan = { ...plan, source: "nodeB", standby: "nodeA" };
+      await b.sh("for each in app db; do docker tag localhost/$each:two localhost/$each:1; done");
+      Deno.writeTextFileSync(file, withVolume("/srv/elsewhere"));
+      await assert.rejects(update(b, plan), /\/srv\/elsewhere is not on the project's disk/);
+      Deno.writeTextFileSync(file, withVolume("fresh"));
+      plan = await update(b, plan);
+      assert.equal((await b.node.stop(ID, STOP_MS)).failure, null);
+      await start(b);
+      await mustHave(b, shape, "plain again late a b new");
+      assert.equal(await inWeb(b, "cat /version"), "two");
+      assert.equal(await b.sh('stat -c %u "$1"/.compose/volumes/project_fresh/file', ROOT), "472");
+    },
+  );
   await must("unprotect leaves the user's own project with the present data", async () => {
     const { prepare, stopped, start } = unprotectTasks(plan);
+    assert.deepEqual((await b.answer(COMPOSE_RECIPE.inspectWayBack(plan))).lacks, []);
     await b.take(prepare, clusterOf(b));
     await mustHave(b, shape, "plain again late a b new last");
     assert.equal((await b.node.stop(ID, STOP_MS)).failure, null);
@@ -225,21 +243,57 @@ async function run(
   });
 }
 
-for (const shape of SHAPES.filter(({ name }) => WANTED.includes(name))) {
-  Deno.test(`a compose project moves with its data: ${shape.name}`, { ignore }, async (t) => {
+async function crossStores(
+  shape: Shape,
+  folder: string,
+  [a, b]: readonly [ComposeHost, ComposeHost],
+) {
+  await a.sh(BUILD_IMAGES, "one");
+  await a.sh(`cd "$1/project"; ${shape.up}`, folder);
+  await mustHave(a, shape, "plain");
+  const plan = await inspect(a, `${folder}/project/compose.yaml`);
+  await a.take(Object.values(protectTasks(plan)).flat(), clusterOf(a));
+  assert.equal((await b.node.start(ID, actionOf(plan), START_MS)).failure, null);
+  const idOn = (host: ComposeHost) => host.sh("docker images --quiet localhost/app:1");
+  assert.notEqual(await idOn(a), await idOn(b));
+  // As after a takeover by version 0.2.0, which named no image.
+  await b.sh("docker rmi localhost/app:1 localhost/db:1");
+  assert.deepEqual((await b.answer(COMPOSE_RECIPE.inspectWayBack(plan))).lacks, []);
+  const { prepare, stopped, start } = unprotectTasks(plan);
+  await b.take(prepare, clusterOf(b));
+  assert.equal((await b.node.stop(ID, STOP_MS)).failure, null);
+  await b.take([...stopped, ...start], clusterOf(b));
+  await mustHave(b, shape, "plain free");
+}
+
+function test(name: string, shape: Shape, body: typeof run, store?: "containerd"): void {
+  Deno.test(name, { ignore }, async (t) => {
     // What is below /tmp counts as the host's own.
     const folder = Deno.makeTempDirSync({ dir: "/var/tmp", prefix: "pentad-compose-" });
-    const hosts = [new ComposeHost("nodeA"), new ComposeHost("nodeB")] as const;
+    const hosts = [new ComposeHost("nodeA"), new ComposeHost("nodeB", store)] as const;
     try {
       for (const [path, text] of Object.entries({ ...shape.files, "disk/.keep": "" })) {
         Deno.mkdirSync(`${folder}/${path.slice(0, path.lastIndexOf("/"))}`, { recursive: true });
         Deno.writeTextFileSync(`${folder}/${path}`, text);
       }
       await Promise.all(hosts.map((host) => host.open(ROOT, `${folder}/disk`)));
-      await run(shape, folder, hosts, t);
+      await body(shape, folder, hosts, t);
     } finally {
       await Promise.all(hosts.map((host) => host.close()));
       Deno.removeSync(folder, { recursive: true });
     }
   });
+}
+
+for (const shape of SHAPES.filter(({ name }) => WANTED.includes(name))) {
+  test(`a compose project moves with its data: ${shape.name}`, shape, run);
+  // This takes Docker 24 or later.
+  if (DOCKER !== undefined && shape.name === "application") {
+    test(
+      "unprotect works on a host with Docker's other image store",
+      shape,
+      crossStores,
+      "containerd",
+    );
+  }
 }

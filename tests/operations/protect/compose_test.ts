@@ -101,6 +101,8 @@ Deno.test("a compose project is refused if data would stay behind, or it would r
     [mounting("v:/d", having({ Type: "volume", Name: "old" })), /has old at \/d/],
     [{ db: { environment: { PASSWORD: "" } } }, /has another PASSWORD than the compose file/],
     [{ container: { State: { Running: true, Health: { Status: "unhealthy" } } } }, /health check/],
+    [{ db: { command: ["echo", "$$A"] } }, /has another command than the compose file/],
+    [{ container: { Config: {} } }, /no compose program made it/],
     [{ container: { State: { ExitCode: 3 } } }, /has exited with 3/],
   ];
   for (const [changes, why] of cases) assert.throws(() => planIn(composeWorld(changes)), why);

@@ -14,8 +14,11 @@ interface Ended {
   readonly result: { readonly plan: readonly string[]; readonly plan_id: string };
 }
 
-async function ended(pair: Pair, path: string, body: object): Promise<Ended> {
-  pair.react = manage;
+async function ended(pair: Pair, path: string, body: object, watch = () => {}): Promise<Ended> {
+  pair.react = (node) => {
+    manage(node);
+    watch();
+  };
   const first = await (await pair.nodeA.request("POST", path, body)).json();
   await pair.until(() => openOperations(pair.node).length === 0);
   const last = typeof first.id === "string" ? readOperation(pair.node, first.id) : first;
@@ -42,6 +45,8 @@ const UNREADY = "ha.hosts-unready";
 function onStandby(script: string, output: string): (world: World) => unknown {
   return ({ hosts }) => Object.assign(hosts.nodeB?.outputs ?? {}, { [script]: output });
 }
+
+const WRITER = JSON.stringify({ path: "/var/www", name: "ftpd (process 7)", usage: "writes" });
 
 const REFUSALS: readonly Refusal[] = [
   [
@@ -74,6 +79,18 @@ const REFUSALS: readonly Refusal[] = [
     UNREADY,
     /on nodeB, run umount '\/var\/www\/a b'/,
     onStandby("findmnt", "mount /var/www/a b\n"),
+  ],
+  [
+    "a writer on the standby",
+    UNREADY,
+    /^nodeB: ftpd .* writes to/,
+    onStandby("list-users", WRITER),
+  ],
+  [
+    "a host in maintenance",
+    "ha.cannot-protect",
+    /nodeA is in maintenance/,
+    (_, node) => setNode(node, "nodeA", { state: "maintenance" }),
   ],
   [
     "an address in use",
@@ -217,4 +234,59 @@ Deno.test("protect that is cancelled while the group starts keeps the group", as
   pair.react = manage;
   await pair.until(() => openOperations(node).length === 0);
   assert.equal(readOperation(node, id)?.status, "done");
+});
+
+for (
+  const [path, body, prepare] of [["/v1/protect", REQUEST, withHosts], ["/v1/unprotect", {
+    service: "nginx",
+  }, withProtected]] as const
+) {
+  Deno.test(`${path} stops nothing if another writer has appeared during the first copy`, async () => {
+    using pair = new Pair();
+    const { node } = pair;
+    const host = prepare(node).hosts.nodeA ?? assert.fail();
+    const run = node.runOnHost;
+    node.runOnHost = (job) => {
+      if (job.name.endsWith("copying the files")) host.outputs["list-users"] = WRITER;
+      return run(job);
+    };
+    let wasDown = false;
+    const { why } = await ended(pair, path, body, () => {
+      wasDown ||= !host.isActive &&
+        node.document.resources.find(({ id }) => id === "systemd:nginx")?.state !== "started";
+    });
+    assert.match(why, /ftpd .* writes to \/var\/www/);
+    assert.equal(wasDown, false);
+  });
+}
+
+Deno.test("an address without a prefix gets that of the host's subnet", async () => {
+  using pair = new Pair();
+  const { outputs } = withHosts(pair.node).hosts.nodeA ?? assert.fail();
+  outputs["ip -oneline"] =
+    "1: lo inet 127.0.0.1/8\n2: a inet6 fe80::1/64\n2: a inet 192.0.2.1/25\n3: b inet 10.0.0.1/30";
+  const { result } = await ended(pair, "/v1/protect", { ...REQUEST, address: "192.0.2.10" });
+  assert.ok(result.plan.includes("clients reach it at 192.0.2.10/25"));
+});
+
+Deno.test("a service without a disk prefers its host until it has started or failed", async () => {
+  for (
+    const [address, failing] of [[undefined, null], [REQUEST.address, null], [
+      REQUEST.address,
+      "systemd:nginx",
+    ]] as const
+  ) {
+    using pair = new Pair();
+    const { node } = pair;
+    const world = withHosts(node);
+    world.failing = failing;
+    Object.assign(world.hosts.nodeA ?? {}, { directories: {} });
+    let first = "";
+    const { code } = await ended(pair, "/v1/protect", { service: "nginx", address }, () => {
+      if (node.document.resources.length > 0) first ||= node.text("ha/rules.cfg");
+    });
+    assert.equal(code, failing === null ? undefined : "ha.task-failed");
+    assert.match(first, /node-affinity: nginx-first-start\n[^]*nodes nodeA\n/);
+    assert.doesNotMatch(node.text("ha/rules.cfg"), /node-affinity/);
+  }
 });

@@ -243,7 +243,7 @@ export class Engine {
     { words, output = "stdout", variables = [], script, ...call }: EngineCall,
     done: (seen: OperationResult) => void,
   ) {
-    const environment = this.#environment;
+    const environment = { ...this.#environment, ...this.#processes.places.worker };
     if (variables.length > 0) environment.PENTAD_CONTAINER_ENV = variables.join("\n");
     const command = commandOf(words, script);
     this.#processes.operate({ ...call, command, environment, output }, done);

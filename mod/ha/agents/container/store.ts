@@ -4,12 +4,14 @@
  *
  * - `current`, a link to the revision that starts next. That directory has `compose.json`, the
  *   project as pentad runs it, and four lists: `images` (`TAG ID NAME`), `volumes` (`NAME KEY`, and
- *   `SERVICE TARGET` for an anonymous one), and `paths` and `external` (what the host must have);
+ *   `SERVICE TARGET` for an anonymous one), and `paths` and `external` (what the host must have).
+ *   It may also have `digests` (`TAG DIGEST`), and `named`, the hosts that have named the images;
  * - `images/ID.tar`, an archive of each image;
  * - `volumes/NAME/`, the data of each volume.
  *
  * @module
  */
+import { DATA_WORKER } from "../../../base/shell/data_worker.ts";
 import type { StoredProject } from "./container.ts";
 import { COMPOSE_FUNCTIONS, type EngineCall, LABELS, STATUS } from "./engine.ts";
 
@@ -22,6 +24,7 @@ export const TAG_PREFIX = "localhost/pentad/";
  * `set_aside` removes a volume from the engine, but keeps its data at the given path.
  */
 export const PROJECT_FUNCTIONS = `${COMPOSE_FUNCTIONS}
+${DATA_WORKER}
 members() { "$engine" ps --all --quiet --filter "label=com.docker.compose.project=$name" "$@"; }
 has() { "$engine" image inspect "$1" >/dev/null 2>&1; }
 is_podman() { "$engine" --version | grep -q podman; }
@@ -36,7 +39,7 @@ set_aside() {
   [ "$(volume "$1" .Driver)" = local ] && [ -z "$("$engine" ps --all --quiet --filter "volume=$1")" ] ||
     { echo "the volume $1 is used by another container, or has a driver" >&2; return ${STATUS.unfit}; }
   if [ -z "$(device_of "$1")" ] && [ -d "$data" ] && { [ ! -e "$2" ] || [ -n "$(ls -A "$data")" ]; }
-  then (umask 077; mkdir -p "\${2%/*}") && mv -T "$data" "$2" && sync -f "$2" || return; fi
+  then { [ ! -e "$2" ] || rmdir "$2"; } && data_worker displace "$data" "$2" || return; fi
   ! mountpoint -q "$data" || umount "$data" || return
   mkdir -p "$data" && "$engine" volume rm "$1" >/dev/null
 }
@@ -51,6 +54,10 @@ create_volume() {
  * bound to its directory in the store. Unlike a bind mount, such a volume still gets the image's
  * files while it is empty. podman would give a volume that is new to it another owner, unless `uid`
  * is set.
+ *
+ * An image's name decides what the next update runs, so it follows the project: the first start of a
+ * revision on a host sets it, unless another project runs a newer image by that name. Only pentad's
+ * tag means the same on each host; Docker's two image stores give one image different IDs.
  *
  * Containers that pentad did not create are removed at a stop, because they may have a restart policy.
  */
@@ -68,6 +75,13 @@ bind() {
     options=bind,$(stat -c uid=%u,gid=%g "$folder")
   fi
   create_volume "$1" "$2" --opt type=none --opt "o=$options" --opt "device=$folder"
+}
+describe() { "$engine" image inspect --format "{{$2}}" "$1" 2>/dev/null; }
+give_name() {
+  case $2 in *@*) return 0 ;; esac
+  if describe "$2" .RepoTags | grep -Eo "${TAG_PREFIX}[^] ]+" | grep -Evq ":$name-[0-9a-f]{12}\\$" &&
+    expr "$(describe "$2" .Created)" '>' "$(describe "$1" .Created)" >/dev/null; then return 0; fi
+  "$engine" tag "$1" "$2"
 }
 case $verb in
 check)
@@ -87,11 +101,18 @@ start)
   done <"$revision/external"
   old=$(members) || exit
   [ -z "$old" ] || "$engine" rm $old || exit
-  while read -r tag id more; do
-    has "$tag" && continue
-    has "$id" || "$engine" load --input "$store/images/$id.tar" || exit
-    has "$tag" || "$engine" tag "$id" "$tag" || exit
+  is_named() { grep -qsxF "$(uname -n)" "$revision/named"; }
+  while read -r tag id image; do
+    if has "$tag"; then ! is_named || continue
+    else
+      known=$id
+      has "$id" || known=$(grep -sF -m 1 "$tag " "$revision/digests" | cut -d' ' -f2)
+      has "$known" || { known=$id; "$engine" load --input "$store/images/$id.tar"; } || exit
+      has "$tag" || "$engine" tag "$known" "$tag" || exit
+    fi
+    give_name "$tag" "$image"
   done <"$revision/images"
+  is_named || uname -n >>"$revision/named"
   while read -r each key more; do
     need "$store/volumes/$each" && bind "$each" "$key" || exit
   done <"$revision/volumes"

@@ -6,6 +6,7 @@
  * @module
  */
 import type { AgentPlaces } from "../../process_port.ts";
+import { workerEnvironment } from "../data/worker_command.ts";
 import { inMemory, withoutLease } from "../fs/lease_thread.ts";
 
 const OCF_ROOT = "/usr/lib/ocf";
@@ -86,7 +87,7 @@ esac
  * returns the paths that agents need.
  */
 export function agentPlaces(folder: string, root: string = OCF_ROOT): AgentPlaces {
-  const places = { ocf: root, path: `${folder}:${SYSTEM_PATH}` };
+  const places = { ocf: root, path: `${folder}:${SYSTEM_PATH}`, worker: workerEnvironment() };
   try {
     if (!withoutLease(() => Deno.statSync(`${root}/resource.d`)).isDirectory) return places;
   } catch {

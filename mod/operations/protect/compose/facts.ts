@@ -24,12 +24,20 @@ export interface ContainerFact {
   readonly name: string;
   readonly service: string;
   readonly imageId: string;
+  /** Of its first process; 0 if it has none. */
+  readonly pid: number;
+  readonly command: readonly string[];
   readonly isRunning: boolean;
   readonly exitCode: number;
   readonly isUnhealthy: boolean;
   readonly variables: Fields;
   /** What it can write to. `source` is a path on the host, or the name of a volume. */
-  readonly mounts: readonly { readonly source: string; readonly target: string }[];
+  readonly mounts: readonly {
+    readonly source: string;
+    readonly target: string;
+    /** Where the engine has a volume's data. */
+    readonly mountpoint?: string;
+  }[];
 }
 
 export interface ImageFact {
@@ -40,6 +48,7 @@ export interface ImageFact {
   readonly created: number;
   /** Each as `REPOSITORY@DIGEST`. */
   readonly digests: readonly string[];
+  readonly tags: readonly string[];
   /** Where it declares volumes. */
   readonly volumes: readonly string[];
 }
@@ -50,6 +59,7 @@ export interface VolumeFact {
   readonly key: string;
   readonly driver: string;
   readonly options: Fields;
+  readonly mountpoint: string;
   /** A container outside the project that mounts it; empty if there is none. */
   readonly stranger: string;
 }
@@ -75,6 +85,8 @@ export function readContainerFacts(output: string): readonly ContainerFact[] {
       name: textOf(Name).replace(/^\//, ""),
       service: textOf(labels["com.docker.compose.service"]),
       imageId: idOf(Image),
+      pid: Number(state.Pid ?? 0),
+      command: listOf(fieldsOf(Config).Cmd).map(textOf),
       isRunning: state.Running === true && state.Restarting !== true,
       exitCode: Number(state.ExitCode ?? 0),
       isUnhealthy: fieldsOf(state.Health ?? state.Healthcheck).Status === "unhealthy",
@@ -82,6 +94,7 @@ export function readContainerFacts(output: string): readonly ContainerFact[] {
       mounts: mounts.map(({ Type, Name, Source, Destination }) => ({
         source: plain(textOf(Type === "volume" ? Name : Source)),
         target: plain(textOf(Destination)),
+        ...Type === "volume" && { mountpoint: textOf(Source) },
       })),
     }];
   });
@@ -89,26 +102,28 @@ export function readContainerFacts(output: string): readonly ContainerFact[] {
 
 /** Reads the output of `image inspect` for one image; null if there is none. */
 export function readImageFact(output: string): ImageFact | null {
-  const { Id, Size, Created, RepoDigests, Config } = fieldsOf(listOf(parsed(output))[0]);
+  const { Id, Size, Created, RepoDigests, RepoTags, Config } = fieldsOf(listOf(parsed(output))[0]);
   if (!/^[0-9a-f]{64}$/.test(idOf(Id))) return null;
   return {
     id: idOf(Id),
     bytes: Number(Size ?? 0),
     created: Date.parse(textOf(Created)) || 0,
     digests: listOf(RepoDigests).map(textOf),
+    tags: listOf(RepoTags).map(textOf),
     volumes: Object.keys(fieldsOf(fieldsOf(Config).Volumes)).map(plain),
   };
 }
 
 /** Reads the output of `volume inspect` for one volume; null if there is none. */
 export function readVolumeFact(output: string, stranger: string): VolumeFact | null {
-  const { Name, Driver, Options, Labels } = fieldsOf(listOf(parsed(output))[0]);
+  const { Name, Driver, Options, Labels, Mountpoint } = fieldsOf(listOf(parsed(output))[0]);
   if (textOf(Name) === "") return null;
   return {
     name: textOf(Name),
     key: textOf(fieldsOf(Labels)["com.docker.compose.volume"]),
     driver: textOf(Driver),
     options: fieldsOf(Options),
+    mountpoint: textOf(Mountpoint),
     stranger,
   };
 }

@@ -64,7 +64,7 @@ for path; do
 done`;
 
 export function* lookAtPaths(given: readonly string[]): Asking<ReadonlyMap<string, PathFact>> {
-  const paths = [...new Set(given)];
+  const paths = [...new Set(given)].filter((path) => path !== "");
   const words = (yield* look(PATHS, ...paths)).split("\0");
   return new Map(paths.map((path, at) => {
     const [real = path, type, fileSystem = ""] = words.slice(3 * at);
@@ -116,6 +116,8 @@ function readLabels(line: string): Location | null {
   const labels = fieldsOf(parsed(line.slice(engine.length)));
   const label = (suffix: string) => textOf(labels[`com.docker.compose.project${suffix}`]);
   const folder = label(".working_dir");
+  // Some applications give only the project's label to containers that they start themselves.
+  if (!folder.startsWith("/")) return null;
   const paths = (suffix: string) =>
     label(suffix).split(",").filter((path) => path !== "")
       .map((path) => absolute(path, { folder, home: "" }));

@@ -186,7 +186,7 @@ export function devicesOf({ fields }: ComposeService): readonly string[] {
     .filter((path) => path.startsWith("/"));
 }
 
-function externals(mounts: readonly Accounted[], project: Project): Layout["external"] {
+export function externals(mounts: readonly Accounted[], project: Project): Layout["external"] {
   const volumes = mounts.flatMap((mount) => isPremade(mount, project) ? mount.volume ?? [] : []);
   const networks = Object.entries(fieldsOf(project.document.networks))
     .filter(([, network]) => fieldsOf(network).external)

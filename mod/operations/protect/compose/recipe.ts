@@ -5,12 +5,13 @@ import { shellWord } from "../../../base/text/shell_word.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
-import { isWithin } from "../directories.ts";
+import { isWithin, measureTree, mustBeMountable } from "../directories.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
 import type { Lack } from "../host_calls.ts";
 import type { Plan, ProtectRequest, Service } from "../plan.ts";
+import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { lookForLines } from "../task.ts";
 import { checksumsOf, differingFiles } from "../units/unit_facts.ts";
@@ -18,8 +19,9 @@ import { type Details, detailsOf, type Survey, surveyProject } from "./details.t
 import { isMachineFile } from "./host_paths.ts";
 import { locate, type Location, lookAtPaths, projectWords } from "./location.ts";
 import { factOf } from "./mounts.ts";
+import { preflightProject } from "./preflight.ts";
 import type { Program } from "./project.ts";
-import { LACKS, MEASURE } from "./scripts.ts";
+import { LACKS } from "./scripts.ts";
 import { programOf } from "./survey.ts";
 import { containerOf, protectTasks, storeOf, unprotectTasks } from "./tasks.ts";
 
@@ -36,8 +38,19 @@ export const COMPOSE_RECIPE = recipe<Details>({
   inspect,
   inspectHost,
   describe,
-  protect: (plan) => protectAsGroup(plan, { ...protectTasks(plan), members: membersOf(plan) }),
-  unprotect: (plan) => unprotectGroup(plan, { ...unprotectTasks(plan), members: membersOf(plan) }),
+  protect: (plan) =>
+    protectAsGroup(plan, {
+      ...protectTasks(plan),
+      preflight: () => preflightProject(plan, "protect"),
+      members: membersOf(plan),
+    }),
+  inspectWayBack: (plan) => preflightProject(plan, "unprotect"),
+  unprotect: (plan) =>
+    unprotectGroup(plan, {
+      ...unprotectTasks(plan),
+      preflight: () => preflightProject(plan, "unprotect"),
+      members: membersOf(plan),
+    }),
 });
 
 /** The address comes first, because a port may be published on it. */
@@ -57,22 +70,26 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
   if (layout.directories.length === 0) {
     throw cannotProtect(`${location.folder} is on a file server; put the project on this host`);
   }
+  layout.directories.forEach(mustBeMountable);
   const sources = layout.volumes.flatMap(({ source }) => source ?? []);
-  const sizes = (yield* lookForLines(MEASURE, ...projectWords(location), ...sources))
-    .map((line) => line.split(" ").map(Number));
+  const sizes = [];
+  for (const { name, mountpoint } of survey.facts.volumes) {
+    if (sources.includes(name)) sizes.push((yield* measureTree(mountpoint)).sums);
+  }
   const imageBytes = new Map(layout.images.map(({ id, bytes }) => [id, bytes])).values();
   const remote = survey.plan.mounts.flatMap(({ place, path }) =>
     place === "remote" ? path ?? [] : []
   );
-  return {
+  const service: Service<Details> = {
     name,
     resource: groupId(name),
     units: [],
     packages: [],
     users: [],
     directories: layout.directories.map((path) => ({ path, role: "data", hasForeignOwners: true })),
-    extraBytes: sum([...sizes.map(([bytes = 0]) => bytes), ...imageBytes]),
-    extraFiles: sum(sizes.map(([, files = 0]) => files)),
+    extraBytes: sum([...sizes.map(({ bytes }) => bytes), ...imageBytes]),
+    extraFiles: sum(sizes.map(({ files }) => files)),
+    extraBusyBytes: sum(sizes.map(({ busyBytes }) => busyBytes)),
     details: {
       ...detailsOf(survey),
       location,
@@ -83,6 +100,8 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
       ),
     },
   };
+  const preflight = yield* preflightProject({ service, address: wishes.address }, "protect");
+  return { ...service, notes: mustPass(preflight, "protect") };
 }
 
 function sum(numbers: readonly number[]): number {

@@ -49,7 +49,9 @@ export function serviceRefusals(
   const bound = listOf(fields.ports).map(addressOfPort)
     .filter((each) => !EVERYWHERE.test(each) && each !== address?.split("/")[0]);
   return [
-    ...facts.images.has(name) ? [] : [`the image "${image}" of ${who} is not here; ${APPLY}`],
+    ...facts.images.has(name)
+      ? []
+      : [`the image "${image}" of ${who} is not here; ${APPLY} --force-recreate`],
     ...foreign.map((each) =>
       `${who} depends on ${each}, which would not move; add it to the project`
     ),
@@ -59,7 +61,7 @@ export function serviceRefusals(
   ];
 }
 
-function addressOfPort(port: unknown): string {
+export function addressOfPort(port: unknown): string {
   if (typeof port !== "string") return textOf(fieldsOf(port).host_ip);
   return /^\[?(.*?)\]?:[\d-]*:[^:]+$/.exec(port)?.[1] ?? "";
 }
@@ -75,6 +77,11 @@ export function containerRefusals(
 ): readonly string[] {
   const { name, isRunning, exitCode, isUnhealthy } = container;
   const who = `container "${name}"`;
+  if (container.service === "") {
+    return [
+      `${who} has the project's label, but no compose program made it, so it would not move; remove it`,
+    ];
+  }
   const service = setting.project.services.find((each) => each.name === container.service);
   if (service === undefined) {
     return isRunning ? [`${who} is not in the compose file; ${APPLY}`] : [];
@@ -91,6 +98,7 @@ export function containerRefusals(
   const changed = Object.entries(variablesOf(service.fields.environment))
     .filter(([key, value]) => typeof value === "string" && container.variables[key] !== value)
     .map(([key]) => key);
+  if (hasOtherCommand(container, service)) changed.push("command");
   const remedy = `put the variables that it was started with into .env, or ${APPLY}`;
   return [
     ...unknown.map(({ source, target }) =>
@@ -106,4 +114,13 @@ export function containerRefusals(
       ? [`${who} has exited with ${exitCode}; repair it, and ${APPLY}`]
       : [],
   ];
+}
+
+/** Only a list can be compared, because each program splits a text in its own way. */
+function hasOtherCommand({ command }: ContainerFact, { fields }: ComposeService): boolean {
+  const wanted = Array.isArray(fields.command) ? fields.command : [];
+  // Some versions of podman put the entry point first.
+  return wanted.some((word, at) =>
+    typeof word === "string" && word !== command.at(at - wanted.length)
+  );
 }

@@ -17,13 +17,6 @@ ${ENTER_DISK}
 mkdir -p -m 700 ${STORE}; cd ${STORE}
 mkdir -p images revisions volumes copied`;
 
-/** Defines `must_fit BYTES FOLDER WHAT`. A full disk would stop the service that is still running. */
-const MUST_FIT = `must_fit() {
-  room=$(df -B1 --output=avail -- "$2" | tail -n 1)
-  [ "$room" -ge "$(($1 + $1 / 10))" ] ||
-    { echo "$3 needs $(numfmt --to=iec-i --suffix=B "$1") in $2; make room there" >&2; exit 1; }
-}`;
-
 /** Leaves the options of the compose program as the arguments. SERVICES may name some services. */
 const WITH_FILES = `cd "$1"; shift`;
 
@@ -41,14 +34,13 @@ compose "$@" build $SERVICES`;
 
 /** Takes the root of the disk, and the tag, the ID and the size of each image. */
 export const ARCHIVE = `${IN_STORE}
-${MUST_FIT}
 trap 'rm -f partial.tar' EXIT
 while [ $# -gt 0 ]; do
   "$engine" tag "$2" "$1"
   if [ ! -e "images/$2.tar" ]; then
     echo "$1"
     rm -f partial.tar
-    must_fit "$3" "$PWD" "the image $1"
+    data_worker check-room "$PWD" "$3" "the image $1"
     "$engine" save "$1" >partial.tar
     sync partial.tar
     mv partial.tar "images/$2.tar"
@@ -67,6 +59,8 @@ is_checked=$1; shift
 next=$(mktemp -d revisions/XXXXXXXX)
 printf %s "${parts}" >"$next/compose.json"
 printf %s "$IMAGES" >"$next/images"
+printf %s "$DIGESTS" >"$next/digests"
+uname -n >"$next/named"
 printf %s "$VOLUMES" >"$next/volumes"
 printf %s "$PATHS" >"$next/paths"
 printf %s "$EXTERNAL" >"$next/external"
@@ -90,6 +84,7 @@ done`;
 export const COPY_VOLUMES = `${IN_STORE}
 ${COPY}
 when=$1 originals=$(volumes_root).before-pentad/$2; shift 2
+[ "$when" = live ] || data_worker check-writers "$originals"
 while [ $# -gt 0 ]; do
   echo "$2"
   if [ "$when" = last ]; then from=$originals/$1; else from=$(volume "$2" .Mountpoint); fi
@@ -101,14 +96,13 @@ done`;
 /** Takes the root of the disk, and volumes. Copies those that are new to the project. */
 export const ADOPT_VOLUMES = `${IN_STORE}
 ${COPY}
-${MUST_FIT}
 when=last
 for each; do
   [ ! -e "volumes/$each" ] && [ -z "$(device_of "$each")" ] || continue
   from=$(volume "$each" .Mountpoint)
   from=$(realpath "$from")
   rm -rf incoming "copied/$each"
-  must_fit "$(du -sx -B1 "$from" | cut -f1)" "$PWD" "the volume $each"
+  data_worker check-room "$PWD" "$(du -sx -B1 "$from" | cut -f1)" "the volume $each"
   copy "$from" ./incoming "./copied/$each"
   mv -T incoming "volumes/$each"
 done`;
@@ -131,11 +125,7 @@ const RETIRE = `retire() {
  * changes a volume's owner at its first use, so `use_once` gets that over with before the data is there.
  */
 const RESTORE = `place() {
-  rmdir "$2" 2>/dev/null || {
-    mkdir -p "$root.before-pentad/$name-replaced"
-    mv -T --backup=numbered "$2" "$root.before-pentad/$name-replaced/$1"
-  }
-  mv -T "$folder/$1" "$2"; sync -f "$2"
+  data_worker put-in-place "$folder/$1" "$2" "$root.before-pentad/$name-replaced/$1"
 }
 use_once() {
   once=$("$engine" create --network none --entrypoint /nothing --volume "$1:/once" \\
@@ -153,6 +143,7 @@ restore() {
   own=$(members --filter label=${LABELS.restart})
   [ -z "$own" ] || "$engine" rm --force $own >/dev/null
   while read -r tag id image; do
+    ! has "$tag" || id=$tag
     case $image in *@*) ;; *) ! has "$id" || "$engine" tag "$id" "$image" ;; esac
   done <"$folder/.images"
   while read -r each key service target; do
@@ -218,18 +209,20 @@ const STAGED = `root=$(volumes_root); folder=$root.from-pentad/$name`;
 /** Takes the root of the disk, and `live` or `last`. Copies the volumes to the engine's file system. */
 export const STAGE = `${IN_STORE}
 ${COPY}
-${MUST_FIT}
 ${STAGED}
 when=$1
-[ -e "$folder" ] ||
-  must_fit "$(du -sx -B1 volumes 2>/dev/null | cut -f1)" "$root" "the data of the volumes"
+if [ ! -e "$folder" ]; then
+  bytes=$(du -sx -B1 volumes 2>/dev/null | cut -f1)
+  for place in "$folder" "$root"; do data_worker check-room "$place" "$bytes" "the data of the volumes"; done
+fi
+[ "$when" = live ] || data_worker check-writers "$PWD/volumes"
 (umask 077; mkdir -p "$folder/.copied")
 for each in $(cut -d' ' -f1 current/volumes); do
   echo "$each"
   copy "./volumes/$each" "$folder/$each" "$folder/.copied/$each"
 done
 while read -r tag id more; do
-  has "$id" || "$engine" load --input "$PWD/images/$id.tar" >/dev/null
+  has "$tag" || has "$id" || "$engine" load --input "$PWD/images/$id.tar" >/dev/null
 done <current/images
 cp current/images "$folder/.images"
 cp current/volumes "$folder/.volumes"
@@ -239,12 +232,7 @@ export const DROP_STAGED = `${IN_PROJECT}
 ${STAGED}
 rm -rf --one-file-system "$folder"`;
 
-/** Takes the project's directory and its options, and fails if they cannot be read. */
-export const CHECK = `${IN_PROJECT}
-${WITH_FILES}
-text=$(project "$@") || { printf '%s\\n' "$text" >&2; exit 1; }`;
-
-/** Takes the same. */
+/** Takes the project's directory and its options. */
 export const USE_STAGED = `${IN_PROJECT}
 ${RESTORE}
 ${STAGED}
@@ -258,20 +246,23 @@ compose "$@" up --detach --no-recreate $SERVICES >&2
 ${MUST_RUN}
 if is_podman && [ -d /run/systemd/system ]; then systemctl enable podman-restart.service; fi`;
 
-/** Takes volumes, and prints the bytes and the number of files in each. */
-export const MEASURE = `${IN_PROJECT}
-for each; do
-  folder=$(volume "$each" .Mountpoint)
-  echo $(du -sxD -B1 "$folder" | cut -f1) $(du -sxD --inodes "$folder" | cut -f1)
-done 2>/dev/null`;
+/** Takes the directories of volumes, and fails if they could not be set aside. */
+export const CHECK_ROOM = `${IN_PROJECT}
+data_worker check-move "$(volumes_root).before-pentad" "$@"`;
 
-/** Takes pairs such as `network proxy`, and prints what the host lacks. */
-export const LACKS = `command -v "$1" >/dev/null || { echo engine; exit; }
-${IN_PROJECT}
-"$engine" info >/dev/null 2>&1 || { echo daemon; exit; }
-if version=$(compose version 2>&1); then echo version $version; else echo compose; fi
-[ -z "$(members --filter status=running)" ] || echo running
-while [ $# -gt 0 ]; do
+const PRINT_MISSING = `while [ $# -gt 0 ]; do
   "$engine" "$1" inspect "$2" >/dev/null 2>&1 || echo "$1 $2"
   shift 2
 done`;
+
+/** Takes pairs such as `network proxy`, and prints those that the engine does not have. */
+export const MISSING = `${IN_PROJECT}
+${PRINT_MISSING}`;
+
+/** Takes the same, and prints all that the host lacks. */
+export const LACKS = `command -v "$1" >/dev/null || { echo engine; exit; }
+${IN_PROJECT}
+"$engine" info >/dev/null 2>&1 || { echo daemon; exit; }
+if version=$(compose version 2>/dev/null); then echo version $version; else echo compose; fi
+[ -z "$(members --filter status=running)" ] || echo running
+${PRINT_MISSING}`;

@@ -27,10 +27,11 @@ import {
 /** Up to 1.0.3, which Debian 12 has, it puts the project's name even before an external volume. */
 const PREFIXES_ALL = /podman-composer? version +(0\.|1\.0\.[0-3]\b)/;
 
+/** On the standard error, podman names podman-compose(1) whichever program it runs. */
 const CONFIG = `${IN_PROJECT}
 [ -z "$1" ] || export COMPOSE_PROFILES="$1"
 cd "$2"; shift 2
-version=$(compose version 2>&1) || { echo "no compose program is installed" >&2; exit 1; }
+version=$(compose version 2>/dev/null) || { echo "no compose program is installed" >&2; exit 1; }
 text=$(project "$@") || { printf '%s\\n' "$text" >&2; exit 1; }
 printf '%s\\000' "$version" "$HOME" "$text"`;
 
@@ -86,7 +87,7 @@ export interface Known {
   readonly containers: readonly ContainerFact[];
   /** More paths to look at. */
   readonly paths: readonly string[];
-  /** Images that stay, unless the engine has a newer one with the same name. */
+  /** Images that stay if the engine has none by their name. */
   readonly pinned?: readonly PinnedImage[];
 }
 
@@ -114,7 +115,7 @@ export function* lookAtFacts(location: Location, project: Project, known: Known)
   return { containers, volumes, paths, images: yield* lookAtImages(location, project, known) };
 }
 
-function* lookAtVolumes(
+export function* lookAtVolumes(
   location: Location,
   names: readonly string[],
 ): Asking<readonly VolumeFact[]> {
@@ -124,27 +125,38 @@ function* lookAtVolumes(
   );
 }
 
-/** A service keeps the image that it runs, even if its name stands for a newer one by now. */
+/** A service keeps the image that it runs. Without a container, it gets what its name stands for. */
 export function* lookAtImages(
   location: Location,
   { services }: Project,
   { containers, pinned = [] }: Omit<Known, "paths">,
 ): Asking<ReadonlyMap<string, ImageFact>> {
-  const candidates = new Map(services.map(({ name, image }) => {
-    const running = containers.find(({ service }) => service === name)?.imageId;
-    const kept = pinned.filter((each) => each.name === image).map(({ id }) => id);
-    return [name, running === undefined ? [image, ...kept] : [running]];
-  }));
-  const names = [...new Set([...candidates.values()].flat())];
-  const outputs = (yield* look(IMAGES, ...projectWords(location), ...names)).split("\0");
+  const wanted = services.map(({ name, image }) =>
+    containers.find(({ service }) => service === name)?.imageId ?? image
+  );
+  const found = yield* inspectImages(location, wanted);
   const images = new Map<string, ImageFact>();
-  for (const [service, each] of candidates) {
-    const [image] = each.flatMap((name) => readImageFact(outputs[names.indexOf(name)] ?? "") ?? [])
-      .sort((a, b) => b.created - a.created);
+  for (const [at, service] of services.entries()) {
+    const pins = pinned.filter(({ name }) => name === service.image);
+    const image = found[at] ??
+      (yield* inspectImages(location, pins.flatMap(({ tag, id }) => [tag, id]))).find((each) =>
+        each !== null
+      );
     if (image === undefined) continue;
-    // An image that was loaded from an archive has lost its digest.
-    const before = pinned.flatMap(({ id, digest }) => id === image.id ? digest ?? [] : []);
-    images.set(service, { ...image, digests: [...image.digests, ...before] });
+    // An image that was loaded from an archive has lost its digest, and may have another ID.
+    const before = pinned.filter(({ id, tag }) => id === image.id || image.tags.includes(tag))
+      .flatMap(({ digest }) => digest ?? []);
+    images.set(service.name, { ...image, digests: [...before, ...image.digests] });
   }
   return images;
+}
+
+/** Returns null for each image that the engine does not have. */
+export function* inspectImages(
+  location: Location,
+  names: readonly string[],
+): Asking<readonly (ImageFact | null)[]> {
+  if (names.length === 0) return [];
+  const outputs = (yield* look(IMAGES, ...projectWords(location), ...names)).split("\0");
+  return names.map((_, at) => readImageFact(outputs[at] ?? ""));
 }

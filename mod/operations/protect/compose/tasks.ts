@@ -12,6 +12,7 @@ import { factOf } from "./mounts.ts";
 import type { Layout } from "./plan.ts";
 import { renderProject } from "./render.ts";
 import * as scripts from "./scripts.ts";
+import { lookAtImages, lookAtProject } from "./survey.ts";
 
 type ComposePlan = Plan<Details>;
 
@@ -67,7 +68,7 @@ function inStore(plan: ComposePlan, script: string, args: readonly string[]): Sc
 }
 
 /** A script that calls the compose program with the user's own files. */
-export function withFiles(details: Details, script: string, args: readonly string[] = []): Script {
+function withFiles(details: Details, script: string, args: readonly string[] = []): Script {
   const { location, layout, services, chosen } = details;
   return {
     script,
@@ -131,6 +132,9 @@ function revisionOf(plan: ComposePlan, survey: Survey): Script {
     env: {
       ...Object.fromEntries(parts),
       ...listsOf(layout),
+      DIGESTS: lines(
+        layout.images.flatMap(({ tag, digest }) => digest === null ? [] : [[tag, digest]]),
+      ),
       PATHS: list([...data, ...layout.hostFiles]),
       MISSING: list(missing),
       EXTERNAL: lines(layout.external.map(({ type, name }) => [type, name])),
@@ -170,6 +174,36 @@ export function protectTasks(
   };
 }
 
+/** Fetches what the user's files name but the store cannot supply, while the project still runs. */
+function fetchTask(plan: ComposePlan): Task {
+  const name = "checking the compose file";
+  const { details } = plan.service;
+  const { location, chosen, layout } = details;
+  return {
+    ...onSource(plan, name, { script: ":", args: [] }),
+    *run(cluster) {
+      const project = yield* lookAtProject(location, chosen);
+      const present = yield* lookAtImages(location, project, { containers: [] });
+      // An image from an archive can get a tag, but no digest.
+      const missing = project.services.filter(({ name, image }) =>
+        !present.has(name) &&
+        (image.includes("@") || !layout.images.some((each) => each.name === image))
+      );
+      const pulled = missing.filter(({ fields }) => fields.build === undefined).map(({ image }) =>
+        image
+      );
+      const script = fetchScript(details, pulled, pulled.length < missing.length);
+      return yield* runJob(plan, { ...script, name }, cluster);
+    },
+  };
+}
+
+export function fetchScript(details: Details, images: readonly string[], builds: boolean): Script {
+  return builds
+    ? withFiles(details, scripts.FETCH, [...images, "--"])
+    : { script: scripts.FETCH, args: [...projectWords(details.location), ...images] };
+}
+
 export function unprotectTasks(
   plan: ComposePlan,
 ): Readonly<Record<"prepare" | "stopped" | "start", readonly Task[]>> {
@@ -178,7 +212,7 @@ export function unprotectTasks(
   const drop = { script: scripts.DROP_STAGED, args: projectWords(details.location) };
   return {
     prepare: [
-      onSource(plan, "checking the compose file", withFiles(details, scripts.CHECK)),
+      fetchTask(plan),
       onSource(plan, "copying the volumes", stage("live"), drop),
       onSource(plan, "copying what has changed in the volumes", stage("live")),
     ],

@@ -20,7 +20,7 @@ import { isDefined, isWanted, mountsOf, stopAll, untilStarted } from "../group/m
 import type { Plan } from "../plan.ts";
 import { PROTECT_LOCK } from "../protect.ts";
 import { plansIn, writeRecord } from "../record.ts";
-import { DONE, runJob, type Task } from "../task.ts";
+import { DONE, look, runJob, type Task } from "../task.ts";
 import {
   handOver,
   isPastReturn,
@@ -31,11 +31,18 @@ import {
   undoTasks,
 } from "../task_list.ts";
 import { type Details, detailsOf, planOn, type Survey } from "./details.ts";
-import { defaultFiles, type Location, projectWords } from "./location.ts";
+import { defaultFiles, type Location } from "./location.ts";
+import { checkExternals } from "./preflight.ts";
 import { COMPOSE_RECIPE } from "./recipe.ts";
-import { FETCH } from "./scripts.ts";
-import { lookAtImages, lookAtProject } from "./survey.ts";
-import { adoptTask, archiveTask, containerOf, revisionTask, storeOf, withFiles } from "./tasks.ts";
+import { inspectImages, lookAtImages, lookAtProject } from "./survey.ts";
+import {
+  adoptTask,
+  archiveTask,
+  containerOf,
+  fetchScript,
+  revisionTask,
+  storeOf,
+} from "./tasks.ts";
 
 type ComposePlan = Plan<Details>;
 
@@ -55,6 +62,8 @@ interface Updated {
   readonly id: string;
   readonly node: string;
 }
+
+const IS_UNNAMED = `grep -qsxF "$(uname -n)" "$1/current/named" || echo yes`;
 
 export const UPDATE = operation({
   name: "ha update",
@@ -125,12 +134,13 @@ function* next(state: State, cluster: Cluster): Asking<Step<State, Updated>> {
   if (state.phase === "reading") return yield* read(plan, state.pulls);
   const { images, built } = state.wanted;
   const { details } = plan.service;
-  const script = built.length > 0
-    ? withFiles(details, FETCH, [...images, "--"])
-    : { script: FETCH, args: [...projectWords(details.location), ...images] };
+  const script = fetchScript(details, images, built.length > 0);
   const step = yield* runJob(plan, { ...script, name: "fetching the images" }, cluster);
   if ("wait" in step) return step;
-  const planned = withDetails(plan, detailsOf(yield* surveyFiles(plan, [...images, ...built])));
+  yield* mustTrustNames(plan, [...images, ...built]);
+  const planned = withDetails(plan, detailsOf(yield* surveyFiles(plan)));
+  const [lack] = yield* checkExternals(details.location, planned.service.details.layout.external);
+  if (lack !== undefined) throw cannotUpdate(`${lack.what}; ${lack.remedy} on both hosts`);
   noteChanges(details, planned.service.details, cluster);
   return settle(planned, moveTo(tasksOf(planned)[0] as Task));
 }
@@ -165,18 +175,30 @@ function* endFetching(plan: ComposePlan, cluster: Cluster) {
 }
 
 /**
- * Plans the project as its files describe it. Throws if some of its data would stay behind. Except
- * for the images in `fresh`, a name may stand for an old image that this host once had.
+ * A takeover by version 0.2.0 left the images' names as this host once had them. Until the next start,
+ * an older image may therefore be an accident instead of a rollback. Those in `fresh` were just fetched.
  */
-function* surveyFiles(
-  { address, service }: ComposePlan,
-  fresh: readonly string[] = [],
-): Asking<Survey> {
+function* mustTrustNames(plan: ComposePlan, fresh: readonly string[]): Asking<void> {
+  const { name, details: { location, layout } } = plan.service;
+  if ((yield* look(IS_UNNAMED, storeOf(name))) === "") return;
+  for (const pin of layout.images.filter((each) => !fresh.includes(each.name))) {
+    const [named, running] = yield* inspectImages(location, [pin.name, pin.tag]);
+    if (!named || !running || named.created >= running.created) continue;
+    throw cannotUpdate(
+      `on this host, ${pin.name} is older than the image that runs, perhaps by accident; run pentad ha ` +
+        `restart ${containerOf(plan).id}, which resets that name, and to go back, tag ` +
+        `${named.id.slice(0, 12)} again afterwards`,
+    );
+  }
+}
+
+/** Plans the project as its files describe it. Throws if some of its data would stay behind. */
+function* surveyFiles({ address, service }: ComposePlan): Asking<Survey> {
   const { location, chosen, layout } = service.details;
   const data = service.directories.map(({ path }) => path);
   const survey = yield* planOn(location, yield* lookAtProject(location, chosen), {
     containers: [],
-    pinned: layout.images.filter(({ name }) => !fresh.includes(name)),
+    pinned: layout.images,
     wishes: { store: storeOf(service.name), address, data, stored: layout.volumes },
   });
   const outside = survey.plan.layout.directories

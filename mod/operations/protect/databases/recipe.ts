@@ -11,6 +11,7 @@ import { databaseIn } from "../../databases/stored.ts";
 import type { Cluster } from "../../operation.ts";
 import type { Lack, Script } from "../host_calls.ts";
 import type { Plan, ProtectRequest, Service } from "../plan.ts";
+import type { Preflight } from "../preflight.ts";
 import { cannotProtect, nameFor, type Recipe, recipe } from "../recipe.ts";
 import { hostTask, lookForLines, type Task } from "../task.ts";
 import type { DatabaseEngine, Facts } from "./engine.ts";
@@ -30,6 +31,7 @@ export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB
       describe: (plan) => describe(engine, plan),
       protect: (plan) => protect(engine, plan),
       keeperOf: ({ service }, { files }) => databaseIn(files, service.name).writer,
+      inspectWayBack: (plan) => inspectWayBack(engine, plan),
       unprotect: (plan) => unprotect(engine, plan),
     })
   );
@@ -85,6 +87,19 @@ function* inspectHost(
   { status }: Cluster,
 ): Asking<readonly Lack[]> {
   const check = status.node?.name === plan.source ? scripts.CHECK_SOURCE : scripts.CHECK_STANDBY;
+  return yield* findLacks(engine, plan, check);
+}
+
+function* inspectWayBack(engine: DatabaseEngine, plan: Plan<Facts>): Asking<Preflight> {
+  const isStopped = plan.started?.length === 0;
+  return { lacks: isStopped ? [] : yield* findLacks(engine, plan, scripts.CHECK_START), notes: [] };
+}
+
+function* findLacks(
+  engine: DatabaseEngine,
+  plan: Plan<Facts>,
+  check: string,
+): Asking<readonly Lack[]> {
   const { script, args } = scriptFor(engine, plan, check);
   return (yield* lookForLines(script, ...args)).map((line) => {
     const [what = "", remedy = ""] = line.split("\t");
@@ -129,10 +144,16 @@ function unprotect(engine: DatabaseEngine, plan: Plan<Facts>): readonly Task[] {
   const task = (name: string, node: string, script: string) =>
     hostTask(plan, { name, node, run: scriptFor(engine, plan, script) });
   return [
-    ...removeTasks(plan),
+    ...removeTasks(plan, () => inspectWayBack(engine, plan)),
     task("handing the server back to systemd", plan.source, scripts.RELEASE),
     task(`setting the copy on ${plan.standby} aside`, plan.standby, scripts.RETIRE),
   ];
+}
+
+/** A plan of version 0.2.0 may have an address without a prefix, which no access rule takes. */
+function formatNetwork(address: string | null): string {
+  if (address === null || address.includes("/")) return address ?? "";
+  return `${address}/${address.includes(":") ? 128 : 32}`;
 }
 
 /** Returns `body` with the functions of the engine, and with the facts as variables. */
@@ -141,7 +162,7 @@ function scriptFor(engine: DatabaseEngine, plan: Plan<Facts>, body: string): Scr
     ...plan.service.details,
     name: plan.service.name,
     source: plan.source,
-    address: plan.address ?? "",
+    address: formatNetwork(plan.address),
     process: ENGINES[engine.engine].process,
     signal: engine.signal,
   }).filter(([name]) => /^[a-z_]+$/.test(name));

@@ -5,13 +5,13 @@
  *
  * @module
  */
+import { DATA_WORKER } from "../../../base/shell/data_worker.ts";
 import {
   CONFIG_BACKUPS,
   CONFIG_FILES,
   END_SERVER,
-  MOVE_DATA,
 } from "../../../base/shell/database_functions.ts";
-import { TRY_AGAIN } from "../task.ts";
+import { NOTE, TRY_AGAIN } from "../task.ts";
 
 /** The file that `put` is writing. With this ending, it is no part of a saved or shared configuration. */
 const DRAFT = ".pentad~";
@@ -39,7 +39,8 @@ size_of() { du -skL "$1" 2>/dev/null | cut -f 1; }`;
  * come up as it should is stopped, and the script runs again.
  */
 export const FUNCTIONS = `cd /
-${CONFIG_FILES}${END_SERVER}${MOVE_DATA}
+${CONFIG_FILES}${END_SERVER}
+${DATA_WORKER}
 saved=${CONFIG_BACKUPS}/$name/before-protect.$stamp
 aside=$(readlink -m "$data").before-pentad.$stamp
 fail() { printf '%s\\n' "$1" >&2; exit 1; }
@@ -83,10 +84,21 @@ restore_state() {
   [ ! -e "$saved/active" ] || start_unit
 }`;
 
-export const CHECK_SOURCE = "check_host";
+/** A mask is a link in the place of this file. */
+const CHECK_HOST = `check_host
+own=/etc/systemd/system/$unit.service
+[ ! -f "$own" ] || lack "$own keeps pentad from masking the unit" \\
+  "turn it into a drop-in with systemctl edit $unit, and remove it"`;
+
+/** In a condition, the shell would ignore the failures inside the function. */
+export const CHECK_START = `set +e; said=$(set -e; check_start 2>&1); status=$?; set -e
+[ "$status" = 0 ] ||
+  lack "$unit would not start again: $(printf '%s\\n' "$said" | tail -n 1 | tr '\\t' ' ')" "correct that"`;
+
+export const CHECK_SOURCE = `${CHECK_HOST}\n${CHECK_START}`;
 
 /** The frame reports a missing package, and until then there is nothing to look at. */
-export const CHECK_STANDBY = `check_host
+export const CHECK_STANDBY = `${CHECK_HOST}
 id "$user" >/dev/null 2>&1 || exit 0
 check_standby
 ! holds_data || lack "its $unit has data of its own, which pentad does not overwrite" \\
@@ -99,15 +111,15 @@ place=$data; until [ -d "$place" ]; do place=$(dirname "$place"); done
 export const CLEAR = {
   run: `must_be_empty() { ! holds_data || fail "$unit has data of its own on this host"; }
 must_be_empty; save_state; leave_boot; must_be_empty
-move_data "$data" "$aside"
+data_worker set-entries-aside "$data" "$aside"
 [ -d "$data" ] || install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"
 mark cleared`,
   undo: `rm -f "$config/${DRAFT}"
 [ -e "$saved/config.tar.gz" ] || exit 0
 if [ -e "$saved/cleared" ]; then
-  stop_server; move_data "$data" "$aside.copy"; unmark cleared
+  stop_server; data_worker set-entries-aside "$data" "$aside.copy"; unmark cleared
 fi
-move_data "$aside" "$data"; [ ! -d "$aside" ] || rmdir "$aside"
+data_worker set-entries-aside "$aside" "$data"; [ ! -d "$aside" ] || rmdir "$aside"
 restore_state; rm -r "$saved"`,
 } as const;
 
@@ -120,8 +132,12 @@ systemctl start "$unit"; drop_account
 unpack_config <"$saved/config.tar.gz"; rm -r "$saved"`,
 } as const;
 
+/** If the new settings fail their test, the server keeps running, and the undo does not restart it. */
 export const TAKE_OVER = {
-  run: `mark taken; configure; leave_boot`,
+  run: `[ -e "$saved/taken" ] || trap 'unpack_config <"$saved/config.tar.gz"; unmark taken' EXIT
+mark taken; configure
+if systemctl -q is-active "$unit"; then check_start; fi
+trap - EXIT; leave_boot`,
   undo: `[ -e "$saved/taken" ] || exit 0
 stop_server; make_plain; restore_state; unmark taken`,
 } as const;
@@ -133,8 +149,9 @@ systemctl -q --no-reload unmask "$unit"
 systemctl -q enable "$boot_unit"; sync -f /etc/systemd
 start_unit; drop_account`;
 
-/** The lock waits for a copy that is still under way. */
+/** The lock waits for a copy that is still under way. A copy that cannot move is safe under the mask. */
 export const RETIRE = `[ ! -d "$data" ] || { exec 9<"$data"; flock 9; }
 stop_server
-move_data "$data" "$(readlink -m "$data").unprotected.$stamp"
+why=$(data_worker set-entries-aside "$data" "$(readlink -m "$data").unprotected.$stamp" 2>&1) ||
+  printf '${NOTE}%s\\n' "the standby's outdated copy stays in $data, to be moved or deleted by you: $why" >&2
 make_plain`;

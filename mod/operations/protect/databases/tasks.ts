@@ -10,6 +10,7 @@ import { ProblemError } from "../../../base/problem/problem.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { type Engine, ENGINES } from "../../../ha/mod.ts";
 import { isThere } from "../../../node/votes.ts";
+import type { Asking } from "../../calls.ts";
 import { beginDatabase, startDatabase } from "../../databases/add.ts";
 import { dropDatabase, ownsAddress } from "../../databases/definition.ts";
 import { databaseIn, partsOf } from "../../databases/stored.ts";
@@ -17,6 +18,7 @@ import { resourceIn, setResource } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { isWanted, stopAll, untilStarted } from "../group/members.ts";
 import type { Plan } from "../plan.ts";
+import { mustPass, type Preflight } from "../preflight.ts";
 import { DONE, type Task, type TaskStep } from "../task.ts";
 
 export function addTasks(
@@ -93,7 +95,7 @@ function untilProtected({ service: { name } }: Plan, cluster: Cluster): TaskStep
   return DONE;
 }
 
-export function removeTasks(plan: Plan): readonly Task[] {
+export function removeTasks(plan: Plan, preflight: () => Asking<Preflight>): readonly Task[] {
   const { service: { name }, source } = plan;
   const mustKeep = (cluster: Cluster) => {
     const database = databaseIn(cluster.files, name);
@@ -108,7 +110,10 @@ export function removeTasks(plan: Plan): readonly Task[] {
       // The writer's node must be up, or the service would not come back.
       node: source,
       check: mustKeep,
-      run: (cluster) => stopAll(cluster, resourcesOf(name, cluster)),
+      *run(cluster) {
+        if (isWanted(cluster, partsOf(name).writer)) mustPass(yield* preflight(), "unprotect");
+        return stopAll(cluster, resourcesOf(name, cluster));
+      },
       undo(cluster) {
         if (plan.started?.length === 0) return DONE;
         for (const id of resourcesOf(name, cluster)) setResource(cluster, id, { state: "started" });

@@ -1,8 +1,16 @@
 /** The tasks that turn a service into a group of resources, with its directories on a disk. Pure. @module */
 import { groupId } from "../../../ha/mod.ts";
-import { defineResource, dropResource, editGroup } from "../../files/definitions.ts";
+import type { Asking } from "../../calls.ts";
+import {
+  defineResource,
+  dropOwnRule,
+  dropResource,
+  editGroup,
+  editRule,
+} from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { originalOf, type Plan } from "../plan.ts";
+import { endWithPreflight, type Preflight } from "../preflight.ts";
 import { isRecorded, removeRecord, writeRecord } from "../record.ts";
 import { hostTask, type Task } from "../task.ts";
 import { awaitStandby, confineDisk, makeDisk } from "./disk_tasks.ts";
@@ -22,13 +30,16 @@ import { COPY_TO_DISK, PUT_BACK, SET_ASIDE } from "./scripts.ts";
 export interface GroupRecipe {
   /** Runs while the service still does, and the disk is mounted on the source. */
   readonly prepare?: readonly Task[];
+  /** Repeated just before the stop. */
+  readonly preflight: () => Asking<Preflight>;
   /** Stops the service on the source, for good. The pause begins with it. */
   readonly stop: readonly Task[];
   /** The resources that start after the directories are mounted, in that order. */
   readonly members: readonly Member[];
 }
 
-export function protectAsGroup(plan: Plan, { prepare = [], stop, members }: GroupRecipe): Task[] {
+export function protectAsGroup(plan: Plan, recipe: GroupRecipe): Task[] {
+  const { prepare = [], preflight, stop, members } = recipe;
   const { disk, source, standby } = plan;
   const start = startTask(plan, [...mountsOf(plan), ...members]);
   if (disk === null) return [...prepare, ...stop, start];
@@ -38,7 +49,7 @@ export function protectAsGroup(plan: Plan, { prepare = [], stop, members }: Grou
     awaitStandby(plan),
     ...prepare,
     ...setAside(plan, standby),
-    copyTask(plan, "copying what has changed", "live"),
+    endWithPreflight(copyTask(plan, "copying what has changed", "live"), preflight),
     ...stop,
     // Before the last copy, so that a program that writes by path cannot slip in after that.
     ...setAside(plan, source),
@@ -74,7 +85,11 @@ function startTask(plan: Plan, members: readonly Member[]): Task {
     isPointOfNoReturn: true,
     check: (cluster) => defineMembers(plan, members, cluster),
     run(cluster) {
-      if (isRecorded(cluster.files, plan)) return untilStarted(cluster, ids);
+      if (isRecorded(cluster.files, plan)) {
+        const step = untilStarted(cluster, ids);
+        if (!("wait" in step)) dropFirstStartRule(plan, ids, cluster);
+        return step;
+      }
       defineMembers(plan, members, cluster);
       writeRecord(cluster.files, plan);
       return { wait: "starting" };
@@ -99,12 +114,31 @@ function defineMembers(plan: Plan, members: readonly Member[], cluster: Cluster)
   if (disk !== null) {
     editGroup(cluster, { edit: "set", name, members: [...storageOf(plan), ...ids] });
     confineDisk(plan, [source, standby], cluster);
-  } else if (ids.length > 1) editGroup(cluster, { edit: "add", name, members: ids });
+    return;
+  }
+  if (ids.length > 1) editGroup(cluster, { edit: "add", name, members: ids });
+  // No running disk holds the service on its host, so the manager would choose by load.
+  const properties = { resources: ids.join(), nodes: source };
+  editRule(cluster, {
+    edit: "add",
+    id: nameFirstStartRule(plan),
+    kind: "node-affinity",
+    properties,
+  });
+}
+
+function nameFirstStartRule({ service }: Plan): string {
+  return `${service.name}-first-start`;
+}
+
+function dropFirstStartRule(plan: Plan, [first = ""]: readonly string[], cluster: Cluster): void {
+  dropOwnRule(cluster, nameFirstStartRule(plan), first);
 }
 
 /** Removes resources that have stopped. The disk and its file system stay, as a group. */
 export function dropMembers(plan: Plan, ids: readonly string[], cluster: Cluster): void {
   const { name } = plan.service;
+  dropFirstStartRule(plan, ids, cluster);
   if (plan.disk !== null) editGroup(cluster, { edit: "set", name, members: storageOf(plan) });
   else if (ids.length > 1 && isDefined(cluster, groupId(name))) {
     editGroup(cluster, { edit: "dissolve", name });

@@ -1,4 +1,5 @@
 /** The scripts that move directories onto a replicated disk, and back. Pure. @module */
+import { DATA_WORKER } from "../../../base/shell/data_worker.ts";
 import { TRY_AGAIN } from "../task.ts";
 
 /** Enters the disk that is mounted at "$1". A path from there cannot lead to another file system. */
@@ -16,9 +17,13 @@ shift`;
  * a directory; STAMP lists them. The first `sync` makes each mapped page report its next change. After
  * an interrupted pass, which may have been a power cut, no copied file is trusted.
  *
+ * rsync writes a file beside its old copy, which would take room for both. So the outdated copies of
+ * large files go first. The service's user owns them, and must not lead `rm` elsewhere with a link.
+ *
  * While the service runs, a file may vanish (24), or do so while its attributes are read (23).
  */
-export const COPY = String.raw`transfer() {
+export const COPY = String.raw`${DATA_WORKER}
+transfer() {
   for attempt in 1 2 3; do
     code=0
     rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --one-file-system \
@@ -28,6 +33,14 @@ export const COPY = String.raw`transfer() {
   exit 1
 }
 files() (folder=$1; shift; find "$folder" -xdev -ignore_readdir_race -type f "$@")
+drop_large() (
+  cd -P -- "$1"
+  { sort -zu; files . -size +1M -printf '%P\0'; } | sort -z | uniq -zd | xargs -0r sh -c 'top=$PWD
+    for file; do
+      file=$top/$file folder=$(dirname "$file")
+      if cd -P "$folder" && [ "$PWD" = "$folder" ]; then rm -f -- "$(basename "$file")"; fi
+    done' sh
+)
 copy() {
   [ ! -e "$3.next" ] || rm -f -- "$3"
   files "$1" -printf '%i %P\0' | sort -z > "$3.next"
@@ -37,10 +50,13 @@ copy() {
     files "$1" -cnewer "$3" -printf '%P\0' > "$3.list"
     comm -z -13 -- "$3" "$3.next" | cut -z -d ' ' -f 2- >> "$3.list"
     [ ! -s "$3.list" ] ||
+      comm -z -23 -- "$3" "$3.next" | cut -z -d ' ' -f 2- | cat - "$3.list" | drop_large "$2"
+    [ ! -s "$3.list" ] ||
       transfer --ignore-times --from0 --files-from="$3.list" --ignore-missing-args "$1/" "$2/"
     rm -- "$3.list"
     transfer --delete "$1/" "$2/"
   else
+    [ ! -d "$2" ] || files "$2" -size +1M -delete
     transfer --delete --ignore-times "$1/" "$2/"
   fi
   sync -f -- "$2"
@@ -55,16 +71,6 @@ report() {
   done
 }`;
 
-/** Defines `must_be_quiet DIRECTORY`: what a process writes after the last copy would be lost. */
-const QUIET = String.raw`must_be_quiet() {
-  pid=$(find /proc/[0-9]*/fd -lname "$1/*" ! -lname '* (deleted)' -perm -u+w -xtype f \
-    2> /dev/null | head -n 1 | cut -d/ -f3)
-  if [ -n "$pid" ]; then
-    echo "$(cat "/proc/$pid/comm") (process $pid) still writes to $1; stop it first" >&2
-    exit 1
-  fi
-}`;
-
 /** Takes the device and the number of inodes. Nothing else has used the device yet. */
 export const FORMAT = `if [ ! -b "$1" ] || ! (: 1<> "$1") 2> /dev/null; then
   echo "$1 is not writable on this host" >&2; exit ${TRY_AGAIN}
@@ -73,7 +79,6 @@ mkfs.ext4 -q -F -b 4096 -m 0 -N "$2" -E nodiscard "$1"`;
 
 /** Takes `live` or `last`, the root of the disk, and pairs of a directory and its place there. */
 export const COPY_TO_DISK = `${COPY}
-${QUIET}
 when=$1; shift
 ${ENTER_DISK}
 [ "$when" = last ] || report . 2> /dev/null &
@@ -82,29 +87,19 @@ chmod 700 .
 number=0
 while [ $# -gt 0 ]; do
   number=$((number + 1))
-  [ "$when" = live ] || must_be_quiet "$1"
+  [ "$when" = live ] || data_worker check-writers "$1"
   mkdir -p "./$2"
   copy "$1" "./$2" "./.copied/$number"
   shift 2
 done`;
 
 /** Takes pairs of a directory and the name for its original. */
-export const SET_ASIDE = `while [ $# -gt 0 ]; do
-  [ -e "$2" ] || mv -T -- "$1" "$2"
-  sync -f -- "$2"
-  shift 2
-done`;
+export const SET_ASIDE = `${DATA_WORKER}
+while [ $# -gt 0 ]; do data_worker set-aside "$1" "$2"; shift 2; done`;
 
 /** The reverse. Whatever has appeared at the old path in the meantime is kept too. */
-export const PUT_BACK = `while [ $# -gt 0 ]; do
-  if [ -e "$2" ]; then
-    if mountpoint -q -- "$1"; then echo "$1 is still mounted" >&2; exit ${TRY_AGAIN}; fi
-    [ ! -e "$1" ] || rmdir -- "$1" 2> /dev/null || mv -T --backup=numbered -- "$1" "$1.set-aside"
-    mv -T -- "$2" "$1"
-    sync -f -- "$1"
-  fi
-  shift 2
-done`;
+export const PUT_BACK = `${DATA_WORKER}
+while [ $# -gt 0 ]; do data_worker put-in-place "$2" "$1" "$1.set-aside"; shift 2; done`;
 
 /** Takes the name of a removed disk, its volume and its mount point. */
 export const DELETE_VOLUME =
@@ -118,21 +113,15 @@ const STAGED = "$1.from-pentad";
 
 /** Takes the same as {@link COPY_TO_DISK}. Before the first pass, it checks the room. */
 export const COPY_FROM_DISK = `${COPY}
-${QUIET}
 when=$1; shift
 ${ENTER_DISK}
 while [ $# -gt 0 ]; do
   if [ ! -e "${STAGED}" ]; then
-    needed=$(du -sx -B1 "./$2" 2> /dev/null | cut -f1)
-    room=$(df -B1 --output=avail -- "\${1%/*}/" | tail -n 1)
-    if [ "$room" -lt "$((needed + needed / 20))" ]; then
-      echo "$1 needs $(numfmt --to=iec-i --suffix=B "$needed") outside the disk; make room" >&2
-      exit 1
-    fi
+    data_worker check-room "${STAGED}" "$(du -sx -B1 "./$2" 2> /dev/null | cut -f1)" "$1"
     rm -f -- "${STAGED}.stamp"
     mkdir -m 700 -- "${STAGED}"
   fi
-  [ "$when" = live ] || must_be_quiet "$PWD/$2"
+  [ "$when" = live ] || data_worker check-writers "$PWD/$2"
   copy "./$2" "${STAGED}" "${STAGED}.stamp"
   shift 2
 done`;
@@ -145,12 +134,9 @@ export const DROP_STAGED = `while [ $# -gt 0 ]; do
 done`;
 
 /** Takes directories, and puts their prepared copies in place. What was under the mount is kept. */
-export const USE_STAGED = `while [ $# -gt 0 ]; do
-  if [ -e "${STAGED}" ]; then
-    [ ! -e "$1" ] || rmdir -- "$1" 2> /dev/null || mv -T --backup=numbered -- "$1" "$1.set-aside"
-    mv -T -- "${STAGED}" "$1"
-  fi
+export const USE_STAGED = `${DATA_WORKER}
+while [ $# -gt 0 ]; do
   rm -f -- "${STAGED}.stamp"
-  sync -f -- "$1"
+  data_worker put-in-place "${STAGED}" "$1" "$1.set-aside"
   shift
 done`;

@@ -1,9 +1,11 @@
 /** The tasks that turn a group of resources into a plain service with its present data. Pure. @module */
 import { ProblemError } from "../../../base/problem/problem.ts";
+import type { Asking } from "../../calls.ts";
 import { diskIn } from "../../disks/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { type Plan } from "../plan.ts";
+import { mustPass, type Preflight } from "../preflight.ts";
 import { DONE, hostTask, type Task } from "../task.ts";
 import { confineDisk, removeDisk } from "./disk_tasks.ts";
 import {
@@ -25,6 +27,8 @@ export interface UngroupRecipe {
   readonly members: readonly Member[];
   /** Runs while the service still does. */
   readonly prepare?: readonly Task[];
+  /** Repeated just before the stop. */
+  readonly preflight: () => Asking<Preflight>;
   /** Runs once the members have stopped and the directories are unmounted; the disk is not. */
   readonly stopped?: readonly Task[];
   /** Starts the plain service. The resources are gone by then, but the disk is still mounted. */
@@ -34,7 +38,7 @@ export interface UngroupRecipe {
 export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
   const { members, prepare = [], stopped = [], start } = recipe;
   const ids = [...mountsOf(plan), ...members].map(({ id }) => id);
-  const [stop, remove] = [stopTask(plan, ids), removeTask(plan, ids)];
+  const [stop, remove] = [stopTask(plan, ids, recipe.preflight), removeTask(plan, ids)];
   if (plan.disk === null) return [...prepare, stop, ...stopped, remove, goneTask(ids), ...start];
   const node = plan.source;
   const directories = plan.service.directories;
@@ -61,14 +65,16 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
   ];
 }
 
-function stopTask(plan: Plan, ids: readonly string[]): Task {
+function stopTask(plan: Plan, ids: readonly string[], preflight: () => Asking<Preflight>): Task {
   const { disk, source, service, started = [] } = plan;
   return {
     name: "stopping the resources",
     check: (cluster) => mustBeAsMade(plan, ids, cluster),
-    run(cluster) {
-      if (disk !== null && ids.some((id) => isWanted(cluster, id))) {
-        confineDisk(plan, [source], cluster);
+    runsOn: source,
+    *run(cluster) {
+      if (ids.some((id) => isWanted(cluster, id))) {
+        mustPass(yield* preflight(), "unprotect");
+        if (disk !== null) confineDisk(plan, [source], cluster);
       }
       return stopAll(cluster, ids);
     },

@@ -15,8 +15,10 @@ import {
   type ProtectRequest,
   type Service,
 } from "../plan.ts";
+import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { hostTask, lookForLines, type Task } from "../task.ts";
+import { preflightUnit } from "../units/preflight.ts";
 import {
   type Checksums,
   checksumsOf,
@@ -85,13 +87,16 @@ export const NFS_RECIPE = recipe<Details>({
         ...leaveBootElsewhere(plan),
         ...[plan.standby, plan.source].map((node) => nameServer(plan, node)),
       ],
+      preflight: () => preflightUnit(plan, "protect"),
       stop: [leaveBoot(plan, plan.source), ...moveExports(plan)],
       members: membersOf(plan),
     }),
   ],
+  inspectWayBack: (plan) => preflightUnit(plan, "unprotect"),
   unprotect: (plan) =>
     unprotectGroup(plan, {
       members: membersOf(plan),
+      preflight: () => preflightUnit(plan, "unprotect"),
       start: [
         hostTask(plan, {
           name: "restoring the server's name",
@@ -165,7 +170,7 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
   }
   const name = nameFor(request, "nfs-server");
   const packages = yield* packagesOf([...filesOf(shown), ...filesOf(tracker)]);
-  return {
+  const service = {
     name,
     resource: groupId(name),
     units: [SERVER, "nfs-mountd.service", TRACKER],
@@ -183,6 +188,8 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
       files: yield* checksumsOf(["/etc/nfs.conf", "/etc/idmapd.conf"]),
     },
   };
+  const preflight = yield* preflightUnit({ service, address: null }, "protect");
+  return { ...service, notes: mustPass(preflight, "protect") };
 }
 
 function* inspectSource({ service }: Plan<Details>): Asking<readonly Lack[]> {

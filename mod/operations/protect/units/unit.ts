@@ -8,8 +8,10 @@ import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
 import type { Directory, Plan, ProtectRequest, Service } from "../plan.ts";
+import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { lookForLines } from "../task.ts";
+import { preflightUnit } from "./preflight.ts";
 import {
   type Checksums,
   checksumsOf,
@@ -34,6 +36,7 @@ interface Details {
 
 /** Without these, a standby could not be reached, or could not take over. */
 const HOST_OWN = /^(pentad(-witness)?|sshd?|dbus|networking|NetworkManager|systemd-.*)\.service$/;
+const BOOT_TARGET = /^(default|graphical|multi-user)\.target$/;
 const ENABLED =
   `for unit; do [ "$(systemctl is-enabled -- "$unit")" != enabled ] || echo "$unit"; done`;
 
@@ -47,7 +50,10 @@ export const UNIT_RECIPE = recipe<Details>({
     const isOwnUnit = Object.keys(service.details.files).some((path) => path.endsWith(".service"));
     // A missing package is reported already, and may bring these files.
     if (node === source || (!isInstalled && !isOwnUnit)) return [];
-    return yield* differingFiles(service.details.files, source);
+    const lacks = yield* differingFiles(service.details.files, source);
+    if (isInstalled || lacks.length > 0) return lacks;
+    const remedy = `link or unmask it as on ${source}, and run systemctl daemon-reload`;
+    return [{ what: `systemd cannot load ${service.units[0]}`, remedy }];
   },
   describe: ({ service }) => [
     ...service.directories.some(({ role }) => role === "data")
@@ -60,10 +66,17 @@ export const UNIT_RECIPE = recipe<Details>({
   protect: (plan) =>
     protectAsGroup(plan, {
       prepare: leaveBootElsewhere(plan),
+      preflight: () => preflightUnit(plan, "protect"),
       stop: [leaveBoot(plan, plan.source)],
       members: membersOf(plan),
     }),
-  unprotect: (plan) => unprotectGroup(plan, { members: membersOf(plan), start: [enterBoot(plan)] }),
+  inspectWayBack: (plan) => preflightUnit(plan, "unprotect"),
+  unprotect: (plan) =>
+    unprotectGroup(plan, {
+      members: membersOf(plan),
+      preflight: () => preflightUnit(plan, "unprotect"),
+      start: [enterBoot(plan)],
+    }),
 });
 
 /** The address comes first, because the service may listen on it. */
@@ -81,6 +94,7 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
   const stem = unit.replace(/\.service$/, "");
   // Before any search for links, which would read through all of `--data /`.
   const directories = yield* resolveDirectories(yield* directoriesOf(request, stem, shown));
+  yield* mustKeepDefinition(shown, directories);
   const configuration = directories.filter(({ role }) => role === "configuration");
   const needed = [...own, ...yield* linkTargets(configuration.map(({ path }) => path))]
     .filter((file) => !directories.some(({ path }) => isWithin(file, path)));
@@ -90,7 +104,7 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
   );
   const name = nameFor(request, stem);
   const isAlone = directories.length === 0 && request.address === undefined;
-  return {
+  const service = {
     name,
     resource: isAlone ? `systemd:${name}` : groupId(name),
     units: [unit, ...listed(shown, "TriggeredBy")],
@@ -99,6 +113,20 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
     directories,
     details: { files, linked: yield* linkedElsewhere(directories.map(({ path }) => path)) },
   };
+  const preflight = yield* preflightUnit({ service, address: null }, "protect");
+  return { ...service, notes: mustPass(preflight, "protect") };
+}
+
+/** systemd reads a unit's files while the service's directories are not mounted. */
+function* mustKeepDefinition(shown: Shown, directories: readonly Directory[]): Asking<void> {
+  const files = [...shown("FragmentPath"), ...listed(shown, "DropInPaths")];
+  const moving = (yield* lookForLines('for file; do realpath -m -- "$file"; done', ...files))
+    .find((file) => directories.some(({ path }) => isWithin(file, path)));
+  if (moving === undefined) return;
+  throw cannotProtect(
+    `${moving} would move with the service, but each host needs it; replace its link in ` +
+      "/etc/systemd/system with a copy, and run systemctl daemon-reload",
+  );
 }
 
 function unitOf(service: string): string {
@@ -117,6 +145,17 @@ function* mustBeFree(unit: string, shown: Shown): Asking<void> {
   mustRun(unit, shown);
   if (shown("DynamicUser").includes("yes") && shown("StateDirectory").length > 0) {
     throw cannotProtect(`${unit} keeps data as a dynamic user; give it a fixed one with User=`);
+  }
+  const [state = ""] = shown("UnitFileState");
+  const isInitScript = shown("SourcePath").some((path) => isWithin(path, "/etc/init.d"));
+  const isWanted = listed(shown, "WantedBy").some((name) => BOOT_TARGET.test(name));
+  if (state === "enabled-runtime" || (state === "generated" && isWanted && !isInitScript)) {
+    const remedy = state === "generated"
+      ? `remove WantedBy= from ${
+        shown("SourcePath")[0] ?? "its source"
+      }, and run systemctl daemon-reload`
+      : `run systemctl disable --runtime ${unit}`;
+    throw cannotProtect(`${unit} is ${state}, so systemd would keep starting it; ${remedy}`);
   }
   const starters = ["RequiredBy", "BoundBy", "UpheldBy", "WantedBy"]
     .flatMap((property) => listed(shown, property)).filter((name) => name.endsWith(".service"));

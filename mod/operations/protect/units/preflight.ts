@@ -1,0 +1,104 @@
+/** Whether a running unit is alone with its directories, and would start again. Pure. @module */
+import { describeUser } from "../../../base/shell/data_worker.ts";
+import { shellWord } from "../../../base/text/shell_word.ts";
+import { ask, type Asking } from "../../calls.ts";
+import type { Lack } from "../host_calls.ts";
+import { judgeUsers, listUsers } from "../other_users.ts";
+import type { Plan, Service } from "../plan.ts";
+import type { Direction, Preflight } from "../preflight.ts";
+import { errorOf, lookForLines } from "../task.ts";
+import { findConfigTest, runConfigTest } from "./config_tests.ts";
+import { type Shown, showUnit } from "./unit_facts.ts";
+
+const ABSENT = `for path; do [ -e "$path" ] || printf '%s\\n' "$path"; done`;
+const VERIFY = `systemd-analyze verify --man=no --generators=yes -- "$1"`;
+
+/** Takes a unit and directories. systemd makes this link at each start. */
+const EDITED = `started=/run/systemd/units/invocation:$1; shift
+[ ! -L "$started" ] || find "$@" -xdev -type f -newer "$started" -print -quit 2> /dev/null || :`;
+
+/** Takes an address and directories. Prints a file that names the address, if a socket is bound to it. */
+const BOUND = `address=$1; shift
+case $address in *:*) version=6 ;; *) version=4 ;; esac
+[ "$(cat /proc/sys/net/ipv$version/ip_nonlocal_bind)" = 0 ] || exit 0
+[ -n "$(ss -Hltun src "[$address]")" ] || exit 0
+grep -RIsl -Ei "^[^#]*(listen|bind)[^#]*\\b$address\\b" -- "$@" | head -n 1`;
+
+export function* preflightUnit(
+  { service, address }: Pick<Plan, "service" | "address">,
+  direction: Direction,
+): Asking<Preflight> {
+  const [unit = ""] = service.units;
+  const shown = yield* showUnit(unit);
+  const others = yield* checkUsers(service, shown, direction);
+  // A service that is down has nothing to lose.
+  if (!shown("ActiveState").includes("active")) return others;
+  const folders = service.directories.filter(({ role }) => role === "configuration").map((
+    { path },
+  ) => path);
+  const test = findConfigTest(shown);
+  const fault = (yield* findUnitFault(unit, shown)) ?? (test && (yield* runConfigTest(test)));
+  const lacks = [...others.lacks];
+  if (fault !== null) {
+    lacks.push({ what: `${unit} would not start again: ${fault}`, remedy: "correct that" });
+  }
+  if (folders.length === 0) return { lacks, notes: others.notes };
+  if (direction === "unprotect" && address !== null) {
+    lacks.push(...yield* checkListeners(address, folders));
+  }
+  const edited = test === null ? yield* lookForLines(EDITED, unit, ...folders) : [];
+  const notes = edited.map((path) =>
+    `${path} has changed since ${unit} started, and pentad cannot test it before the restart`
+  );
+  return { lacks, notes: [...others.notes, ...notes] };
+}
+
+/** A unit's containers are not in its control group. Whether they stop with it shows only afterwards. */
+function* checkUsers(
+  { units, directories }: Service,
+  shown: Shown,
+  direction: Direction,
+): Asking<Preflight> {
+  const users = yield* listUsers(directories.map(({ path }) => path), { units });
+  const runsContainers = ["ExecStart", "Requires", "BindsTo"].flatMap(shown).some((value) =>
+    /\b(docker|podman)\b/.test(value)
+  );
+  const own = users.filter(({ isContainer }) => isContainer && runsContainers);
+  const { lacks, notes } = judgeUsers(users.filter((user) => !own.includes(user)), direction);
+  const more = own.filter(({ usage }) => usage === "mounts").map((user) =>
+    `${describeUser(user)}: it must stop with ${units[0]}`
+  );
+  return { lacks, notes: [...notes, ...more] };
+}
+
+function* findUnitFault(unit: string, shown: Shown): Asking<string | null> {
+  const refusing = ["RefuseManualStart", "RefuseManualStop"].find((name) =>
+    shown(name).includes("yes")
+  );
+  if (refusing !== undefined) return `it has ${refusing}=yes`;
+  if (shown("Transient").includes("yes")) return "it is transient, and has no unit file";
+  if (shown("NeedDaemonReload").includes("yes")) {
+    const verified = yield* ask("lookAtHost", { script: VERIFY, args: [unit] });
+    if (verified.code !== 0) return errorOf(verified);
+  }
+  if (["RootDirectory", "RootImage"].flatMap(shown).length > 0) return null;
+  const capture = (name: string, pattern: RegExp) =>
+    shown(name).flatMap((value) => pattern.exec(value)?.[1] ?? []);
+  const [absent] = yield* lookForLines(
+    ABSENT,
+    ...["ExecStartPre", "ExecStart"].flatMap((name) =>
+      capture(name, /^\{ path=(\/.+?) ; argv.* ; ignore_errors=no/)
+    ),
+    ...capture("EnvironmentFiles", /^([^*?[]+) \(ignore_errors=no\)$/),
+    ...capture("WorkingDirectory", /^(\/.*)/),
+  );
+  return absent === undefined ? null : `${shellWord(absent)} is missing`;
+}
+
+function* checkListeners(address: string, folders: readonly string[]): Asking<readonly Lack[]> {
+  const [host = ""] = address.split("/");
+  return (yield* lookForLines(BOUND, host, ...folders)).map((file) => ({
+    what: `${file} has the service listen on ${host}, which goes away`,
+    remedy: "remove the address there",
+  }));
+}
