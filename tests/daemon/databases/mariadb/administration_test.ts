@@ -179,7 +179,8 @@ const STEPS: Record<string, (pair: Pair) => Promise<void>> = {
     const logIn = () => ["--no-defaults", "-S", pair.findPath(pair.writer, "socket"), "-ureplica"];
     await must("mariadb-dump", ...logIn(), "-r", dump, "mysql", "pentad_position", "global_priv");
     await pair.switchOver();
-    await must("mariadb", ...logIn(), "mysql", "-e", `source ${dump}; flush privileges`);
+    await must("sh", "-c", `mariadb "$@" <"$0"`, dump, ...logIn(), "mysql");
+    await sql(pair.writer, "flush privileges");
     await pair.switchOver();
   },
 
