@@ -34,6 +34,13 @@ sql() (
   exit 1
 )`;
 
+/**
+ * Lists the options with which `mariadbd --help` knows the settings of the installed plugins: `word`.
+ * It cannot read their table by itself once the running server has changed that.
+ */
+export const HELP_OPTIONS = `select '--datadir=/nonexistent' as word
+  union select concat('--plugin-load-add=', dl) from mysql.plugin`;
+
 /** Lists the users' tables whose engines have no transactions: `name`, `engine`. */
 export const NON_TRANSACTIONAL_TABLES =
   `select concat(table_schema, '.', table_name) as name, engine as engine

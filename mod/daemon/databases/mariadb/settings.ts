@@ -1,5 +1,6 @@
 /** Compares the settings of the running MariaDB with those that its next start would have. @module */
 import type { Requirement } from "../../../base/requirements/requirement.ts";
+import { HELP_OPTIONS } from "../../../base/shell/mariadb.ts";
 import type { Millis } from "../../../base/time.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import { lastLineOf, runScript, scriptCommand } from "../script.ts";
@@ -104,12 +105,16 @@ export class Settings {
   /** The server's help ends with the value of each option, and fails as a start would. */
   async #evaluate(): Promise<ReadonlyMap<string, string>> {
     const { binary, config, datadir, user, options } = this.#client.parameters;
+    // The server may be stopped.
+    const more = await this.#client.rows(`set statement lock_wait_timeout = 0 for ${HELP_OPTIONS}`)
+      .catch(() => []);
     const command = [
       binary,
       `--defaults-file=${config}`,
       `--datadir=${datadir}`,
       `--user=${user}`,
       ...options,
+      ...more.map((row) => row.get("word") ?? ""),
     ];
     const { code, out, err } = await resultOf(
       scriptCommand('exec "$@" --help --verbose', command),

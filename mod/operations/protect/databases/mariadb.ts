@@ -2,6 +2,7 @@
 import { HAS_DATA } from "../../../base/shell/database_functions.ts";
 import {
   AGENT_ACCOUNT,
+  HELP_OPTIONS,
   MARIADB_LOGIN,
   NON_TRANSACTIONAL_TABLES,
   PASSWORD_SUFFIX,
@@ -70,7 +71,8 @@ const FUNCTIONS = `${HAS_DATA.mariadb}
 ${SQL}
 check_host() { need_file /usr/bin/mariadb-backup mariadb-backup; }
 check_start() {
-  why=$(mariadbd --user="$user" --help --verbose 2>&1 >/dev/null) && return
+  more=$(sql -e "${HELP_OPTIONS}" 2>/dev/null) || :
+  why=$(mariadbd --user="$user" $more --help --verbose 2>&1 >/dev/null) && return
   printf '%s\\n' "$why" | grep -Eo -m 1 '(\\[ERROR]|^error:).*' >&2; return 1
 }
 check_standby() { each "$files" need_copy_of; }

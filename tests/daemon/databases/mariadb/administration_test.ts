@@ -160,6 +160,9 @@ const STEPS: Record<string, (pair: Pair) => Promise<void>> = {
     const count = () => sql(pair.follower, "select count(*) from mysql.plugin");
     await pair.hosts.until("it has both", async () => await count() === "2");
     assert.ok((await pair.inspect()).includes("/usr/lib/mysql/plugin/auth_ed25519.so"));
+    const config = pair.findPath(pair.writer, "config");
+    await Deno.writeTextFile(config, "simple_password_check_digits=2\n", { append: true });
+    await pair.server.checkConfig?.();
     await pair.run("drop user ed; uninstall soname 'auth_ed25519'");
   },
 
