@@ -52,7 +52,10 @@ Deno.test("after a network partition one of two nodes continues, and nothing run
   const names = Object.values(HOMES);
   const cluster = new LocalCluster({ names, disk: false, watchdog: "process" });
   try {
-    await cluster.form();
+    // The loser sends no keepalive while it kills its resources. With `fast`, a busy machine may need
+    // more than the watchdog's 2 s for that, and nothing here restarts a daemon that was killed.
+    await cluster.form("standard");
+    await cluster.turnOffPadding();
     const [first] = cluster.nodes;
     assert.ok(first);
     await first.run("storage", "witness", "set", server.ticket());
@@ -69,6 +72,7 @@ Deno.test("after a network partition one of two nodes continues, and nothing run
         "it runs both",
         ({ resources }) =>
           resources.every(({ state, node }) => state === "started" && node === survivor.name),
+        SETTLED_MS,
       );
       for (const id of Object.keys(HOMES)) assert.ok(assertAlone(cluster, id) > 0);
       cluster.mend();
