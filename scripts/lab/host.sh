@@ -144,6 +144,7 @@ mount_all
 watchdog
 network
 remote_login
+[ ! -f /disk/early.sh ] || bash -e /disk/early.sh
 [ ! -e "/lab/$LABHOST.systemd" ] || become_systemd
 [ ! -x /disk/boot.sh ] || setsid /disk/boot.sh < /dev/null > /disk/boot.log 2>&1 &
 serve_console

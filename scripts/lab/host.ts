@@ -38,6 +38,8 @@ export interface HostOptions {
   readonly memory: string;
   /** The processor core on which the host's kernel and all its processes run. */
   readonly core: number;
+  /** The host's priority on this machine, as for nice(1). */
+  readonly nice: number;
 }
 
 export class LabHost {
@@ -46,14 +48,16 @@ export class LabHost {
   readonly #network: LabNetwork;
   readonly #memory: string;
   readonly #core: number;
+  readonly #nice: number;
   #orders = 0;
 
-  constructor({ name, folder, network, memory, core }: HostOptions) {
+  constructor({ name, folder, network, memory, core, nice }: HostOptions) {
     this.name = name;
     this.#folder = folder;
     this.#network = network;
     this.#memory = memory;
     this.#core = core;
+    this.#nice = nice;
   }
 
   /** Creates the host's disk, keys and network interfaces. */
@@ -95,6 +99,7 @@ export class LabHost {
     await until(`${this.name} boots (see ${this.#own}/console)`, BOOT_SECONDS, () => {
       return exists(`${this.#box}/ready`);
     });
+    if (this.#nice !== 0) this.#raiseSession();
     await until(`${this.name} accepts commands`, BOOT_SECONDS, async () => {
       return (await this.run("true")).code === 0;
     });
@@ -235,8 +240,23 @@ export class LabHost {
     return here;
   }
 
+  /**
+   * Where Linux shares time by sessions, a nice value counts only within one (sched(7)), and the
+   * host's kernel has started its own.
+   */
+  #raiseSession(): void {
+    for (const kernel of childrenOf(this.pid() ?? 0).flatMap(childrenOf)) {
+      try {
+        Deno.writeTextFileSync(`/proc/${kernel}/autogroup`, String(this.#nice));
+      } catch {
+        // This machine has no such groups, or allows no higher priority.
+      }
+    }
+  }
+
   #switchScript(): string {
     const kernel = [
+      ...["nice", "-n", String(this.#nice)],
       ...["taskset", "--cpu-list", String(this.#core)],
       ...this.#network.prefix,
       ...["sh", "-c", STARTER, this.#own, "linux.uml", `mem=${this.#memory}`, `umid=${this.name}`],

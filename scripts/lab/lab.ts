@@ -35,10 +35,13 @@ interface Saved {
   readonly nics: number;
   readonly hosts: number;
   readonly memory: string;
+  readonly nice: number;
 }
 
 const HOSTS_MAX = 19;
 const DISK_BYTES = 1024 ** 3;
+/** Hosts with systemd are busy for minutes, and their watchdogs reset them if they starve. */
+const SYSTEMD_NICE = -5;
 const HERE = new URL(".", import.meta.url).pathname;
 const SCRIPTS = ["host.sh", "target.sh", "login.sh", "systemctl.sh", "pentad.sh"];
 /** Started as `sh -c REAPER FOLDER COMMAND…`: runs the command if the lab outlasts the input. */
@@ -56,12 +59,12 @@ export class Lab {
   #executable: Promise<void> | null = null;
   #reaper: Deno.ChildProcess | null = null;
 
-  private constructor(folder: string, { network, nics, hosts, memory }: Saved) {
+  private constructor(folder: string, { network, nics, hosts, memory, nice }: Saved) {
     this.folder = folder;
     this.network = new LabNetwork(network, nics);
     this.hosts = coresFor(hosts).map((core, at) => {
       const name = `h${at + 1}`;
-      return new LabHost({ name, folder, network: this.network, memory, core });
+      return new LabHost({ name, folder, network: this.network, memory, core, nice });
     });
   }
 
@@ -74,7 +77,8 @@ export class Lab {
     if (options.folder !== undefined) await Deno.mkdir(options.folder);
     const folder = options.folder ?? await Deno.makeTempDir({ prefix: "pentad-lab-" });
     const network = `pentad-lab-${crypto.randomUUID().slice(0, 8)}`;
-    const saved: Saved = { network, nics, hosts, memory };
+    const nice = options.systemd === undefined ? 0 : SYSTEMD_NICE;
+    const saved: Saved = { network, nics, hosts, memory, nice };
     const lab = new Lab(await Deno.realPath(folder), saved);
     try {
       if (options.folder === undefined) await lab.#startReaper();

@@ -56,7 +56,7 @@ Deno.test({
       await whole(a);
       const { node } = await whole(b);
       const order: Drill = {
-        ...{ kind: "kill", node: b.name, boot: node?.boot ?? "", seconds: 60, host: true },
+        ...{ kind: "kill", node: b.name, boot: node?.boot ?? "", seconds: 5, host: true },
         ...{ at: Date.now(), state: "ordered", said: "" },
       };
       const text = new TextDecoder().decode(printDrill(order));

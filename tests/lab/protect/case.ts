@@ -8,6 +8,9 @@ import type { Site } from "./site.ts";
 
 const PAUSE_MS = 1000;
 
+/** What a client needs of a site. */
+export type ClientSite = Pick<Site, "lab">;
+
 export interface Case {
   /** What `pentad unprotect` is given. */
   readonly name: string;
@@ -26,9 +29,9 @@ export interface Case {
   /** True if the client also writes to h1's own address while `protect` runs. */
   readonly writesDuringProtect: boolean;
   /** Returns true if the service has confirmed the write. */
-  write(site: Site, address: string, number: number): Promise<boolean>;
+  write(site: ClientSite, address: string, number: number): Promise<boolean>;
   /** Returns the numbers that the service has. */
-  read(site: Site, address: string): Promise<readonly number[]>;
+  read(site: ClientSite, address: string): Promise<readonly number[]>;
   /** Runs on the protected service before the power cut, while the client rests. */
   beforeCut?(site: Site, active: LabNode): Promise<void>;
   /** More checks of the host that serves, after the takeover and after `unprotect`. */
@@ -37,12 +40,12 @@ export interface Case {
 }
 
 export class Client {
-  readonly #site: Site;
+  readonly #site: ClientSite;
   readonly #case: Pick<Case, "write" | "read">;
   readonly #confirmed: number[] = [];
   #next = 1;
 
-  constructor(site: Site, served: Pick<Case, "write" | "read">) {
+  constructor(site: ClientSite, served: Pick<Case, "write" | "read">) {
     this.#site = site;
     this.#case = served;
   }

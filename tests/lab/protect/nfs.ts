@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import type { Ran } from "../../../scripts/lab/shell.ts";
 import { programsMissing } from "../../support/skip.ts";
-import type { Case } from "./case.ts";
-import type { Site } from "./site.ts";
+import type { Case, ClientSite } from "./case.ts";
 
 const ADDRESS = "10.77.1.103";
 /** A lab host's root is an overlay, which can be neither exported nor the root of NFS 4. */
@@ -21,7 +20,7 @@ const HOLD = `exec 8> held; flock 8
   mv /tmp/result.new /tmp/result ) < /dev/null > /dev/null 2>&1 &`;
 
 /** The share stays mounted from the service's address, so its handles live through the takeover. */
-function inShare({ lab }: Site, address: string, script: string): Promise<Ran> {
+function inShare({ lab }: ClientSite, address: string, script: string): Promise<Ran> {
   const place = `/tmp/${address}`;
   return lab.host(3).run(`set -e; mkdir -p ${place}
     grep -q ' ${place} ' /proc/mounts || mount -t nfs4 -o retry=0 ${address}:/ ${place}

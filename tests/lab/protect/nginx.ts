@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { type Ran, ran } from "../../../scripts/lab/shell.ts";
 import { programsMissing } from "../../support/skip.ts";
-import type { Case } from "./case.ts";
-import type { Site } from "./site.ts";
+import type { Case, ClientSite } from "./case.ts";
 
 export const SITE = `mkdir /var/www/orders
 chown www-data: /var/www/orders
@@ -18,7 +17,7 @@ server {
 END
 ln -s /etc/nginx/sites-available/shop /etc/nginx/sites-enabled/shop`;
 
-function curl({ lab }: Site, ...args: readonly string[]): Promise<Ran> {
+function curl({ lab }: ClientSite, ...args: readonly string[]): Promise<Ran> {
   return ran([...lab.network.prefix, "curl", "--noproxy", "*", "-sf", "--max-time", "20", ...args]);
 }
 

@@ -101,6 +101,18 @@ export class Site {
     throw new Error(`${node.name}: ${script}: exit ${result.code}: ${result.err}${result.out}`);
   }
 
+  /**
+   * Checks the resources only once an hour. Each check costs a lab host seconds, and those of a large
+   * group would leave it no time for its heartbeats.
+   */
+  async slowDownMonitors(): Promise<void> {
+    const [first] = this.nodes;
+    for (const { id } of (await first.mustStatus()).resources) {
+      if (!/^(?:ocf|systemd|container):/.test(id)) continue;
+      await first.ask("PATCH", `/v1/ha/resources/${id}`, { monitor_interval: 3600 }, BEGIN_SECONDS);
+    }
+  }
+
   /** Waits until `node` says that there is a service, and that it survives the loss of any host. */
   async untilProtected(node: LabNode): Promise<void> {
     const isProtected = ({ protection }: StatusDocument) => protection?.protected === true;

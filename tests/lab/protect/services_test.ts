@@ -1,17 +1,15 @@
 /**
  * Services as Debian installs them are protected with the command in docs/protect.md, lose their
  * host while clients use them, and become plain services again. All cases share one pair, with real
- * systemd and DRBD, and one power cut. Each costs five minutes of processor time, and on busy cores
- * the hosts miss their heartbeats, so this is no part of CI.
+ * systemd and DRBD, and one power cut.
  *
- * `deno run -A tests/lab/protect/services_main.ts [nginx] [nfs-server]`; by default, both run.
- *
- * @module
+ * PENTAD_LAB_SERVICES="nginx nfs-server" selects the services. By default it is only the NFS server,
+ * because `readme_test.ts` has nginx.
  */
 import assert from "node:assert/strict";
 import { labMissing } from "../../../scripts/lab/missing.ts";
 import { shellBlocks } from "../../support/manual.ts";
-import { programsMissing } from "../../support/skip.ts";
+import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import { type Case, Client } from "./case.ts";
 import { NFS } from "./nfs.ts";
@@ -19,8 +17,10 @@ import { NGINX } from "./nginx.ts";
 import { Site } from "./site.ts";
 
 const ALL: readonly Case[] = [NGINX, NFS];
-const CHOSEN = ALL.filter(({ name }) => Deno.args.includes(name));
-const CASES = CHOSEN.length > 0 ? CHOSEN : ALL;
+const WANTED = Deno.env.get("PENTAD_LAB_SERVICES") || NFS.name;
+const CASES = WANTED.split(" ").map((word) =>
+  ALL.find(({ name }) => name === word) ?? assert.fail(`there is no service "${word}"`)
+);
 
 const missing = labMissing() ?? programsMissing("drbdadm", "systemctl") ??
   CASES.map((each) => each.missing).find((why) => why !== null) ?? null;
@@ -30,8 +30,13 @@ interface Served {
   readonly client: Client;
 }
 
-if (missing !== null) throw new Error(missing);
-await Site.use(play);
+Deno.test({
+  name: `${WANTED}: protect, a power cut and unprotect lose no confirmed write`,
+  ignore: isSkipped("services on DRBD", missing),
+  sanitizeOps: false,
+  sanitizeResources: false,
+  fn: () => Site.use(play),
+});
 
 async function play(site: Site): Promise<void> {
   const all = CASES.map((served) => ({ served, client: new Client(site, served) }));
@@ -58,6 +63,7 @@ async function protect(site: Site, { served, client }: Served): Promise<void> {
   const { out, err } = await (served.writesDuringProtect ? client.writeDuring(home, work) : work);
   console.log(err + out);
   assert.match(out, /survives the loss of any one host/);
+  await site.slowDownMonitors();
   await client.goOn(served.address);
 }
 

@@ -1,16 +1,15 @@
 /**
- * Three compose projects are protected with the manual's commands, lose their host while clients
- * write, move back, are updated, and become plain projects again. Too slow for CI. Besides the lab's packages, it
- * needs podman, podman-compose, containernetworking-plugins and busybox-static.
+ * Compose projects are protected with the manual's commands, lose their host while clients write, move
+ * back, are updated, and become plain projects again.
  *
- * `deno run -A tests/lab/protect/compose_main.ts [SHAPE=ENGINE…]`; by default, podman runs all shapes.
- * The engine `docker` needs docker.io and a compose program.
- *
- * @module
+ * PENTAD_LAB_PROJECTS="SHAPE=ENGINE …" selects the projects. The engine `docker` needs docker.io and
+ * a compose program.
  */
 import assert from "node:assert/strict";
+import { labMissing } from "../../../scripts/lab/missing.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { SHAPES } from "../../host/compose/shapes.ts";
+import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import type { LabNode } from "../lab_node.ts";
 import { buildImages, type Engine, Project, SET_UP } from "./compose_project.ts";
@@ -18,12 +17,15 @@ import { Site } from "./site.ts";
 
 /** A lab host needs half a minute to start a project, and a takeover starts them all. */
 const WORK_SECONDS = 3 * BEGIN_SECONDS;
+const WANTED = Deno.env.get("PENTAD_LAB_PROJECTS") || "application=podman";
+
+const missing = labMissing() ??
+  programsMissing("drbdadm", "systemctl", "podman-compose", "iptables-legacy", "busybox", "curl");
 
 type Step = readonly [what: string, take: () => Promise<void>];
 
 function stepsOf(site: Site, words: readonly string[]): readonly Step[] {
-  const wanted = words.length > 0 ? words : SHAPES.map(({ name }) => `${name}=podman`);
-  const projects = wanted.map((word, at) => {
+  const projects = words.map((word, at) => {
     const [name, engine] = word.split("=");
     const shape = SHAPES.find((each) => each.name === name);
     assert.ok(shape && (engine === "docker" || engine === "podman"), `${word} is not SHAPE=ENGINE`);
@@ -71,13 +73,12 @@ async function install(site: Site, project: Project): Promise<void> {
   await project.client.goOn(addressOf(site, site.nodes[0]));
 }
 
-async function protect(site: Site, { client, address, name, protect }: Project): Promise<void> {
+async function protect(site: Site, { client, address, protect }: Project): Promise<void> {
   const [first] = site.nodes;
   const out = await client.writeDuring(addressOf(site, first), type(site, first, protect));
   assert.match(out, /survives the loss of any one host/);
+  await site.slowDownMonitors();
   await client.goOn(address);
-  // Each check costs a lab host more than a second.
-  await site.run(first, `pentad ha set container:${name} --monitor-interval 60`);
 }
 
 async function takeOver(site: Site, projects: readonly Project[]): Promise<void> {
@@ -138,9 +139,16 @@ async function unprotect(site: Site, project: Project): Promise<void> {
   console.log(`${client.count} confirmed writes are there`);
 }
 
-await Site.use(async (site) => {
-  for (const [what, take] of stepsOf(site, Deno.args)) {
-    await take();
-    site.tell(what);
-  }
+Deno.test({
+  name: `${WANTED}: protect, a power cut, a move, an update and unprotect lose no confirmed write`,
+  ignore: isSkipped("compose projects on DRBD", missing),
+  sanitizeOps: false,
+  sanitizeResources: false,
+  fn: () =>
+    Site.use(async (site) => {
+      for (const [what, take] of stepsOf(site, WANTED.split(" "))) {
+        await take();
+        site.tell(what);
+      }
+    }),
 });

@@ -1,0 +1,41 @@
+/** Root's terminal on a lab host. @module */
+import { stripVTControlCharacters } from "node:util";
+import type { LabHost } from "../../../scripts/lab/host.ts";
+
+/** The last line, if it is a question from pentad or apt. */
+const QUESTION = /.*\[(?:yes\/no|Y\/n)\] $/;
+/** A command that takes this long hangs. */
+const LIMIT_MS = 10 * 60_000;
+
+/** Runs a command that must succeed, and answers its questions. Returns what it has printed. */
+export async function typeCommand(
+  host: LabHost,
+  command: string,
+  answer: (question: string) => "yes" | "no",
+): Promise<string> {
+  const [program = "", ...args] = host.remote.toSpliced(-1, 0, "-tt");
+  const child = new Deno.Command(program, {
+    args: [...args, "--", `stty cols 160; ${command}`],
+    env: { TERM: "dumb" },
+    stdin: "piped",
+    stdout: "piped",
+    stderr: "null",
+    signal: AbortSignal.timeout(LIMIT_MS),
+  }).spawn();
+  const keyboard = child.stdin.getWriter();
+  let screen = "";
+  for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
+    screen += text;
+    const [question] = QUESTION.exec(screen) ?? [];
+    if (question === undefined) continue;
+    const typed = `${answer(question)}\n`;
+    screen += typed;
+    await keyboard.write(new TextEncoder().encode(typed));
+  }
+  const { code } = await child.status;
+  await keyboard.close();
+  // After a carriage return, a progress display overwrites its line.
+  const shown = stripVTControlCharacters(screen).replace(/\r+\n/g, "\n").replace(/[^\n]*\r/g, "");
+  if (code !== 0) throw new Error(`${command}: exit ${code}\n${shown}`);
+  return shown;
+}
