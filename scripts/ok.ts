@@ -22,7 +22,8 @@ killGroupsOnExit();
 Deno.env.set(FEWER_RUNS, "1");
 const changed = values.all ? null : changedFiles();
 const related = changed === null ? null : relatedTo(changed, readSources("."));
-const tests = UNIT_STEPS.flatMap((step) => related === null ? step : onlyOf(step, related));
+const tests = [...UNIT_STEPS.slow, ...UNIT_STEPS.first]
+  .flatMap((step) => related === null ? step : onlyOf(step, related));
 const seeds = related?.has(SIMULATOR) === false ? [] : [{ ...usualSeeds(1, SEEDS), show: false }];
 const results = await runSteps([...STATIC_STEPS, ...seeds, ...tests], PROCESSORS);
 if (related !== null) {

@@ -1,14 +1,16 @@
 /**
  * `deno task test [--slow]` runs one of two tiers, which together have all tests. The first has the
- * checks, the cores, the drivers, the API and the command line. `--slow` has whole daemons, lab
- * hosts, more simulations, and a sample of the mutants.
+ * checks, the cores, the scenarios and the demo. `--slow` has the drivers, the API, the command line,
+ * whole daemons, lab hosts, simulations, and a sample of the mutants; its long series take turns.
+ * `--series` runs all long series instead, also those that are too long for a turn. That takes hours.
  *
- * Every failure is final, except for a timeout of a test's set-up. The last lines name each retry,
- * skip and failure; the very last is `N passed, N failed`, and `N skipped` if there are any.
+ * Every failure is final, except for a timeout of a test's set-up. The last lines name what sat out,
+ * and each retry, skip and failure; the very last is `N passed, N failed`, and `N skipped` if any are.
  *
- * `--only TEXT`: only the steps, of either tier, whose name or one of whose files contains the text.
- * It may be given several times. `--list`: prints the steps instead of running them.
- * `--seed N`: repeats the seeds and mutants of a run; by default, the commit decides them.
+ * `--only TEXT`: only the steps, of either tier and any turn, whose name or one of whose files contains
+ * the text. `--except TEXT`: not those steps. Both may be given several times.
+ * `--list`: prints the steps instead of running them.
+ * `--seed N`: repeats the seeds, mutants and turns of a run; by default, the commit decides them.
  * `--seeds N`: number of seeds for the usual clusters (default 40).
  * `--lanes N`: number of steps with real clocks that run at the same time (default 2), besides one
  * that mostly waits.
@@ -24,6 +26,7 @@ import { commitSeed, SEED_MAX, SEED_VARIABLE } from "../tests/support/seed.ts";
 import { BUILT_VARIABLE } from "./build/build_file.ts";
 import { killGroupsOnExit } from "./checks/process_group.ts";
 import { runAndReport } from "./checks/run.ts";
+import { listSeries, sitsOut } from "./checks/series.ts";
 import type { Step } from "./checks/steps.ts";
 import { buildStep, fastTier, slowTier, type TierOptions } from "./checks/tiers.ts";
 import { parseArguments, refuseArguments, wholeArgument } from "./usage.ts";
@@ -32,6 +35,8 @@ const { values } = parseArguments({
   options: {
     slow: { type: "boolean", default: false },
     only: { type: "string", multiple: true },
+    except: { type: "string", multiple: true },
+    series: { type: "boolean", default: false },
     list: { type: "boolean", default: false },
     seed: { type: "string" },
     seeds: { type: "string", default: "40" },
@@ -49,9 +54,10 @@ const folder = Deno.makeTempDirSync({ prefix: "pentad-test-" });
 killGroupsOnExit();
 addEventListener("unload", () => Deno.removeSync(folder, { recursive: true }));
 const options = { seed, seeds, folder };
-const steps = chosenSteps(options);
+const { steps, omitted } = chooseSteps(options);
 if (values.list) {
   for (const step of steps) console.log([step.name, ...filesOf(step)].join("\n  "));
+  for (const step of omitted) console.log(`sits out: ${step}`);
   Deno.exit(0);
 }
 Deno.env.set(SEED_VARIABLE, String(seed));
@@ -60,20 +66,34 @@ const passed = await runAndReport(steps, {
   lanes,
   build: steps.every((step) => step.computes) || takeBuilt(options) ? null : buildStep(options),
   strict: values.strict,
+  omitted,
   uncovered: existsSync("/dev/watchdog") ? [] : ["hardware watchdog: no /dev/watchdog"],
 });
 Deno.exit(passed ? 0 : 1);
 
-function chosenSteps(options: TierOptions): Step[] {
-  const { only, slow } = values;
-  if (only === undefined) return slow ? slowTier(options) : fastTier(options);
-  const all = [...fastTier(options), ...slowTier(options)];
-  const matches = (step: Step, text: string) =>
-    [step.name, ...filesOf(step)].some((each) => each.includes(text));
+function chooseSteps(options: TierOptions): { steps: Step[]; omitted: string[] } {
+  const { only = [], except = [], slow, series } = values;
+  const [first, second, long] = [fastTier(options), slowTier(options), listSeries(options)];
+  const all = series ? long : [...first, ...second];
   // Otherwise a misspelt name would look like a success.
-  const unknown = only.find((text) => !all.some((step) => matches(step, text)));
+  const unknown = [...only, ...except].find((text) => !all.some((step) => matches(step, [text])));
   if (unknown !== undefined) refuseArguments(`no step has "${unknown}" in its name or its files`);
-  return all.filter((step) => only.some((text) => matches(step, text)));
+  const tier = slow ? second.filter((step) => !sitsOut(step, options.seed)) : first;
+  const wanted = only.length > 0 ? all.filter((step) => matches(step, only)) : series ? long : tier;
+  const resting = slow && wanted === tier
+    ? long.filter(({ name }) => !tier.some((step) => step.name === name))
+    : [];
+  return {
+    steps: wanted.filter((step) => !matches(step, except)),
+    omitted: [
+      ...resting.map(({ name }) => `${name} (--series runs it)`),
+      ...wanted.filter((step) => matches(step, except)).map(({ name }) => `${name} (--except)`),
+    ],
+  };
+}
+
+function matches(step: Step, texts: readonly string[]): boolean {
+  return [step.name, ...filesOf(step)].some((each) => texts.some((text) => each.includes(text)));
 }
 
 /** Puts an executable that the caller has built where the steps expect it; false if there is none. */

@@ -1,5 +1,6 @@
 /** Which mutants a run takes. @module */
 import type { Mutant } from "../mutants/mutant.ts";
+import { usesMachine } from "./steps.ts";
 
 /**
  * Returns every Nth mutant, from a place that the seed decides. Mutants of one core are next to each
@@ -11,7 +12,5 @@ export function sampleOf(mutants: readonly Mutant[], every: number, seed: number
 
 /** Tells whether a mutant's test depends on real clocks, so that it must not wait for a processor. */
 export function kindOf({ shape }: Mutant): "clocks" | "computing" {
-  const isReal = typeof shape === "string" &&
-    /^tests\/(?:api|cli|daemon|host|lab|proxmox)\//.test(shape);
-  return isReal ? "clocks" : "computing";
+  return typeof shape === "string" && usesMachine(shape) ? "clocks" : "computing";
 }

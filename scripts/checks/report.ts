@@ -18,6 +18,8 @@ export interface ReportOptions {
   readonly strict: boolean;
   /** What no step covers on this machine, each as `what: reason`. */
   readonly uncovered: readonly string[];
+  /** The steps that were not run, each with the reason. */
+  readonly omitted?: readonly string[];
 }
 
 /** The lines to print, and the number of failures. */
@@ -29,7 +31,7 @@ export interface Report {
 /** Sums up a run. CI shows only the end of a long log, so the failures come last. */
 export function reportOf(
   results: readonly StepResult[],
-  { strict, uncovered }: ReportOptions,
+  { strict, uncovered, omitted = [] }: ReportOptions,
 ): Report {
   const sum = (pick: (result: StepResult) => number) =>
     results.reduce((total, result) => total + pick(result), 0);
@@ -43,6 +45,7 @@ export function reportOf(
   const skipped = uncovered.length +
     sum((result) => Math.max(result.skipped, reasonsOf(result).length));
   const lines = [
+    ...omitted.map((step) => `sat out  ${step}`),
     ...uncovered.map((why) => `skipped  ${why}`),
     ...results.flatMap(skipLines),
     ...retried.map((test) => `retried  ${test}`),

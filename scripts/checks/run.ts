@@ -36,7 +36,8 @@ async function runAll(
   const results: StepResult[] = [];
   const computing = steps.filter((step) => step.computes);
   const waiting = steps.filter((step) => step.waits);
-  const clocked = steps.filter((step) => !step.computes && !step.waits);
+  const heavy = steps.filter((step) => step.heavy);
+  const clocked = steps.filter((step) => !step.computes && !step.waits && !step.heavy);
   async function drain(next: () => Step | undefined): Promise<void> {
     for (let step = next(); step !== undefined; step = next()) {
       results.push(await runStep(step, logs));
@@ -46,6 +47,7 @@ async function runAll(
   const background = Array.from({ length: PROCESSORS - 1 }, compute);
   if (build !== null) results.push(await runStep(build, logs));
   background.push(drain(() => waiting.shift()));
+  await drain(() => heavy.shift());
   // The first lane begins at one end of the list and the others at the other end, so that steps of
   // one kind, such as labs, do not run beside each other. Then they help with the steps that wait.
   await Promise.all(Array.from(

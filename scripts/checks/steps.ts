@@ -27,6 +27,8 @@ export interface Step {
   readonly computes?: boolean;
   /** The step mostly waits and tolerates a busy machine, so it runs in a lane of its own. */
   readonly waits?: boolean;
+  /** The step needs most of two cores, so only one step that waits runs beside it. */
+  readonly heavy?: boolean;
 }
 
 /** Default time limit for a step, in minutes. No step takes half of it, even on a slow machine. */
@@ -154,22 +156,41 @@ export function testStep(name: string, ...folders: readonly string[]): Step {
   return { name, arguments: ["test", "-A", "--no-check", ...folders], tests: true };
 }
 
-/** Directories under tests/ that have their own steps. */
-const OTHER_FOLDERS: readonly string[] = ["api", "cli", "daemon", "host", "lab", "proxmox", "sim"];
-/**
- * All other directories under tests/: their tests need nothing from the machine, no sockets, no
- * mounts, no root. New directories are included automatically, so no test is forgotten.
- */
-const UNIT_FOLDERS: readonly string[] = [
-  ...Deno.readDirSync(new URL("../../tests", import.meta.url)),
-].map(({ name }) => name)
-  .filter((name) => !OTHER_FOLDERS.includes(name)).sort().map((name) => `tests/${name}`);
+/** The directories whose tests use the machine and its clocks. */
+export const MACHINE_FOLDERS = {
+  drivers: ["tests/host", "tests/api", "tests/cli", "tests/proxmox"],
+  daemons: ["tests/daemon"],
+  labs: ["tests/lab"],
+  twin: ["tests/twin"],
+} as const;
 
-/** All tests that need nothing from the machine. These steps can run at the same time. */
-export const UNIT_STEPS: readonly Step[] = [
-  ...partsOf("simulated clusters", ["tests/sim"], 2).map((part) => loadedStep(part, FAST_CRYPTO)),
-  ...partsOf("unit tests", UNIT_FOLDERS, 4).map((part) => loadedStep(part)),
-];
+/** True if a test needs sockets, mounts, root or real clocks. */
+export function usesMachine(file: string): boolean {
+  return !file.startsWith("tests/twin/unit/") &&
+    Object.values(MACHINE_FOLDERS).flat().some((folder) => file.startsWith(`${folder}/`));
+}
+
+/** All other tests. New directories are included automatically, so no test is forgotten. */
+const { units = [], scenarios = [], simulations = [], tools = [] } = Object.groupBy(
+  testsIn("tests").filter((file) => !usesMachine(file)),
+  (file) => {
+    if (file === "tests/sim/scenario_test.ts") return "scenarios";
+    if (file.startsWith("tests/sim/")) return "simulations";
+    return file.startsWith("tests/scripts/") ? "tools" : "units";
+  },
+);
+
+/** The tests that need nothing from the machine, by tier. These steps can run at the same time. */
+export const UNIT_STEPS: Readonly<Record<"first" | "slow", readonly Step[]>> = {
+  first: [
+    ...partsOf("unit tests", units, 4).map((part) => loadedStep(part)),
+    loadedStep({ name: "scenarios", files: scenarios }, FAST_CRYPTO),
+  ],
+  slow: [
+    ...partsOf("simulated clusters", simulations, 2).map((part) => loadedStep(part, FAST_CRYPTO)),
+    loadedStep({ name: "tests/scripts", files: tools }),
+  ],
+};
 
 /** A part of the test files of a step that was divided. */
 export interface Part {
@@ -183,13 +204,8 @@ export function loadedStep({ name, files }: Part, flags: readonly string[] = [])
   return { name, arguments: [test, ...flags, ...rest, "--", ...files], tests: true };
 }
 
-/** Divides the test files of some directories into parts that take about the same time. */
-export function partsOf(
-  name: string,
-  folders: readonly string[],
-  count: number,
-): readonly Part[] {
-  const files = folders.flatMap(testsIn);
+/** Divides test files into parts that take about the same time. */
+function partsOf(name: string, files: readonly string[], count: number): readonly Part[] {
   return Array.from({ length: count }, (_, part) => ({
     name: count === 1 ? name : `${name}, ${part + 1} of ${count}`,
     files: files.filter((_, at) => at % count === part),

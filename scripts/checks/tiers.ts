@@ -6,7 +6,16 @@
  */
 import { BUILT_VARIABLE, UNPACKING } from "../build/build_file.ts";
 import { furtherSeeds, usualSeeds } from "./seed_steps.ts";
-import { loadedStep, STATIC_STEPS, type Step, testsIn, testStep, UNIT_STEPS } from "./steps.ts";
+import {
+  loadedStep,
+  MACHINE_FOLDERS,
+  STATIC_STEPS,
+  type Step,
+  testsIn,
+  testStep,
+  UNIT_STEPS,
+  usesMachine,
+} from "./steps.ts";
 
 /** What the steps of a run depend on. */
 export interface TierOptions {
@@ -33,41 +42,43 @@ const TRIO = ["witness", "fencing", "copies"].map((name) => `tests/lab/${name}_t
  * The other lab tests that keep their hosts busy for long. They come first, so that the two lanes
  * meet at short steps, and never run two of them at once.
  */
-const LONG_LABS = ["replace/replace", "upgrade/upgrade", "machines"]
+const LONG_LABS = ["replace/replace", "upgrade/upgrade", "machines", "judgement"]
   .map((name) => `tests/lab/${name}_test.ts`);
+/** The labs with real systemd. */
+const HEAVY_LABS = "tests/lab/protect";
 /**
  * These tests mostly wait, and none has the profile `fast`. One of them at a time runs beside the
- * other steps, in this order. The lab among them runs while the first tests of {@link TRIO} wait
- * too, the busiest ones end before {@link LONG_LABS} begin, and the short ones come last.
+ * other steps, in this order. The first ones run beside the heavy steps, so the busiest come last.
  */
 export const WAITING = [
   "daemon/shadow/adopt",
-  "lab/judgement",
-  "daemon/databases/cluster",
-  "daemon/databases/accidents",
-  "daemon/databases/protect",
   "daemon/proxmox/guests",
   "daemon/failures/drill",
   "daemon/shadow/adopt_units",
-  "daemon/databases/postgresql",
-  "daemon/databases/mariadb",
   "daemon/failures/frozen_disk",
-  "daemon/systemd",
-  "daemon/readiness/truth",
-  "daemon/containers",
+  "daemon/disks/witness_cut",
   "daemon/proxmox/hand_over",
   "daemon/monitoring/causes",
   "daemon/copies/scheduled",
   "daemon/proxmox/adoption",
-  "daemon/members/upgrade_all",
   "daemon/shadow/pacemaker",
-  "daemon/databases/recipe",
-  "daemon/databases/redis",
   "daemon/members/records",
   "daemon/failures/fencing",
   "daemon/monitoring/last_words",
   "daemon/shadow/proxmox_host",
   "daemon/shadow/keepalived",
+  "daemon/containers",
+  "daemon/members/upgrade_all",
+  "daemon/systemd",
+  "daemon/readiness/truth",
+  "daemon/databases/cluster",
+  "daemon/databases/accidents",
+  "daemon/databases/protect",
+  "daemon/databases/postgresql/month",
+  "daemon/databases/postgresql",
+  "daemon/databases/mariadb",
+  "daemon/databases/recipe",
+  "daemon/databases/redis",
 ].map((name) => `tests/${name}_test.ts`);
 
 /** The step that builds the executable for the others. */
@@ -76,35 +87,42 @@ export function buildStep({ folder }: TierOptions): Step {
   return { name: "build", arguments: words };
 }
 
-/** `deno task test`: the checks, the cores, the drivers, the API and the command line. */
+/** `deno task test`: the checks, the cores, the scenarios, a few whole daemons, and the demo. */
 export function fastTier(options: TierOptions): Step[] {
-  const { seed, seeds } = options;
-  const drivers = ["host", "api", "cli", "proxmox"].flatMap((name) => testsIn(`tests/${name}`));
   return [
-    ...[...STATIC_STEPS, ...UNIT_STEPS, usualSeeds(seed, seeds)].map(computing),
+    ...[...STATIC_STEPS, ...UNIT_STEPS.first].map(computing),
     ...[
-      ...byDirectory(drivers, FILES_MAX.other),
       ...daemonSteps(FIRST_DAEMONS, options),
       { name: "demo", arguments: ["task", "demo"], show: true },
     ].map((step) => withRealClocks(step, options)),
   ];
 }
 
-/** `deno task test --slow`: whole daemons, lab hosts, the other simulations, and mutants. */
+/** `deno task test --slow`: all other tests, whether or not it is their turn (`series.ts`). */
 export function slowTier(options: TierOptions): Step[] {
-  const { seed } = options;
+  const { seed, seeds } = options;
   const named = [...FIRST_DAEMONS, ...WAITING];
-  const daemons = testsIn("tests/daemon").filter((file) => !named.includes(file));
+  const daemons = findTests(MACHINE_FOLDERS.daemons).filter((file) => !named.includes(file));
+  const heavy = findTests([HEAVY_LABS, ...MACHINE_FOLDERS.twin]);
+  const simulations = [usualSeeds(seed, seeds), ...furtherSeeds(seed)];
   return [
-    ...[mutantStep(seed, "computing"), ...furtherSeeds(seed)].map(computing),
+    ...[...UNIT_STEPS.slow, mutantStep(seed, "computing"), ...simulations].map(computing),
     ...[
-      ...labSteps(),
+      ...heavy.map((file) => inLab({ ...testStep(file, file), heavy: true })),
+      ...labSteps(heavy),
+      // Neither lane gets here much before the labs have ended.
+      ...byDirectory(findTests(MACHINE_FOLDERS.drivers), FILES_MAX.other),
       mutantStep(seed, "clocks"),
       { name: "bare machine", arguments: script("blackbox.ts", "--quick"), show: true },
       ...daemonSteps(daemons, options),
-      ...WAITING.map((file) => waitingStep(file, options)),
+      ...WAITING.map((file) => withExecutable({ ...testStep(file, file), waits: true }, options)),
     ].map((step) => withRealClocks(step, options)),
   ];
+}
+
+function findTests(folders: readonly string[]): string[] {
+  return testsIn("tests").filter(usesMachine)
+    .filter((file) => folders.some((folder) => file.startsWith(`${folder}/`)));
 }
 
 function computing(step: Step): Step {
@@ -112,7 +130,8 @@ function computing(step: Step): Step {
   return { ...step, computes: true, minutesMax: 60 };
 }
 
-function withRealClocks(step: Step, { folder }: TierOptions): Step {
+/** Gives a step the executable of the run, and a time limit. */
+export function withRealClocks(step: Step, { folder }: TierOptions): Step {
   return { minutesMax: 15, ...step, env: { ...step.env, [BUILT_VARIABLE]: `${folder}/pentad` } };
 }
 
@@ -125,9 +144,9 @@ function mutantStep(seed: number, kind: "computing" | "clocks"): Step {
   return { name: `mutants: ${kind}`, arguments: script("mutants.ts", ...words), show: true };
 }
 
-function labSteps(): Step[] {
-  const named = [...TRIO, ...LONG_LABS, ...WAITING];
-  const others = testsIn("tests/lab").filter((file) => !named.includes(file));
+function labSteps(heavy: readonly string[]): Step[] {
+  const named = [...TRIO, ...LONG_LABS, ...heavy];
+  const others = findTests(MACHINE_FOLDERS.labs).filter((file) => !named.includes(file));
   return [
     loadedStep({ name: "tests/lab: two machines and a witness", files: TRIO }),
     ...[...LONG_LABS, ...others].map((file) => testStep(file, file)),
@@ -146,11 +165,6 @@ function withExecutable(step: Step, { folder }: TierOptions): Step {
   // A daemon that starts from the executable takes a quarter less processor time than from sources.
   const env = { PENTAD_EXECUTABLE: `${folder}/pentad`, PENTAD_CACHE: `${folder}/cache` };
   return { ...step, env };
-}
-
-function waitingStep(file: string, options: TierOptions): Step {
-  const step = { ...testStep(file, file), waits: true };
-  return file.startsWith("tests/lab/") ? inLab(step) : withExecutable(step, options);
 }
 
 /** Divides test files into steps that each have at most `filesMax` files of one directory. */

@@ -45,3 +45,10 @@ Deno.test("a strict run fails if a test is ignored without a reason, or leaves o
     assert.equal(last(true), "1 passed, 1 failed, 1 skipped");
   }
 });
+
+Deno.test("a step that sat out is named, and counts neither as passed nor as failed", () => {
+  assert.deepEqual(reportOf([], { strict: true, uncovered: [], omitted: ["long"] }), {
+    lines: ["sat out  long", "0 retried after a timeout of the set-up", "0 passed, 0 failed"],
+    failed: 0,
+  });
+});

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import manifest from "../../../deno.json" with { type: "json" };
 import { listSources } from "../../../scripts/checks/imports.ts";
 import { sampleOf } from "../../../scripts/checks/mutant_sample.ts";
+import { listSeries, ROTATIONS, sitsOut } from "../../../scripts/checks/series.ts";
 import { fastTier, slowTier, WAITING } from "../../../scripts/checks/tiers.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { MUTANTS } from "../../../scripts/mutants/list.ts";
@@ -23,6 +24,26 @@ Deno.test("each test that mostly waits has a step of its own, and uses the profi
   assert.deepEqual(STEPS.filter(({ waits }) => waits).map(({ name }) => name), WAITING);
   for (const file of WAITING) {
     assert.doesNotMatch(Deno.readTextFileSync(file), /cluster\.form\(\)|"fast"|"quiet"/, file);
+  }
+});
+
+Deno.test("each long series is one step, and has its turn within four seeds", () => {
+  const series = listSeries(OPTIONS).map(({ name }) => name);
+  for (const turns of ROTATIONS) {
+    for (const name of turns.flat()) {
+      const [step, ...namesakes] = STEPS.filter((each) => each.name === name);
+      assert.ok(step && namesakes.length === 0 && series.includes(name), name);
+      const seeds = turns.map((_, at) => 4711 + at).filter((seed) => !sitsOut(step, seed));
+      assert.ok(seeds.length === 1 && turns.length <= 4, name);
+    }
+  }
+});
+
+Deno.test("every run has README's commands, and either NFS or compose on DRBD", () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    const names = STEPS.filter((step) => step.heavy && !sitsOut(step, seed))
+      .flatMap(({ name }) => /lab\/protect\/(\w+)_test/.exec(name)?.[1] ?? []);
+    assert.match(names.join(), /^(?:compose,readme|readme,services)$/);
   }
 });
 
