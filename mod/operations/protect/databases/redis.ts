@@ -20,7 +20,8 @@ const CLIENT = `
 as_redis() { setpriv --reuid redis --regid redis --init-groups "$@"; }
 unquote() { sed -E "s/\\\\s+\\$//; s/^([\\"'])(.*)\\\\1\\$/\\\\2/"; }
 lines() {
-  as_redis sed -En 's/\\r$//; s/^\\s*([a-z][^[:space:]]*)\\s+/\\L\\1 /Ip' "\${1:-${FILE}}" | while read -r key rest || [ -n "$key" ]; do
+  as_redis sed -En 's/\\r$//; s/^\\s*([a-z][^[:space:]]*)\\s+/\\L\\1 /Ip' "\${1:-${FILE}}" |
+  while read -r key rest || [ -n "$key" ]; do
     printf '%s\\n' "$key $rest"
     case $key:\${2:-} in *:....) ;; include:* | aclfile:*)
       for named in $(printf %s "$rest" | unquote); do lines "$named" ".\${2:-}"; done ;;
@@ -46,10 +47,11 @@ flags opens locks logs tuned
 must_run redis-server
 ask config get dir >/dev/null 2>&1 ||
   refuse "the server does not answer CONFIG GET on 127.0.0.1:" \\
-      "its port, and its requirepass or a user with >PASSWORD and +@all, must be in its files, and CONFIG must not be disabled"
+      "its port, and its requirepass or a user with >PASSWORD and +@all," \\
+      "must be in its files, and CONFIG must not be disabled"
 [ "$(info role)" = master ] || refuse "this server is a replica: run pentad protect on the host that writes"
 [ "$(info cluster_enabled)" = 0 ] || refuse "this server belongs to a Redis Cluster, which protects it already"
-case $(value aclfile) in '' | /etc/redis/*) ;; *) refuse "move its aclfile into /etc/redis, which the other host gets too" ;; esac
+case $(value aclfile) in '' | /etc/redis/*) ;; *) refuse "move its aclfile into /etc/redis" ;; esac
 socket=$(value unixsocket)
 case $socket in '' | /run/redis/* | /var/run/redis/*) ;; *) refuse "move its unixsocket into /run/redis" ;; esac
 value bind | tr ' ' '\\n' | grep -Eqx -e '-?(\\*|0\\.0\\.0\\.0)' || [ -z "$(value bind)" ] ||
@@ -61,7 +63,7 @@ fi
 unsaved=$({ lines | sed -n 's/^user /saved /p'; ask acl list || :; } |
   awk '$1 == "saved" { saved[$2] } $1 == "user" && $2 != "default" && !($2 in saved) { print $2; exit }')
 [ -z "$unsaved" ] ||
-  refuse "the restart would lose the user $unsaved: save it with CONFIG REWRITE, or with ACL SAVE if there is an aclfile"
+  refuse "the restart would lose the user $unsaved: run CONFIG REWRITE, or ACL SAVE if there is an aclfile"
 rules=$(written 'user default')
 [ -n "$rules" ] || { [ -z "$(value aclfile)" ] && [ -n "$(written requirepass)" ]; } || rules='on nopass'
 if printf '%s\\n' " $rules " | grep -i ' on ' | grep -qi ' nopass ' &&
@@ -96,7 +98,8 @@ check_host() { :; }
 check_start() {
   case $(written tls-port) in '' | 0) tls= ;; *) tls='${REDIS_TRIAL_TLS.join(" ")}' ;; esac
   log=$(as_redis sh -ec ${shellWord(REDIS_TRIAL)} sh redis-server ${FILE} $tls)
-  [ -z "$log" ] || fail "$(printf '%s\\n' "$log" | tail -n 2 | sed -E "s/^.*>>> '([^ ']*).*/\\\\1:/; s/^[0-9]+:[^#]*# //; s/ '.*'//" | paste -sd ' ')"
+  [ -z "$log" ] || fail "$(printf '%s\\n' "$log" | tail -n 2 |
+    sed -E "s/^.*>>> '([^ ']*).*/\\\\1:/; s/^[0-9]+:[^#]*# //; s/ '.*'//" | paste -sd ' ')"
 }
 check_standby() { each "$files" need_copy_of; }
 holds_data() {
