@@ -45,7 +45,9 @@ export async function readConfig(main: string): Promise<RedisConfig> {
   const named = findLast("aclfile");
   const aclFile = named ? resolve(named) : null;
   if (aclFile !== null) await read(aclFile, parseAccounts);
-  return { files, aclFile, directives, settings: collectSettings(directives) };
+  // CONFIG REWRITE deletes this one directive if it has its default value, which is no edit.
+  const settings = new Map([["bind", "* -::*"], ...collectSettings(directives)]);
+  return { files, aclFile, directives, settings };
 }
 
 export function parseDirectives(text: string): Directive[] {
