@@ -1,4 +1,4 @@
-/** pentad's accounts in a PostgreSQL server: `protect` adds and removes them, and the daemon repairs them. Pure. @module */
+/** pentad's accounts in a PostgreSQL server: what `protect` and the daemon agree on. Pure. @module */
 
 /** A role, and the file in the server's configuration directory that holds its password. */
 export interface Account {

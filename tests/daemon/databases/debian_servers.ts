@@ -27,6 +27,8 @@ export interface DebianServer {
   /** Changes settings, and prints them as the running server has them. */
   readonly edit: string;
   readonly edited: readonly [script: string, output: string];
+  /** A script for just before `unprotect`, and one that must succeed afterwards. */
+  readonly release?: readonly [before: string, after: string];
   /** Makes the writer drop the log that an absent follower needs; null if it keeps none anyway. */
   readonly dropLog: string | null;
 }
@@ -61,6 +63,13 @@ const ALL: readonly DebianServer[] = [
       pg_conftool ${VERSION} main set max_connections 50
       ${AS_POSTGRES} -c "alter system set work_mem to '7MB'"`,
     edited: [`${AS_POSTGRES} -c 'show shared_buffers' -c 'show work_mem'`, "24MB\n7MB"],
+    release: [
+      `${AS_POSTGRES} -c 'create unlogged table carts as select 7' -c "alter role postgres password 'rose'"
+      sed -i s/peer$/scram-sha-256/ /etc/postgresql/${VERSION}/main/pg_hba.conf`,
+      `export PGPASSWORD=rose
+      [ "$(${AS_POSTGRES} -c 'table carts' -c "select rolname from pg_roles where rolname ~ 'pentad'")" = 7 ]
+      ! grep -r pentad_ /etc/postgresql/${VERSION}/main`,
+    ],
     dropLog: `${AS_POSTGRES} -c 'create table filler ()' -c 'select pg_switch_wal()' \\
         -c 'drop table filler' -c checkpoint
       newest=$(${AS_POSTGRES} -c 'select pg_walfile_name(pg_current_wal_lsn())')

@@ -50,7 +50,8 @@ async function keepsSecrets(pair: Pair): Promise<void> {
     const told = await pair.on(
       at,
       `pentad export; pentad events; pentad config history; journalctl -o cat; ps -efww
-      grep -rha '' /etc/pve/ha /run/pentad/databases /var/log/postgresql /var/log/mysql /var/log/redis`,
+      grep -rha '' /etc/pve/ha /run/pentad/databases /var/log/postgresql /var/log/redis
+      [ ! -d /var/log/mysql ] || find /var/log/mysql -type f -exec cat {} +`,
     );
     for (const secret of secrets) assert.ok(secret.length === 32 && !told.includes(secret));
   }
@@ -66,7 +67,12 @@ async function story(pair: Pair): Promise<void> {
   await editSettings(pair, all);
   await loseWriter(pair, all);
   await keepsSecrets(pair);
-  for (const application of all) await unprotect(application, B);
+  for (const application of all) {
+    const [before, after] = application.server.release ?? [":", ":"];
+    await pair.on(B, before);
+    await unprotect(application, B);
+    await pair.on(B, after);
+  }
   assert.equal(await pair.on(B, "ls /etc/pve/priv | grep database || :"), "");
   await rebootPlain(pair, all);
 }

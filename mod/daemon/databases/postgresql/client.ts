@@ -2,6 +2,7 @@
 import { DAEMON_ACCOUNT } from "../../../base/postgresql/accounts.ts";
 import type { Millis } from "../../../base/time.ts";
 import { pathExists } from "../../../host/linux/fs/off_thread.ts";
+import { runOf } from "../server.ts";
 import { Accounts } from "./accounts.ts";
 import { ASK_MS, NO_CONNECTION, PLAIN_SESSION, type Programs } from "./programs.ts";
 import { Session } from "./sessions.ts";
@@ -34,6 +35,8 @@ interface Connection {
   readonly session: Session;
   readonly endsAt: number;
 }
+
+class RefusedLogin extends Error {}
 
 export class Client {
   readonly accounts: Accounts;
@@ -68,6 +71,19 @@ export class Client {
     const result = await session.run([`set statement_timeout = ${limitMs}`, query], ASK_MS);
     session.close();
     return JSON.parse(this.#programs.checkResult(result));
+  }
+
+  /**
+   * Throws unless a new connection succeeds. The standing one outlives a main process that hangs, and
+   * must not make such a server look healthy.
+   */
+  async checkLogin(limitMs = ASK_MS): Promise<void> {
+    try {
+      (await this.#open(limitMs)).session.close();
+    } catch (error) {
+      if (!(error instanceof RefusedLogin)) this.close();
+      throw error;
+    }
   }
 
   /** Ends the standing connection after the statements that are under way. The next one opens it again. */
@@ -132,9 +148,12 @@ export class Client {
         }
         refusal ||= this.#programs.describeFailure(result).replace(/^psql: .*?failed: /, "");
       }
-      if ((await this.#programs.readLockFile()).status !== "ready") break;
+      const { pid, status } = await this.#programs.readLockFile();
+      if (status !== "ready" || await runOf(pid, "postgresql") === null) {
+        throw new Error(`Its server takes no connections: ${refusal}`);
+      }
     }
-    throw new Error(
+    throw new RefusedLogin(
       `pentad cannot log in (${refusal}); pg_hba.conf should begin with "local all ${owner} peer"`,
     );
   }

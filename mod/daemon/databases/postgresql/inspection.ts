@@ -44,6 +44,8 @@ const DATABASE_QUERY = `select jsonb_build_object(
     where relpersistence = 'u' and (relkind = 'r' or relkind = 'S' and not exists (
       select from pg_depend where classid = 'pg_class'::regclass and objid = pg_class.oid
         and deptype in ('a', 'i'))) order by 1 limit 4),
+  'hasUnloggedGist', exists (select from pg_class join pg_am on pg_am.oid = relam
+    where relpersistence = 'u' and amname = 'gist'),
   'extensions', array(select extname from pg_extension where oid >= ${FIRST_USER_OID} order by 1),
   'libraries', array(select distinct probin from pg_proc
     where oid >= ${FIRST_USER_OID} and probin <> '' order by 1 limit 100),
@@ -77,6 +79,7 @@ interface ServerFacts {
 
 interface DatabaseFacts {
   readonly unlogged: readonly string[];
+  readonly hasUnloggedGist: boolean;
   readonly extensions: readonly string[];
   readonly libraries: readonly string[];
   readonly dictionaries: Pairs;
@@ -144,7 +147,7 @@ export class Inspection {
       )
         .catch(() => null);
       const found = facts === null ? known.get(name)?.found ?? [] : [
-        ...describeUnlogged(name, facts.unlogged),
+        ...describeUnlogged(name, facts),
         ...await this.#requireFiles(listDatabaseFiles(name, facts, settings)),
         ...requireLocales(facts.locales),
       ];
@@ -240,12 +243,16 @@ function requireLocales(locales: Pairs): readonly Requirement[] {
 }
 
 /** One finding covers a database, so that a waiver lasts where such tables come and go. */
-function describeUnlogged(database: string, tables: readonly string[]): readonly Requirement[] {
+function describeUnlogged(
+  database: string,
+  { unlogged: tables, hasUnloggedGist }: DatabaseFacts,
+): readonly Requirement[] {
+  const event = hasUnloggedGist ? "a move or a restart" : "a move";
   const names = tables.slice(0, 3).join(", ") + (tables.length > 3 ? " and others" : "");
   return tables.length === 0 ? [] : [{
     kind: "unreplicated",
     key: `unlogged:${database}`,
-    what: `a move empties the unlogged tables in the database ${database} (${names})`,
+    what: `${event} empties the unlogged tables in the database ${database} (${names})`,
     remedy: `run ALTER TABLE ${tables[0]} SET LOGGED`,
   }];
 }

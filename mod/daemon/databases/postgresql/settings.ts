@@ -71,14 +71,14 @@ export function listStartFiles(settings: Settings, data: string): readonly UsedF
   }));
 }
 
-/** Throws if the server would not start again. Without a login, only the syntax is checked. */
+/** Throws if the server would not start again, or would not let pentad in then. */
 export async function checkSettings(programs: Programs, client: Client): Promise<void> {
   if (await programs.setting("wal_level") === "minimal") {
     throw new Error("A standby needs wal_level = replica");
   }
   if ((await programs.readLockFile()).status !== "ready") return;
-  const settings = await readSettings(client).catch(() => null);
-  if (settings === null) return;
+  await client.checkLogin();
+  const settings = await readSettings(client);
   if (settings.badRule !== null) throw new Error(`There is an error in ${settings.badRule}`);
   for (const { path, usedBy } of listStartFiles(settings, programs.data)) {
     if (await statPath(path) === null) throw new Error(`There is no "${path}" for ${usedBy}`);

@@ -67,6 +67,7 @@ export class Upkeep {
         if (isThorough) await this.#client.accounts.repairRoles(sql);
       });
     }
+    if (isThorough) await this.#attempt("access", () => this.#client.checkLogin(QUERY_MS));
     await this.#attempt("archive", async () => {
       if (mode === "off") await this.#archive.forget();
       else if (isFollower && mode === "on") await this.#archive.tendFollower();

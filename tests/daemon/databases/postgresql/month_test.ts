@@ -1,5 +1,7 @@
 /** What administrators and clients do to a pair of real PostgreSQL servers, between changes of the writer. */
 import assert from "node:assert/strict";
+import { Client } from "../../../../mod/daemon/databases/postgresql/client.ts";
+import { Programs } from "../../../../mod/daemon/databases/postgresql/programs.ts";
 import { until } from "../../../../scripts/lab/shell.ts";
 import { isSkipped } from "../../../support/skip.ts";
 import { addressOf, DatabaseHosts, type Installation, must } from "../database_hosts.ts";
@@ -52,7 +54,10 @@ async function inspect(hosts: DatabaseHosts, at: number, role: "writer" | "follo
   ).toSorted();
 }
 
-const target = (at: number) => `-h ${addressOf(at)} -p ${PORT}`;
+function target(at: number): string {
+  return `-h ${addressOf(at)} -p ${PORT}`;
+}
+
 const OWN_SESSION = "from pg_stat_activity where application_name = 'pentad'";
 
 const ACCOUNTS = `echo '*:*:*:pentad_replication:one' >pentad.pgpass
@@ -93,6 +98,19 @@ Deno.test(
         assert.equal((await server.look()).role, "writer");
         await finish(hosts, asOwner(`createdb ${target(0)} postgres`));
         await hosts.until("the account is repaired", askAsFollower);
+      });
+
+      await test.step("the standing connection does not hide a main process that hangs", async () => {
+        const pid = parseInt(await Deno.readTextFile(`${hosts.dataOf(0)}/postmaster.pid`));
+        const client = new Client(new Programs(hosts.host(0).local.agent));
+        await client.sql(["select"]);
+        Deno.kill(pid, "SIGSTOP");
+        try {
+          await assert.rejects(client.checkLogin(100), /did not answer/);
+          await assert.rejects(client.sql(["select"], 1000), /did not answer/);
+        } finally {
+          Deno.kill(pid, "SIGCONT");
+        }
       });
 
       await test.step("files with which the server would not start are noticed", async () => {
@@ -214,7 +232,8 @@ Deno.test(
 
 /** As in PostgreSQL's manual, the command refuses a file that the archive has. */
 const ARCHIVING = `mkdir -p ../../archive; printf '%s\\n' 'archive_mode = on' \
-  "archive_command = 'while test -e ../hangs; do sleep 0.2; test -e ../hangs || exit 1; done; test ! -f ../../archive/%f && cp %p ../../archive/%f'" \
+  "archive_command = 'while test -e ../hangs; do sleep 0.2; test -e ../hangs || exit 1; done; \
+    test ! -f ../../archive/%f && cp %p ../../archive/%f'" \
   >>postgresql.conf`;
 
 Deno.test("a restore from PostgreSQL's WAL archive gets past every change of the writer", {
