@@ -86,9 +86,7 @@ export const RECORD_MUTANTS: readonly Mutant[] = [
     file: "operations/record_writes.ts",
     find: "return { expect: [...expect, ...seen] };",
     put: "return { expect };",
-    shape: ["--accidents"],
-    simulator: "sim/copies.ts",
-    from: 453082801,
+    shape: "tests/operations/record_writes_test.ts",
     seeds: 1,
   },
   {

@@ -31,6 +31,8 @@ function protect(shape: Pick<Setup, "nodes" | "witness">, source: string, byHand
   stage.admin.apply();
   stage.run(5000);
   assert.deepEqual(findHosts(stage), [source], "a new service starts where it ran");
+  // A real service takes longer to start than its old node takes to leave.
+  Object.assign(stage.cluster.world.options, { processStartMs: [1000, 1000] });
   return stage;
 }
 
@@ -43,14 +45,22 @@ function findHosts({ cluster }: Stage): string[] {
   return [...new Set(names)];
 }
 
-/** Reboots hosts, which then stay off. None may need its time limit. */
-function reboot(stage: Stage, ...names: string[]): void {
+/**
+ * Reboots hosts, which then stay off. None may need its time limit. Returns where the services ran
+ * when the last one took its vote away, without which no database or disk can start.
+ */
+function reboot(stage: Stage, ...names: string[]): string[] {
+  let hosts: string[] = [];
   for (const { runtime, host } of names.map((name) => stage.node(name))) {
-    runtime?.onDrained(() => host.powerCut(null));
+    runtime?.onDrained(() => {
+      hosts = findHosts(stage);
+      host.powerCut(null);
+    });
     runtime?.request({ request: "ha.shutdown", tag: "host", how: "reboot" });
   }
   stage.run(STUCK_MS / 3);
   assert.deepEqual(names.filter((name) => stage.node(name).host.powered), []);
+  return hosts;
 }
 
 function boot(stage: Stage, ...names: string[]): void {
@@ -63,8 +73,8 @@ Deno.test("a reboot hands protected services over, and freezes the others", () =
   for (const [shape, source, byHand] of STORIES) {
     const story = JSON.stringify({ shape, source, byHand });
     const stage = protect(shape, source, byHand);
-    reboot(stage, source);
-    const hosts = findHosts(stage);
+    const hosts = reboot(stage, source);
+    assert.deepEqual(findHosts(stage), hosts, story);
     assert.ok(!hosts.includes("nowhere") && !hosts.includes(source), story);
     assert.equal(stage.runs(BY_HAND), false, story);
     boot(stage, source);
