@@ -11,6 +11,8 @@
  * - A script sets up the network, sshd and FUSE at boot; see `readme_hosts.ts`. Each host has a second
  *   interface, for the test's terminal.
  * - A lab host that is reset stays off, so the test switches it on again at once.
+ * - An agent needs seconds to mount a directory there. The drill may report slow starts, and exit with 3
+ *   for them, but for nothing else.
  * - nginx has a second site, which accepts uploads into a directory with synchronous writes.
  */
 import assert from "node:assert/strict";
@@ -106,9 +108,15 @@ async function typeLine(lab: Lab, line: string): Promise<string> {
   log(line);
   // Without the trial move that `protect` offers, the drill is the standby's first start.
   const answer = (question: string) => question.includes("a move there and back") ? "no" : "yes";
-  const screen = await typeCommand(findHost(lab, name), command, answer);
+  const { code, screen } = await typeCommand(findHost(lab, name), command, answer);
   console.log(screen);
+  assert.ok(code === 0 || (code === 3 && reportsOnlySlowStarts(screen)), `${line}: exit ${code}`);
   return screen;
+}
+
+function reportsOnlySlowStarts(screen: string): boolean {
+  const remarks = screen.split("\n").filter((line) => line.startsWith("! "));
+  return remarks.length > 0 && remarks.every((line) => / took .* to start on nodeB$/.test(line));
 }
 
 /** Boots the victim as soon as the drill has reset it, which is long before it can be proven dead. */

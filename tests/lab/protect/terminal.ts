@@ -7,12 +7,12 @@ const QUESTION = /.*\[(?:yes\/no|Y\/n)\] $/;
 /** A command that takes this long hangs. */
 const LIMIT_MS = 10 * 60_000;
 
-/** Runs a command that must succeed, and answers its questions. Returns what it has printed. */
+/** Runs a command, and answers its questions. Returns its exit code and what it has printed. */
 export async function typeCommand(
   host: LabHost,
   command: string,
   answer: (question: string) => "yes" | "no",
-): Promise<string> {
+): Promise<{ code: number; screen: string }> {
   const [program = "", ...args] = host.remote.toSpliced(-1, 0, "-tt");
   const child = new Deno.Command(program, {
     args: [...args, "--", `stty cols 160; ${command}`],
@@ -36,6 +36,5 @@ export async function typeCommand(
   await keyboard.close();
   // After a carriage return, a progress display overwrites its line.
   const shown = stripVTControlCharacters(screen).replace(/\r+\n/g, "\n").replace(/[^\n]*\r/g, "");
-  if (code !== 0) throw new Error(`${command}: exit ${code}\n${shown}`);
-  return shown;
+  return { code, screen: shown };
 }
