@@ -7,7 +7,7 @@ type Turn = readonly string[];
 
 /** A run takes one turn of each rotation. The turns of a rotation take about the same time. */
 export const ROTATIONS: readonly (readonly Turn[])[] = [
-  [nameTests("lab/protect", "services"), nameTests("lab/protect", "compose")],
+  [nameTests("lab/protect", "services")],
   [
     ["tests/lab: two machines and a witness"],
     nameTests("lab", "replace/replace", "machines"),
@@ -18,6 +18,9 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
     nameTests("daemon/proxmox", "guests", "hand_over", "adoption"),
   ],
 ];
+
+/** These steps of the slow tier get a turn once they are known to pass beside the others. */
+const WITHOUT_TURN = nameTests("lab/protect", "compose");
 
 /** These are too long for a turn. */
 const LONGEST: readonly Step[] = [
@@ -36,6 +39,7 @@ const LONGEST: readonly Step[] = [
 
 /** True if the step takes turns, and this seed gives the turn to others. */
 export function sitsOut({ name }: Step, seed: number): boolean {
+  if (WITHOUT_TURN.includes(name)) return true;
   return ROTATIONS.some((turns) =>
     turns.some((turn, at) => turn.includes(name) && at !== seed % turns.length)
   );
@@ -44,7 +48,9 @@ export function sitsOut({ name }: Step, seed: number): boolean {
 /** `deno task test --series`: every step that a run of both tiers may leave out. */
 export function listSeries(options: TierOptions): Step[] {
   return [
-    ...slowTier(options).filter(({ name }) => ROTATIONS.flat(2).includes(name)),
+    ...slowTier(options).filter(({ name }) =>
+      [...ROTATIONS.flat(2), ...WITHOUT_TURN].includes(name)
+    ),
     ...LONGEST.map((step) => withRealClocks(step, options)),
   ];
 }

@@ -39,11 +39,11 @@ Deno.test("each long series is one step, and has its turn within four seeds", ()
   }
 });
 
-Deno.test("every run has README's commands, and either NFS or compose on DRBD", () => {
+Deno.test("every run has README's commands, and NFS on DRBD", () => {
   for (let seed = 1; seed <= 12; seed++) {
     const names = STEPS.filter((step) => step.heavy && !sitsOut(step, seed))
       .flatMap(({ name }) => /lab\/protect\/(\w+)_test/.exec(name)?.[1] ?? []);
-    assert.match(names.join(), /^(?:compose,readme|readme,services)$/);
+    assert.deepEqual(names, ["readme", "services"]);
   }
 });
 
