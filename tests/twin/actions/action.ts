@@ -71,7 +71,10 @@ export function restart(side: Side): Promise<unknown> {
   return side.control("restart");
 }
 
-export const NEEDS_RESTART: Caveat = { subject: /ha restart/, remedy: restart };
+export const NEEDS_RESTART: Caveat = {
+  subject: /an update has replaced|without the limits/,
+  remedy: restart,
+};
 
 export function inOrder(...works: readonly Work[]): Work {
   return async (side) => {

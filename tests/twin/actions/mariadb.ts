@@ -86,7 +86,7 @@ export const MARIADB: Readonly<Record<string, Row>> = {
       `delete from mysql.global_priv where user = '' or user = 'root' and host <> 'localhost';
       drop database if exists test; flush privileges`,
     ),
-    probes: [isRefused("select 1", { user: "root" })],
+    probes: [isRefused("use test")],
   },
   "set-global": {
     manual: "Server System Variables: Setting Server System Variables",
@@ -120,6 +120,48 @@ export const MARIADB: Readonly<Record<string, Row>> = {
       restart,
     ),
     probes: [sees("select @@sql_mode")],
+  },
+  "session-limits": {
+    manual: "Aborting Statements that Exceed a Certain Time to Execute; wait_timeout",
+    run: inOrder(
+      configure("limits", "max_statement_time = 100\nwait_timeout = 300"),
+      admin("set global max_statement_time = 100, global wait_timeout = 300"),
+    ),
+    probes: [sees("select @@max_statement_time, @@wait_timeout")],
+  },
+  "password-policy": {
+    manual: "Simple Password Check Plugin",
+    impact: "restarts",
+    isEarly: true,
+    run: inOrder(
+      configure(
+        "policy",
+        `plugin_load_add = simple_password_check
+        simple_password_check_digits = 0
+        simple_password_check_letters_same_case = 0
+        simple_password_check_other_characters = 0
+        simple_password_check_minimal_length = 6`,
+      ),
+      restart,
+    ),
+    probes: [isRefused("set password = password('abc')")],
+  },
+  "xa-transaction": {
+    manual: "XA Transactions",
+    impact: "restarts",
+    run: inOrder(
+      admin(`${fill("payments")} xa start 'pay'; delete from payments where n > 3;
+        xa end 'pay'; xa prepare 'pay'`),
+      restart,
+      admin("xa commit 'pay'"),
+    ),
+    probes: [sees("select sum(n) from payments")],
+  },
+  "temporary-table": {
+    manual: "CREATE TABLE: CREATE TEMPORARY TABLE",
+    run: admin(`create temporary table draft select seq n, uuid() id from seq_1_to_100;
+      create table report select * from draft`),
+    probes: [sees("select count(distinct id) from report")],
   },
   "skip-name-resolve": {
     manual: "Server System Variables: skip_name_resolve",

@@ -72,6 +72,45 @@ export const POSTGRESQL: Readonly<Record<string, Row>> = {
     ),
     probes: [isRefused("select 1", { user: "intern" })],
   },
+  "managed-rules": {
+    manual: "The pg_hba.conf File: Example pg_hba.conf Entries",
+    run: inOrder(
+      // Configuration management writes the whole file, and knows only the administrator's lines.
+      shell(`rules=$(grep -E '^(local|host)\\s+all\\s+(all|postgres|intern)\\s' ${HBA})
+        printf '%s\\n' "$rules" 'local replication all peer' > ${HBA}`),
+      reload,
+    ),
+    probes: [isRefused("select 1", { password: "wrong" })],
+  },
+  "reload-with-typo": {
+    manual: "Setting Parameters: Parameter Interaction via the Configuration File",
+    run: inOrder(
+      configure("typo", "random_page_cots = 1.5"),
+      admin("select pg_reload_conf()"),
+      linger,
+      shell(`sed -i s/cots/cost/ ${PG_CONFIG}/conf.d/typo.conf`),
+      admin("select pg_reload_conf()"),
+    ),
+    probes: [sees("show random_page_cost")],
+  },
+  "restore-roles": {
+    manual: "SQL Dump: Using pg_dumpall",
+    run: shell(`${AS_POSTGRES} pg_dumpall --roles-only --clean > /var/tmp/roles.sql
+      ${AS_POSTGRES} psql -qf /var/tmp/roles.sql`),
+    probes: [sees("select current_user", BOSS)],
+  },
+  "asynchronous-commit": {
+    manual: "Reliability and the Write-Ahead Log: Asynchronous Commit",
+    run: admin(
+      "create user tracker password 'secret'; alter user tracker set synchronous_commit = off",
+    ),
+    probes: [sees("show synchronous_commit", { user: "tracker" })],
+    caveat: {
+      subject: /synchronous_commit/,
+      isKept: true,
+      remedy: admin("alter user tracker reset synchronous_commit"),
+    },
+  },
   "revoke-connect": {
     manual: "Data Definition: Privileges",
     isEarly: true,
@@ -273,7 +312,7 @@ export const POSTGRESQL: Readonly<Record<string, Row>> = {
   "tablespace": {
     manual: "Managing Databases: Tablespaces",
     run: inOrder(
-      everywhere(TABLESPACE),
+      shell(TABLESPACE),
       admin(
         `create tablespace fast location '/srv/fast'; ${
           fill("hot")
@@ -281,6 +320,7 @@ export const POSTGRESQL: Readonly<Record<string, Row>> = {
       ),
     ),
     probes: [sees("select sum(n) from hot")],
+    caveat: { subject: /\/srv\/fast/, isUrgent: true, remedy: everywhere(TABLESPACE) },
   },
   "logical-slot": {
     manual: "Logical Decoding: Logical Decoding Examples",

@@ -164,6 +164,18 @@ export const REDIS: Readonly<Record<string, Row>> = {
     run: admin("client pause 12000 write\nset resumed 1"),
     probes: [sees("get resumed")],
   },
+  "runaway-script": {
+    manual: "Redis programmability: Maximum execution time",
+    impact: "interrupts",
+    run: shell("redis-cli eval 'while true do end' 0 & sleep 12; redis-cli -e script kill; wait"),
+    probes: [sees("type ledger")],
+  },
+  "restrict-default-user": {
+    manual: "ACL: ACL rules",
+    isEarly: true,
+    run: admin("acl setuser default -replicaof -slaveof -shutdown -monitor\nconfig rewrite"),
+    probes: [isRefused("monitor")],
+  },
   "memory-full": {
     manual: "Key eviction: Using the maxmemory configuration directive",
     impact: "interrupts",
