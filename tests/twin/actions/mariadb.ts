@@ -189,10 +189,12 @@ export const MARIADB: Readonly<Record<string, Row>> = {
   },
   "scheduled-event": {
     manual: "Event Scheduler: Events Overview",
+    impact: "restarts",
     run: inOrder(
       configure("events", "event_scheduler = ON"),
+      restart,
       admin(
-        `set global event_scheduler = on; create table pulse (n int primary key, seen timestamp);
+        `create table pulse (n int primary key, seen timestamp);
         create event beat on schedule every 2 second do replace into pulse values (1, now())`,
       ),
     ),
