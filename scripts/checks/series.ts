@@ -11,6 +11,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
   [
     ["tests/lab: two machines and a witness"],
     nameTests("lab", "replace/replace", "machines"),
+    nameTests("twin", "upgrade"),
     nameTests("lab", "judgement", "upgrade/upgrade"),
   ],
   [
