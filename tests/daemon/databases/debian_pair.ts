@@ -1,10 +1,10 @@
 /** Two hosts with systemd and a directory as their witness, and a client's network next to them. */
 import { until } from "../../../scripts/lab/shell.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
-import { Namespaces } from "../../support/namespaces.ts";
 import { executable } from "../../support/pentad_command.ts";
+import { Rack } from "../../support/rack.ts";
 import { setUp } from "../../support/set_up.ts";
-import { type Ran, SystemdHost } from "../../support/systemd_host.ts";
+import type { Ran } from "../../support/systemd_host.ts";
 import { build } from "../built.ts";
 import { DEBIAN_SERVERS } from "./debian_servers.ts";
 
@@ -34,33 +34,24 @@ export interface Pair {
   boot(at: number): Promise<void>;
 }
 
-/** The caller must open and close it. */
 class DebianPair implements Pair {
   readonly names = NAMES;
-  readonly #given = Deno.makeTempDirSync({ prefix: "pentad-debian-pair-" });
-  readonly #disks = Deno.makeTempDirSync({ prefix: "pentad-debian-pair-", dir: "/dev/shm" });
-  readonly #hosts: SystemdHost[] = [];
-  readonly network: Namespaces;
+  readonly #rack: Rack;
 
-  constructor(network: Namespaces) {
-    this.network = network;
-  }
-
-  static async make(): Promise<DebianPair> {
-    return new DebianPair(await Namespaces.make(NAMES.length + 1));
+  constructor(rack: Rack) {
+    this.#rack = rack;
   }
 
   async open(): Promise<void> {
-    const given = this.#given;
+    const { given } = this.#rack;
     Deno.copyFileSync(executable() ?? await build(`${given}/built`), `${given}/pentad`);
     Deno.mkdirSync(`${given}/witness`);
     for (const [at, name] of NAMES.entries()) {
-      Deno.mkdirSync(`${this.#disks}/${name}`);
-      await this.#powerOn(at);
+      await this.#rack.boot(name);
       // These hosts have no watchdog device.
       await this.on(
         at,
-        `/given/pentad install --no-start --name ${name} --address ${this.network.address(at)}
+        `/given/pentad install --no-start --name ${name} --address ${this.#rack.address(name)}
         sed -i 's/"auto"/"process"/' /etc/pentad/settings.json
         systemctl -q enable pentad\n${INSTALL}`,
       );
@@ -74,19 +65,19 @@ class DebianPair implements Pair {
   }
 
   spareAddress(number: number): string {
-    return this.network.address(200 + number);
+    return this.#rack.spareAddress(number);
   }
 
   on(at: number, script: string): Promise<string> {
-    return this.#host(at).must("sh", "-ec", script);
+    return this.#rack.host(findName(at)).must("sh", "-ec", script);
   }
 
   run(at: number, script: string): Promise<Ran> {
-    return this.#host(at).run("sh", "-ec", script);
+    return this.#rack.host(findName(at)).run("sh", "-ec", script);
   }
 
   async onClient(script: string): Promise<Ran> {
-    const [program = "", ...prefix] = this.network.prefix(CLIENT);
+    const [program = "", ...prefix] = this.#rack.network.prefix(CLIENT);
     const args = [...prefix, "sh", "-ec", script];
     const { code, stdout, stderr } = await new Deno.Command(program, { args, stdin: "null" })
       .output();
@@ -101,40 +92,26 @@ class DebianPair implements Pair {
     });
   }
 
-  /** The network namespace outlives the host, and would keep answering for its addresses. */
+  /** It flushes first, because the tests edit files just before. The twin loses unflushed writes. */
   async powerCut(at: number): Promise<void> {
-    await this.network.plug(at, false);
-    await this.#host(at).close();
+    await this.on(at, "sync -f /");
+    await this.#rack.cutPower(findName(at));
   }
 
   async boot(at: number): Promise<void> {
-    await this.#powerOn(at);
-    await this.network.plug(at, true);
+    await this.#rack.boot(findName(at));
     await this.on(at, BOOT);
   }
+}
 
-  async close(): Promise<void> {
-    await Promise.allSettled(this.#hosts.map((host) => host.close()));
-    await this.network.close();
-    for (const folder of [this.#given, this.#disks]) Deno.removeSync(folder, { recursive: true });
-  }
-
-  async #powerOn(at: number): Promise<void> {
-    const disk = `${this.#disks}/${NAMES[at]}`;
-    const network = this.network.prefix(at);
-    this.#hosts[at] = await SystemdHost.make({ given: this.#given, disk, network });
-  }
-
-  #host(at: number): SystemdHost {
-    const host = this.#hosts[at];
-    if (host === undefined) throw new Error(`There is no host ${at}`);
-    return host;
-  }
+function findName(at: number): string {
+  return NAMES[at] ?? `host ${at}`;
 }
 
 /** Runs `work` on a new pair, and prints the state of both hosts if it fails. */
 export async function withDebianPair(work: (pair: Pair) => Promise<void>): Promise<void> {
-  const pair = await DebianPair.make();
+  const rack = await Rack.make({ names: [...NAMES, "client"] });
+  const pair = new DebianPair(rack);
   try {
     await setUp(() => pair.open());
     await work(pair);
@@ -142,10 +119,11 @@ export async function withDebianPair(work: (pair: Pair) => Promise<void>): Promi
     const report =
       "pentad status; pentad database list; journalctl -n 60; tail /run/pentad/databases/*";
     for (const at of NAMES.keys()) {
+      if (!rack.isOn(findName(at))) continue;
       console.log((await pair.run(at, `set +e; ${report}`).catch(() => null))?.out);
     }
     throw error;
   } finally {
-    await pair.close();
+    await rack.close();
   }
 }
