@@ -56,12 +56,14 @@ export class DatabaseInspector {
   async tend(local: LocalDatabase): Promise<void> {
     const { instance, node, update } = this.#parts;
     const [began, state] = [performance.now(), this.#describeState()];
-    if (this.#isBusy || state === null) return;
-    if (began < this.#dueAt && state === this.#inspected) return;
-    [this.#isBusy, this.#inspected] = [true, state];
+    const isNews = state !== null && state !== this.#inspected;
+    if (this.#isBusy || (began < this.#dueAt && !isNews)) return;
+    [this.#isBusy, this.#inspected] = [true, state ?? ""];
     try {
-      const result = await this.#inspect(local, instance()?.role === "writer")
-        .catch((error) => this.#doubt(reasonOf(error, local)));
+      const inspection = state === null
+        ? this.#inspectHost()
+        : this.#inspect(local, instance()?.role === "writer");
+      const result = await inspection.catch((error) => this.#doubt(reasonOf(error, local)));
       if (result === null || state !== this.#describeState()) return;
       await update((record) => ({
         ...record,
@@ -75,7 +77,7 @@ export class DatabaseInspector {
     }
   }
 
-  /** Null while the server starts or changes its role, when an inspection would only slow it. */
+  /** Null while the server is down, starts or changes its role, when queries would only slow it. */
   #describeState(): string | null {
     const { role, run, isFollowing, waitsFor } = this.#parts.instance() ?? {};
     return isFollowing || (role === "writer" && waitsFor) ? `${role} ${run}` : null;
@@ -96,6 +98,16 @@ export class DatabaseInspector {
     }
     this.#failures = 0;
     return isWriter ? { requirements, findings } : { findings };
+  }
+
+  /** What the host lacks may be the very reason why its server does not run. */
+  async #inspectHost(): Promise<Inspection> {
+    const findings: HostFinding[] = [];
+    for (const need of this.#parts.read().requirements) {
+      const lack = await checkRequirement(need, this.#parts);
+      if (lack !== null) findings.push(lack);
+    }
+    return { findings };
   }
 
   async #inspectProgram({ agent, config }: LocalDatabase): Promise<Required<Inspection>> {

@@ -190,8 +190,14 @@ export class PostgreSql implements DatabaseServer {
     const limitMs = now - (this.#writerSince ?? now) > WRITER_MS.settled
       ? WRITER_MS.ask
       : undefined;
-    const [answer = "", more = ""] = await this.#client
-      .sql([DATA_QUERY, REPLICATION_QUERY], limitMs);
+    const answers = await this.#client.sql([DATA_QUERY, REPLICATION_QUERY], limitMs)
+      .catch(async (error) => {
+        // A server that has given up meanwhile has refused no login, and its log says why.
+        if (await runOf(pid, "postgresql") === run) throw error;
+        return null;
+      });
+    if (answers === null) return this.#writerSince = null;
+    const [answer = "", more = ""] = answers;
     const data = parseData(answer);
     this.#writerSince = data.isFollower ? null : this.#writerSince ?? now;
     const replication: Replication = JSON.parse(more);
@@ -289,7 +295,10 @@ export class PostgreSql implements DatabaseServer {
     const failure = await this.prepare().then(() => null, (error: Error) => error.message);
     const { data = null, replication = null } = await this.#running() ?? {};
     if (failure !== null || !data?.position || replication === null) {
-      return { why: failure ?? "its server has stopped", isOutdated: false };
+      return {
+        why: failure ?? `its server stopped: ${this.#agent.lastLine(FATAL)}`,
+        isOutdated: false,
+      };
     }
     const relation = relationOf(data.position, writer);
     if (relation === "foreign") {
