@@ -15,7 +15,16 @@ const MOVE_MS = 10 * 60_000;
 /** Only a slower move shows the manager's reasons, which change with each member of a group. */
 const QUIET_MS = 60_000;
 /** With these causes, waiting does not help. */
-const LASTING: readonly string[] = ["single-node", "quorum", "witness", "proof", "rule", "memory"];
+const LASTING: readonly string[] = [
+  "single-node",
+  "quorum",
+  "witness",
+  "proof",
+  "rule",
+  "memory",
+  "unreplicated",
+  "requirement",
+];
 
 /** Prints the first line of `pentad status`, for this service alone. Returns true if it is protected. */
 export async function tellVerdict(cli: Cli, id: string): Promise<boolean> {
