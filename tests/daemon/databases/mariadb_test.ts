@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { withDiscarded, withLoss } from "../../../mod/base/cluster/replicated_database.ts";
 import { DatabaseAgent } from "../../../mod/daemon/databases/agent.ts";
 import { MariaDb } from "../../../mod/daemon/databases/mariadb/server.ts";
-import { DatabaseHosts } from "./database_hosts.ts";
+import { DatabaseHosts, must } from "./database_hosts.ts";
 import { mariadb, mariadbMissing, numbersOn, sql, write } from "./mariadb_world.ts";
 import { takeOver, takeOverRunning } from "./takeovers.ts";
 
@@ -130,6 +130,18 @@ Deno.test(
         await hosts.until("the event runs", async () => await sql(1, own) === "1");
         assert.equal(await sql(1, "select name from mysql.event where status = 'ENABLED'"), "tick");
         assert.equal(await sql(0, "select @@event_scheduler"), "OFF");
+        const { agent, server } = hosts.host(1).local;
+        const socket = `--socket=${agent.parts.action.parameters.socket}`;
+        await must(
+          "mariadb-upgrade",
+          "--no-defaults",
+          socket,
+          "--force",
+          "--upgrade-system-tables",
+        );
+        assert.equal(await sql(1, "select @@event_scheduler"), "OFF");
+        await server.inspect?.("writer");
+        assert.equal(await sql(1, "select @@event_scheduler"), "ON");
         await sql(1, "drop event shop.tick");
         await hosts.untilAllCurrent();
       });

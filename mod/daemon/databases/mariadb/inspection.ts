@@ -30,10 +30,11 @@ export async function inspectWriter(client: Client): Promise<readonly Requiremen
 
 async function inspectTables(client: Client): Promise<readonly Requirement[]> {
   const rows = await client.runApart(`${NON_TRANSACTIONAL_TABLES} limit ${ITEMS_MAX}`, TABLES_MS);
+  // One server loses these rows at a crash too, so they do not count against the verdict.
   const found = rows.filter((row) => row.get("engine") === "MEMORY").map((row): Requirement => ({
-    kind: "unreplicated",
+    kind: "advice",
     key: `memory:${row.get("name")}`,
-    what: `the MEMORY table ${row.get("name")} is emptied on the follower whenever that restarts`,
+    what: `the MEMORY table ${row.get("name")} can lack rows after a move, as after a restart`,
     remedy: "convert it with ALTER TABLE … ENGINE = InnoDB",
   }));
   const other = rows.find((row) => row.get("engine") !== "MEMORY");

@@ -85,6 +85,12 @@ export class Launcher {
     return removePath(`${this.#client.parameters.datadir}/${CRASHED}`);
   }
 
+  /** Returns a text that changes whenever `mariadb-upgrade` has run. */
+  async readUpgradeStamp(): Promise<string> {
+    const paths = VERSION_FILES.map((name) => `${this.#client.parameters.datadir}/${name}`);
+    return (await Promise.all(paths.map(statPath))).map((info) => info?.mtime?.getTime()).join();
+  }
+
   async inspectUpgrade(): Promise<readonly Requirement[]> {
     if (!await this.#needsUpgrade()) return [];
     const { node } = this.#agent.parts;

@@ -100,6 +100,10 @@ export class MariaDb implements DatabaseServer {
   #marking: Promise<void> | null = null;
   /** True until the steps that follow a promotion have been taken. */
   #isNewWriter = true;
+  /** The last upgrade of the system tables after which the writer's scheduler was started. */
+  #upgradeStamp = "";
+  /** True from a hand-over until the next promotion; an inspection may still be under way. */
+  #isLeaving = false;
 
   constructor(agent: DatabaseAgent, addressOf: (node: string) => string) {
     this.#agent = agent;
@@ -164,6 +168,10 @@ export class MariaDb implements DatabaseServer {
     await this.#client.keepReplicationAccount();
     const upgrade = await this.#launcher.inspectUpgrade();
     if (role === "follower") return upgrade;
+    // mariadb-upgrade resets the scheduler to its state at the start, which was a follower's.
+    if (await this.#launcher.readUpgradeStamp() !== this.#upgradeStamp) {
+      await this.#startScheduler();
+    }
     return [...upgrade, ...await inspectWriter(this.#client), ...await this.#settings.inspect()];
   }
 
@@ -319,11 +327,16 @@ export class MariaDb implements DatabaseServer {
 
   async #finishPromotion(): Promise<void> {
     await this.#launcher.forgetCrash();
+    this.#isNewWriter = this.#isLeaving = false;
+    await this.#startScheduler();
+  }
+
+  async #startScheduler(): Promise<void> {
+    this.#upgradeStamp = await this.#launcher.readUpgradeStamp();
     // A configuration that cannot be read is reported elsewhere, and must not hold up the writer.
     const options = await this.#client.serverOptions().catch(() => "");
-    this.#isNewWriter = false;
     const isWanted = /^(on|1|)$/i.test(findOption(options, "event_scheduler") ?? "off");
-    if (isWanted) await this.#client.ask("set global event_scheduler = on");
+    if (isWanted && !this.#isLeaving) await this.#client.ask("set global event_scheduler = on");
   }
 
   async follow(writer: string, how: Following): Promise<void> {
@@ -428,6 +441,7 @@ export class MariaDb implements DatabaseServer {
    * everything.
    */
   async settle(): Promise<readonly string[]> {
+    this.#isLeaving = true;
     await this.#stopScheduler(await this.#read());
     await this.demote();
     const last = indexOf((await this.#read()).get("written") ?? "");

@@ -130,7 +130,7 @@ export const MARIADB: DatabaseEngine = {
     `pentad adds the users ${ACCOUNT} and ${AGENT_ACCOUNT}, and ${config}/${DROP_IN}`,
     ...splitList(tables).map((line) => line.split("\t")).map(([name, engine]) =>
       engine === "MEMORY"
-        ? `the restart empties the MEMORY table ${name}, which is not protected until you convert it to InnoDB`
+        ? `the restart empties the MEMORY table ${name}, and so can any move`
         : `a node needs a new copy after each crash until you convert the ${engine} table ${name} to InnoDB`
     ),
     ...splitList(unrestricted).map((account) =>
