@@ -348,7 +348,10 @@ export class Daemon implements RunningNode {
     prepareContainer(this.#reader().ports.process, container);
   readonly lookAtHost = lookAtHost;
   readonly #jobs = new HostJobs();
-  readonly runOnHost = (job: Job) => this.#jobs.run(job);
+  readonly runOnHost = (job: Job) =>
+    this.#running?.databases.isReleasing
+      ? Promise.resolve({ progress: "waiting for the daemon to let go of the server" })
+      : this.#jobs.run(job);
   readonly checkAddress = (address: string) => checkAddress(this.#reader().ports.address, address);
   simulate(request: string, limitMs?: number): Promise<string> {
     this.#simulations ??= new Simulations([

@@ -68,6 +68,8 @@ import { databaseStatus } from "./status.ts";
 /** How often a keeper gets the chance to work when no query or change of its record wakes it. */
 const TICK_MS = 200;
 const CLOSE_MS = 1000;
+/** A keeper that takes longer for its last step is making a copy, or hangs. */
+const RELEASE_MS: Millis = 120_000;
 
 export interface DatabasesParts extends TreeParts {
   readonly settings: Pick<Settings, "run">;
@@ -90,6 +92,8 @@ export class ReplicatedDatabases {
   readonly #parts: DatabasesParts;
   readonly #folder: string;
   readonly #kept = new Map<string, Kept>();
+  /** One for each removed database whose keeper is still at work. */
+  readonly #releases = new Set<{ readonly until: number }>();
   readonly #packages = new Packages();
   readonly #peers: Peers;
   readonly #faults: RepeatedFaults;
@@ -155,6 +159,11 @@ export class ReplicatedDatabases {
     return kept && local ? { local, restarts: kept.keeper.restarts } : null;
   }
 
+  /** True while the keeper of a removed database may still start or kill its server. */
+  get isReleasing(): boolean {
+    return this.#releases.values().some(({ until }) => performance.now() < until);
+  }
+
   /** Returns this node's view of the cluster's databases. */
   status(): readonly DatabaseStatus[] {
     const entries = this.#parts.runtime.node.config.list(DATABASES_FOLDER) ?? [];
@@ -180,7 +189,10 @@ export class ReplicatedDatabases {
     // Keep managing the database if its record exists but cannot be parsed.
     if (isHere === this.#kept.has(name) || (database === null && version > 0)) return;
     if (!isHere) {
-      this.#kept.get(name)?.keeper.close().catch((error) => this.#faults.report(error));
+      const release = { until: performance.now() + RELEASE_MS };
+      this.#releases.add(release);
+      this.#kept.get(name)?.keeper.close().catch((error) => this.#faults.report(error))
+        .finally(() => this.#releases.delete(release));
       this.#kept.delete(name);
       return;
     }

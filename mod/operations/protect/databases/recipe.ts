@@ -92,7 +92,12 @@ function* inspectHost(
 
 function* inspectWayBack(engine: DatabaseEngine, plan: Plan<Facts>): Asking<Preflight> {
   const isStopped = plan.started?.length === 0;
-  return { lacks: isStopped ? [] : yield* findLacks(engine, plan, scripts.CHECK_START), notes: [] };
+  const { unit, data } = plan.service.details;
+  const notes = [
+    "the server restarts, and loses the settings that are not in its files",
+    `on ${plan.standby}, ${unit} stays masked, and the copy is set aside next to ${data}`,
+  ];
+  return { lacks: isStopped ? [] : yield* findLacks(engine, plan, scripts.CHECK_START), notes };
 }
 
 function* findLacks(
