@@ -178,13 +178,14 @@ function* restartFollower(
 ): Asking<Outcome> {
   if (run === null) {
     const begun = currentRun(cluster, database, node);
-    return begun === null ? awaitFollower(cluster, database, node) : { begun };
+    if (begun !== null) return { begun };
+  } else {
+    const id = databaseResource(database);
+    const { outcome, text } = yield* call(node, { kind: "restart-follower", id, run });
+    if (outcome === "failed") return failed(`the follower on ${node}: ${text}`);
+    if (outcome !== "done") return waitOrGiveUp(cluster, text);
+    if ((currentRun(cluster, database, node) ?? run) !== run) return COMPLETE;
   }
-  const id = databaseResource(database);
-  const { outcome, text } = yield* call(node, { kind: "restart-follower", id, run });
-  if (outcome === "failed") return failed(`the follower on ${node}: ${text}`);
-  if (outcome !== "done") return waitOrGiveUp(cluster, text);
-  if ((currentRun(cluster, database, node) ?? run) !== run) return COMPLETE;
   const fault = databaseIn(cluster.files, database).checks[node];
   return fault && !hadWarning
     ? failed(`the follower on ${node}: ${fault}`)

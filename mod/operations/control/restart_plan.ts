@@ -22,6 +22,9 @@ import { mustBeMovable, mustBeReady } from "../files/move_checks.ts";
 import type { Cluster } from "../operation.ts";
 import { mustTakeCalls } from "./calls.ts";
 
+/** For this long after a follower has left, a restart waits for it. */
+const RETURN_MS = 60_000;
+
 /** One part of a restart. The next begins only when this one is complete. */
 export type Turn =
   /** `dependents` stop and start with the resources, because of rules. */
@@ -123,14 +126,21 @@ function databaseTurns(
   const record = databaseIn(files, database);
   const writer = resource.node ?? "";
   const others = Object.keys(record.checks).filter((node) => node !== writer).toSorted();
-  const followers = others.filter((node) => Object.hasOwn(record.current, node));
+  const isOnline = (node: string) =>
+    status.nodes.some(({ name, state }) => name === node && state === "online");
+  // A follower restarts by itself after an edit, which is when administrators ask for a restart.
+  const returning = others.filter((node) =>
+    !Object.hasOwn(record.current, node) && !record.rejected.includes(node) && isOnline(node) &&
+    record.checks[node] === "" && cluster.now - record.at < RETURN_MS
+  );
+  const followers = [...others.filter((node) => Object.hasOwn(record.current, node)), ...returning];
   for (const node of others.filter((each) => !followers.includes(each))) {
     const fault = record.checks[node];
     const why = `the instance on ${node} is not current${fault ? `: ${fault}` : ""}`;
     if (node === only) throw cannotRestart(why);
     if (only !== undefined) continue;
     // The cause may be an edit that would stop the writer too.
-    if (status.nodes.some(({ name, state }) => name === node && state === "online")) {
+    if (isOnline(node)) {
       throw cannotRestart(`${why}; to restart only the writer, add --node ${writer}`);
     }
     cluster.note(`${why}; it is left out`);
@@ -151,7 +161,7 @@ function databaseTurns(
     throw cannotRestart(`no follower of "${database}" could keep its data meanwhile`);
   }
   mustBeMovable(resource, deputy, rules);
-  mustBeReady(resource, deputy);
+  if (!returning.includes(deputy)) mustBeReady(resource, deputy);
   const swap: readonly Turn[] = [
     { turn: "switchover", node: deputy, database },
     asFollower(writer),

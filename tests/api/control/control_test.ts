@@ -8,6 +8,7 @@ import {
   printDatabase,
   type ReplicatedDatabase,
 } from "../../../mod/base/cluster/replicated_database.ts";
+import { EXIT } from "../../../mod/base/problem/exit.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { readEvents } from "../../../mod/cli/client/sse.ts";
 import type { MemberCall } from "../../../mod/operations/control/calls.ts";
@@ -85,9 +86,9 @@ Deno.test("instances take turns, and the first failure spares the others", async
 Deno.test("a follower that does not start spares the writer", async () => {
   await withDaemon(async (world) => {
     const { node } = world;
-    const record = (current: readonly string[], fault: string) => {
+    const record = (current: readonly string[], fault: string, at = 1) => {
       const database: ReplicatedDatabase = {
-        ...newDatabase([], 1),
+        ...newDatabase([], at),
         writer: "nodeA",
         generation: 1,
         current: Object.fromEntries(current.map((name) => [name, DURABLE])),
@@ -104,6 +105,11 @@ Deno.test("a follower that does not start spares the writer", async () => {
     const { err } = await world.cli(["ha", "restart", "ocf:shop"]);
     assert.match(err, /nodeB is not current: unknown variable; .* add --node nodeA/);
     assert.deepEqual(calls, ["nodeB restart-follower"]);
+    // Only a follower that has just left, as it does after an edit, is worth waiting for.
+    record(["nodeA"], "");
+    assert.equal(await refusal(world, "restart ocf:shop --dry-run"), "ha.cannot-restart");
+    record(["nodeA"], "", Date.now());
+    assert.equal((await world.cli(["ha", "restart", "ocf:shop", "--dry-run"])).code, EXIT.changes);
   });
 });
 
