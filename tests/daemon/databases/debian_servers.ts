@@ -64,7 +64,10 @@ const ALL: readonly DebianServer[] = [
       ${AS_POSTGRES} -c "alter system set work_mem to '7MB'"`,
     edited: [`${AS_POSTGRES} -c 'show shared_buffers' -c 'show work_mem'`, "24MB\n7MB"],
     release: [
-      `${AS_POSTGRES} -c 'create unlogged table carts as select 7' -c "alter role postgres password 'rose'"
+      `pg_conftool ${VERSION} main set temp_buffers 9MB; systemctl reload postgresql
+      for _ in $(seq 300); do ${AS_POSTGRES} -c 'show temp_buffers' | grep -qx 9MB && break; sleep 0.1; done
+      [ "$(${AS_POSTGRES} -c 'show temp_buffers')" = 9MB ]
+      ${AS_POSTGRES} -c 'create unlogged table carts as select 7' -c "alter role postgres password 'rose'"
       sed -i s/peer$/scram-sha-256/ /etc/postgresql/${VERSION}/main/pg_hba.conf`,
       `export PGPASSWORD=rose
       [ "$(${AS_POSTGRES} -c 'table carts' -c "select rolname from pg_roles where rolname ~ 'pentad'")" = 7 ]

@@ -343,6 +343,7 @@ export class Programs {
       user: this.parameter("system_user"),
       packageUnit: cluster === undefined ? null : `postgresql@${version}-${cluster}.service`,
       stopSignal: "SIGINT",
+      canReload: true,
       environment: parseEnvironment(await this.readFile(`${home}/environment`).catch(() => "")),
     });
     await this.#waitUntilReady();

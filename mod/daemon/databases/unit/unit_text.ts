@@ -11,16 +11,18 @@ export interface ServerCommand {
   readonly packageUnit: string | null;
   /** The signal that shuts it down without waiting for clients; SIGTERM by default. */
   readonly stopSignal?: "SIGINT";
+  /** Set if SIGHUP makes it read its configuration again. */
+  readonly canReload?: true;
   readonly environment?: Readonly<Record<string, string>>;
   /** The variable in which the package's unit takes further options, such as MYSQLD_OPTS. */
   readonly optionsVariable?: string;
 }
 
-/** Of the section [Unit], only what the server waits for applies to pentad's unit too. */
-const DEPENDENCIES = /^(After|Wants|RequiresMountsFor|WantsMountsFor)$/;
+/** Of the section [Unit], only what the server waits for, and what reloads it, applies to pentad's unit too. */
+const DEPENDENCIES = /^(After|Wants|RequiresMountsFor|WantsMountsFor|ReloadPropagatedFrom)$/;
 /** The settings of the section [Service] that say when and how the server starts and stops. */
 const LIFE_CYCLE =
-  /^(Exec(Start|StartPost|Reload|Stop|StopPost)|Restart\w*|PIDFile|RemainAfterExit|WatchdogSec|SendSIGKILL)$/;
+  /^(Type|Exec(Start|StartPost|Reload|Stop|StopPost)|Restart\w*|PIDFile|RemainAfterExit|WatchdogSec|SendSIGKILL)$/;
 
 /**
  * `sources` are the texts of the package's unit and its drop-ins, in systemd's order. The arguments
@@ -61,8 +63,9 @@ export function formatServerUnit(
     "Type=exec",
     `User=${escapeSpecifiers(user)}`,
     ...group === undefined ? [] : [`Group=${escapeSpecifiers(group)}`],
-    `EnvironmentFile=${escapeSpecifiers(startFile)}`,
+    `EnvironmentFile=-${escapeSpecifiers(startFile)}`,
     `ExecStart=${escapeSpecifiers(quoteWord(program))} $PENTAD_ARGUMENTS${options}`,
+    ...server.canReload ? [`ExecReload=/bin/sh -c "kill -HUP \${MAINPID}"`] : [],
     `KillSignal=${server.stopSignal ?? "SIGTERM"}`,
     "KillMode=mixed",
     "RuntimeDirectoryPreserve=yes",
