@@ -96,11 +96,14 @@ function ofLast({ name, nodes, current, kept_apart, faults }: DatabaseStatus): W
   }];
 }
 
-function ofFaults({ name, faults }: DatabaseStatus): Warning[] {
+function ofFaults({ name, writer, faults }: DatabaseStatus): Warning[] {
   return faults.map(({ node, why }): Warning => ({
     grade: "warn",
     code: "storage.database-fault",
-    what: `database ${name}: ${node} cannot run its instance: ${why}`,
+    // The writer usually keeps serving.
+    what: node === writer
+      ? `database ${name}: the writer ${node} reports an error: ${why}`
+      : `database ${name}: ${node} cannot run its instance: ${why}`,
     fix: /needs a new copy|there is no database/.test(why)
       ? `if its data is gone for good, run pentad database overwrite ${name} --on ${node} ` +
         "--accept-loss"

@@ -6,6 +6,12 @@
 import { EXIT, type ProblemKind } from "./exit.ts";
 
 export const DATABASE_PROBLEMS = {
+  "ha.cannot-waive": {
+    title: "Cannot change the waiver",
+    remedy: "see the findings and their keys with pentad database list",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.no-database": {
     title: "Cannot find the database",
     remedy: "see pentad database list",

@@ -77,7 +77,9 @@ export async function removeDatabase(cli: Cli, name: string, { dryRun }: DryRun)
   await runOperation(cli, { method: "DELETE", path: addressOf(name), dryRun });
 }
 
-function addressOf(name: string): string {
+/** `status` calls a database by its resource, so that name is accepted too. */
+function addressOf(given: string): string {
+  const name = given.replace(/^ocf:/, "");
   if (isResourceId(databaseResource(name))) return `/v1/databases/${name}`;
   throw new ProblemError("ha.no-database", `there is no database "${name}"`);
 }

@@ -136,7 +136,7 @@ export class DatabaseInspector {
     if (++this.#failures < FAILURES_TOLD) return null;
     const { node, read } = this.#parts;
     const others = (read().hosts[node] ?? []).filter(({ kind }) => kind !== "doubt");
-    const what = `pentad cannot inspect the server on ${node}: ${why}`;
+    const what = `the inspection of the server on ${node} fails: ${why}`;
     const remedy = `fix the problem on ${node}; pentad retries automatically`;
     return { findings: [...others, { kind: "doubt", key: "inspection", what, remedy }] };
   }

@@ -2,6 +2,7 @@
 import { type Explanations, NORMAL } from "./explanation.ts";
 
 export const DATABASES: Explanations = {
+  "ha.cannot-waive": ["nothing was changed", "the key is mistyped, or the finding is gone"],
   "ha.no-database": ["nothing was changed", "the name is mistyped, or the database was removed"],
   "ha.database-unready": [
     "a node could not run its instance as a writer or a follower, so nothing was added",

@@ -30,7 +30,7 @@ export const DATABASE_WAIVE = operation({
     revoke: z.boolean().default(false).meta({ description: "Let the finding count again" }),
   }),
   result: () => z.strictObject({ waived: z.array(z.string()) }),
-  problems: ["ha.no-database", "cli.usage"],
+  problems: ["ha.no-database", "ha.cannot-waive"],
   subject: ({ name }) => name,
   locks: ({ name }) => [`database ${name}`],
   begin({ name, key, revoke }, { files, note }) {
@@ -38,7 +38,10 @@ export const DATABASE_WAIVE = operation({
     const path = requirementsPath(databaseResource(name));
     const record = parseRequirements(files.read(path));
     if (record === null) {
-      throw new ProblemError("cli.usage", `a later version has written ${path}; upgrade this node`);
+      throw new ProblemError(
+        "ha.cannot-waive",
+        `a later version has written ${path}; upgrade this node`,
+      );
     }
     const findings = listFindings(record, nodes);
     const matching = findings.filter((each) => matchesWaiver(each.key, key));
@@ -46,12 +49,12 @@ export const DATABASE_WAIVE = operation({
       const keys = revoke ? record.waived : findings.map((each) => each.key);
       const others = keys.length === 0 ? "" : `, only ${firstOf(keys, NAMED_MAX)}`;
       const noun = revoke ? "waiver" : "finding";
-      throw new ProblemError("cli.usage", `the database has no ${noun} "${key}"${others}`);
+      throw new ProblemError("ha.cannot-waive", `the database has no ${noun} "${key}"${others}`);
     }
     const waived = [...record.waived.filter((each) => each !== key), ...revoke ? [] : [key]].sort();
     if (waived.length > ENTRIES_MAX) {
       const why = `a database has at most ${ENTRIES_MAX} waivers; combine some with KEY*`;
-      throw new ProblemError("cli.usage", why);
+      throw new ProblemError("ha.cannot-waive", why);
     }
     files.write(path, printRequirements({ ...record, waived }));
     const named = firstOf(matching.map(({ what }) => what), NAMED_MAX, "; ");

@@ -201,3 +201,23 @@ Deno.test("a database is removed only once it has stopped, and its data is kept"
     assert.notEqual(stored(node), null);
   });
 });
+
+Deno.test("a waiver covers the finding that it names, until it is revoked", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    answer(node, SOUND);
+    done(await cli(ADD));
+    const requirements = ["table:a", "table:ab"]
+      .map((key) => ({ kind: "unreplicated", key, what: "lost", remedy: "mend" }));
+    done(await cli(["config", "mkdir", "ha/requirements"]));
+    node.put("ha/requirements/ocf-shop", JSON.stringify({ version: 1, requirements }));
+    const listStates = async () => done(await cli(["database", "list"])).out.match(/mend|waived/g);
+    const { err } = await cli(["database", "waive", "shop", "tabel:a"]);
+    assert.ok(err.includes("ha.cannot-waive") && err.includes("table:ab"), err);
+    done(await cli(["database", "waive", "ocf:shop", "table:a"]));
+    assert.deepEqual(await listStates(), ["waived", "mend"]);
+    done(await cli(["database", "waive", "shop", "table:a", "--revoke"]));
+    assert.deepEqual(await listStates(), ["mend", "mend"]);
+    done(await cli(["database", "remove", "shop"]));
+    assert.equal(node.read("ha/requirements/ocf-shop"), null);
+  });
+});

@@ -39,11 +39,14 @@ const SERVER_QUERY = `select jsonb_build_object(
   'keptSegments', pg_size_bytes(coalesce(current_setting('wal_keep_size', true), '1GB')) /
     pg_size_bytes(current_setting('wal_segment_size')))`;
 
+/** Further unlogged tables of a database share one finding. */
+const UNLOGGED_MAX = 10;
+
 const DATABASE_QUERY = `select jsonb_build_object(
   'unlogged', array(select oid::regclass::text from pg_class
     where relpersistence = 'u' and (relkind = 'r' or relkind = 'S' and not exists (
       select from pg_depend where classid = 'pg_class'::regclass and objid = pg_class.oid
-        and deptype in ('a', 'i'))) order by 1 limit 4),
+        and deptype in ('a', 'i'))) order by 1 limit ${UNLOGGED_MAX + 1}),
   'hasUnloggedGist', exists (select from pg_class join pg_am on pg_am.oid = relam
     where relpersistence = 'u' and amname = 'gist'),
   'extensions', array(select extname from pg_extension where oid >= ${FIRST_USER_OID} order by 1),
@@ -242,19 +245,19 @@ function requireLocales(locales: Pairs): readonly Requirement[] {
     .map(([name, usedBy]) => ({ kind: "locale", name, usedBy }));
 }
 
-/** One finding covers a database, so that a waiver lasts where such tables come and go. */
 function describeUnlogged(
   database: string,
   { unlogged: tables, hasUnloggedGist }: DatabaseFacts,
 ): readonly Requirement[] {
   const event = hasUnloggedGist ? "a move or a restart" : "a move";
-  const names = tables.slice(0, 3).join(", ") + (tables.length > 3 ? " and others" : "");
-  return tables.length === 0 ? [] : [{
+  return tables.map((table, at) => ({
     kind: "unreplicated",
-    key: `unlogged:${database}`,
-    what: `${event} empties the unlogged tables in the database ${database} (${names})`,
-    remedy: `run ALTER TABLE ${tables[0]} SET LOGGED`,
-  }];
+    key: `unlogged:${database}.${at < UNLOGGED_MAX ? table : "*"}`,
+    what:
+      `${event} empties the unlogged table ${table}${at < UNLOGGED_MAX ? "" : " and any others"} ` +
+      `in the database ${database}`,
+    remedy: `run ALTER TABLE ${table} SET LOGGED`,
+  }));
 }
 
 function describeSlot(slot: string): Requirement {

@@ -17,8 +17,8 @@ const SETTINGS_QUERY = `with file as materialized (select * from pg_file_setting
     'files', array(select distinct sourcefile from file where sourcefile is not null),
     'libraries', (select setting from pg_config where name = 'PKGLIBDIR'),
     'shared', (select setting from pg_config where name = 'SHAREDIR'),
-    'badRule', (select current_setting('hba_file') || ' line ' || min(line_number)
-      from pg_hba_file_rules where error !~ 'cannot match'))`;
+    'badRule', (select current_setting('hba_file') || ' line ' || line_number || ': ' || error
+      from pg_hba_file_rules where error !~ 'cannot match' order by line_number limit 1))`;
 
 /** The configuration with which the server would start now. */
 export interface Settings {

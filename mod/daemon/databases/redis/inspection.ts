@@ -2,6 +2,7 @@
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { isAccount, isLocal, listChanged } from "./changes.ts";
 import type { SettingsView } from "./settings.ts";
+import { isDurable } from "./state.ts";
 
 export interface Inspected extends SettingsView {
   /** The directory that travels to the other nodes, if any. */
@@ -15,7 +16,22 @@ export interface Inspected extends SettingsView {
 }
 
 export function listRequirements(inspected: Inspected): Requirement[] {
-  return [...listFiles(inspected), ...listUnsaved(inspected), ...listFileFaults(inspected)];
+  return [
+    ...listFiles(inspected),
+    ...listUnsaved(inspected),
+    ...listFileFaults(inspected),
+    ...checkDurability(inspected),
+  ];
+}
+
+/** `protect` has made the server durable. One that was added by hand may be a mere cache. */
+function checkDurability({ live, shared }: Inspected): Requirement[] {
+  return !shared || isDurable(live) ? [] : [{
+    kind: "advice",
+    key: "durability",
+    what: "if all nodes lose power, it starts again only after pentad database use",
+    remedy: "run CONFIG SET appendonly yes, CONFIG SET appendfsync always and CONFIG REWRITE",
+  }];
 }
 
 /** Nodes that do not share their configuration may keep their files in different places. */

@@ -181,7 +181,12 @@ Deno.test(
         PGDATABASE="a=b 'c" psql ${target(0)} -c 'create extension citext'`);
         await sql(0, "create unlogged table carts (id serial primary key, note text)");
         await sql(0, "select pg_create_physical_replication_slot('backup', true)");
-        const expected = ["citext.control", "citext.so", "slot:backup", "unlogged:postgres"];
+        const expected = [
+          "citext.control",
+          "citext.so",
+          "slot:backup",
+          "unlogged:postgres.public.carts",
+        ];
         assert.deepEqual(await inspect(hosts, 0, "writer"), expected);
       });
 
