@@ -110,6 +110,8 @@ if ! [ -e "$dir/whole" ]; then
     exec 8<"$base"
     LC_ALL=C flock -w ${UNPACK_SECONDS} 8 2>/dev/null || true
     if [ -e "$dir/whole" ]; then exit 0; fi
+    # What a cleaner of caches has left would keep the new directory from getting its name.
+    rm -rf "$dir"
     umask 077
     new="$base/unpacking.$$"
     payload="$new.tar.gz"

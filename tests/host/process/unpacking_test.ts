@@ -86,6 +86,14 @@ Deno.test("the program starts with its caller's PATH, umask and arguments", asyn
   });
 });
 
+Deno.test("the program is unpacked again after its files have been deleted", async () => {
+  await withFile(async ({ base, start }) => {
+    const said = await linesOf(start(":"));
+    for (const name of ["whole", "deno"]) Deno.removeSync(`${versionOf(base)}/${name}`);
+    assert.deepEqual(await linesOf(start(":")), said);
+  });
+});
+
 Deno.test("the daemon, a witness server and status start without the rest of the program", async () => {
   await withFile(async ({ base, start }) => {
     const begins = async (...words: string[]) => {
