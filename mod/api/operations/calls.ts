@@ -3,7 +3,7 @@ import type { HaView } from "../../ha/mod.ts";
 import type { NodeActions, NodeQuestions, SharedDiskState } from "../../operations/calls.ts";
 import { importChange, writeImport } from "../imported_files.ts";
 import type { RunningNode } from "../node/running_node.ts";
-import { powerCycle, unsafeDevice } from "./fence_devices.ts";
+import { findUnsafeDevice, powerCycle } from "./fence_devices.ts";
 import { settledStatusOf } from "./settled_status.ts";
 
 /** The same methods, each with the node as its first argument, and asynchronous. */
@@ -31,7 +31,7 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
   provenTiming: (node, from) => node.provenTiming(from),
   settledStatus: settledStatusOf,
   simulate: async (node, request) => JSON.parse(await node.simulate(JSON.stringify(request))),
-  unsafeDevice: (node, devices) => Promise.resolve(unsafeDevice(node, devices)),
+  unsafeDevice: findUnsafeDevice,
   memberAddresses: (node) => Promise.try(() => node.describe().nodes),
   planVolume: (node, volume) => node.storage.planVolume(volume),
   lookAtHost: (node, script) => node.lookAtHost(script),

@@ -31,3 +31,17 @@ export function unsafeDevice(node: RunningNode, devices: readonly FenceDevice[])
   );
   return found === undefined ? null : `"${found.name}": ${found.why}`;
 }
+
+/** Like {@link unsafeDevice}, but also asks the devices that are too new to have been queried. */
+export async function findUnsafeDevice(
+  node: RunningNode,
+  devices: readonly FenceDevice[],
+): Promise<string | null> {
+  const { fenceDevices = [] } = node.streamView("ha") as Partial<HaView>;
+  for (const device of devices) {
+    if (fenceDevices.find(({ name }) => name === device.name)?.state !== "unknown") continue;
+    const { isUnsafe, why } = await node.switchPower(device, "status");
+    if (isUnsafe === true) return `"${device.name}": ${why}`;
+  }
+  return unsafeDevice(node, devices);
+}

@@ -133,5 +133,7 @@ Deno.test("a fence device that leaves the power on is refused by add and by test
     withManager(node);
     const test = await cli([...DEVICE, "test", "nodeB", "--yes"]);
     refused(test, "ha.fence-device-unsafe", /"nodeB": fence_ipmilan only cuts a host off/);
+    node.streamView = () => ({ fenceDevices: [{ name: "nodeB", state: "unknown" }] });
+    refused(await cli([...DEVICE, "test", "nodeB"]), "ha.fence-device-unsafe", /only cuts/);
   });
 });
