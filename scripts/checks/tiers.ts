@@ -5,6 +5,7 @@
  * @module
  */
 import { BUILT_VARIABLE, UNPACKING } from "../build/build_file.ts";
+import { takesTurns } from "./rotations.ts";
 import { furtherSeeds, usualSeeds } from "./seed_steps.ts";
 import {
   loadedStep,
@@ -28,7 +29,7 @@ export interface TierOptions {
 }
 
 /** All mutants take as long as all other steps together, so a run takes one in this many. */
-const MUTANTS_EVERY = 16;
+const MUTANTS_EVERY = 24;
 /**
  * The files of a step share one process, which loads the sources once. With few files, a step stays
  * far below its time limit on a busy machine too, so the limit ends only a step that hangs.
@@ -98,7 +99,7 @@ export function fastTier(options: TierOptions): Step[] {
   ];
 }
 
-/** `deno task test --slow`: all other tests, whether or not it is their turn (`series.ts`). */
+/** `deno task test --slow`: all other tests, whether or not it is their turn (`rotations.ts`). */
 export function slowTier(options: TierOptions): Step[] {
   const { seed, seeds } = options;
   const named = [...FIRST_DAEMONS, ...WAITING];
@@ -167,9 +168,15 @@ function withExecutable(step: Step, { folder }: TierOptions): Step {
   return { ...step, env };
 }
 
-/** Divides test files into steps that each have at most `filesMax` files of one directory. */
+/**
+ * Divides test files into steps that each have at most `filesMax` files of one directory. A file that
+ * takes turns is a step of its own.
+ */
 function byDirectory(all: readonly string[], filesMax: number): Step[] {
-  const directories = Map.groupBy(all, (file) => file.slice(0, file.lastIndexOf("/")));
+  const directories = Map.groupBy(
+    all,
+    (file) => takesTurns(file) ? file : file.slice(0, file.lastIndexOf("/")),
+  );
   return [...directories].flatMap(([directory, files]) => {
     const count = Math.ceil(files.length / filesMax);
     return Array.from({ length: count }, (_, part) =>

@@ -11,7 +11,8 @@ const SCRIPTS = Object.entries(manifest.tasks).flatMap(([task, line]) => {
 /** The script may neither write nor start programs, so one that goes to work fails at once. */
 async function run(script: string, ...words: readonly string[]) {
   const denied = ["--deny-run", "--deny-write", "--deny-net"];
-  const args = ["run", "-A", ...denied, "--no-check", script, ...words];
+  // With an empty cache, Deno itself would report its downloads.
+  const args = ["run", "--quiet", "-A", ...denied, "--no-check", script, ...words];
   const ran = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT, stdin: "null" }).output();
   const [out = "", err = ""] = [ran.stdout, ran.stderr].map((all) => new TextDecoder().decode(all));
   return { code: ran.code, out, err };

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import manifest from "../../../deno.json" with { type: "json" };
 import { listSources } from "../../../scripts/checks/imports.ts";
 import { sampleOf } from "../../../scripts/checks/mutant_sample.ts";
-import { listSeries, ROTATIONS, sitsOut } from "../../../scripts/checks/series.ts";
+import { ROTATIONS, sitsOut } from "../../../scripts/checks/rotations.ts";
+import { listSeries } from "../../../scripts/checks/series.ts";
 import { fastTier, slowTier, WAITING } from "../../../scripts/checks/tiers.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { MUTANTS } from "../../../scripts/mutants/list.ts";
@@ -39,11 +40,11 @@ Deno.test("each long series is one step, and has its turn within four seeds", ()
   }
 });
 
-Deno.test("every run has README's commands, and NFS on DRBD", () => {
+Deno.test("every run has README's commands, and either NFS or compose on DRBD", () => {
   for (let seed = 1; seed <= 12; seed++) {
     const names = STEPS.filter((step) => step.heavy && !sitsOut(step, seed))
       .flatMap(({ name }) => /lab\/protect\/(\w+)_test/.exec(name)?.[1] ?? []);
-    assert.deepEqual(names, ["readme", "services"]);
+    assert.match(names.join(), /^(?:compose,readme|readme,services)$/);
   }
 });
 

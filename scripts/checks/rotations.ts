@@ -1,0 +1,52 @@
+/** Which long steps of the slow tier take turns, and whose turn it is. @module */
+import type { Step } from "./steps.ts";
+
+/** The names of the steps that run for the same seeds. */
+type Turn = readonly string[];
+
+/** A run takes one turn of each rotation. The turns of a rotation take about the same time. */
+export const ROTATIONS: readonly (readonly Turn[])[] = [
+  [nameTests("lab/protect", "services"), nameTests("lab/protect", "compose")],
+  [
+    [
+      "tests/lab: two machines and a witness",
+      ...nameTests("lab", "upgrade/upgrade"),
+      ...nameTests("daemon", "databases/cluster", "members/members", "members/ssh_cut"),
+      ...nameTests("daemon", "files/mount", "proxmox/moves", "demo"),
+    ],
+    [
+      ...nameTests("lab", "replace/replace", "machines", "san", "thin_copies"),
+      ...nameTests("daemon", "systemd", "upgrade", "members/ssh_rounds", "failures/full_disk"),
+      ...nameTests("cli", "install_cut"),
+    ],
+    [
+      ...nameTests("twin", "upgrade"),
+      ...nameTests("daemon", "databases/accidents", "readiness/truth", "members/renewal_rounds"),
+      ...nameTests("daemon", "operations/killed"),
+      ...nameTests("host", "compose/compose"),
+    ],
+    [
+      ...nameTests("lab", "judgement"),
+      ...nameTests("daemon", "databases/protect", "monitoring/console", "members/deploy"),
+    ],
+  ],
+  [
+    nameTests("daemon/shadow", "adopt", "adopt_units", "pacemaker", "proxmox_host", "keepalived"),
+    nameTests("daemon/proxmox", "guests", "hand_over", "adoption"),
+  ],
+];
+
+export function takesTurns(name: string): boolean {
+  return ROTATIONS.flat(2).includes(name);
+}
+
+/** True if the step takes turns, and this seed gives the turn to others. */
+export function sitsOut({ name }: Step, seed: number): boolean {
+  return ROTATIONS.some((turns) =>
+    turns.some((turn, at) => turn.includes(name) && at !== seed % turns.length)
+  );
+}
+
+function nameTests(folder: string, ...names: readonly string[]): Turn {
+  return names.map((name) => `tests/${folder}/${name}_test.ts`);
+}
