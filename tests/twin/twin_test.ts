@@ -17,6 +17,8 @@ const STEPS = [
   "postgresql/superuser-password",
   "nginx/https",
   "redis/acl-user",
+  "postgresql/asynchronous-commit",
+  "postgresql/restart",
   "reboot",
   "mariadb/role",
   "postgresql/alter-system",

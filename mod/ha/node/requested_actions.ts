@@ -109,7 +109,9 @@ export class RequestedActions {
     const because = (blockerOf(view, id) ?? unmetNeed(view, id))?.because ??
       unfollowed(view, { id, self, runs: false });
     if (because !== null) return `it would not start again: ${formatReason(because)}`;
-    const [obstacle] = readiness.obstacles(id, self);
+    // A database that runs reports its warnings as faults. The daemon has tested its configuration.
+    const obstacle = readiness.obstacles(id, self)
+      .find(({ cause }) => cause !== "copy-fault" || !id.startsWith("ocf:"));
     return obstacle === undefined
       ? null
       : `${id} would not start again: ${obstacle.what} on ${this.#node}; ${obstacle.remedy}`;
