@@ -31,8 +31,8 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
   {
     name: "requested restart: on a node that is not ready",
     file: FILE,
-    find: "readiness.obstacles(id, self);",
-    put: "[];",
+    find: "readiness.obstacles(id, self)",
+    put: "[]",
     ...REFUSED,
   },
   {
