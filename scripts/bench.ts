@@ -1,7 +1,7 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage |
- * protect | console | soak [minutes]]`:
+ * protect | observation | console | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -18,6 +18,7 @@
  * `console`: the heartbeats and the processor time of a node with the web console off, on, and with
  * 20 open pages; the size of the page, and how soon Chromium shows 10 and 1,000 resources.
  * `protect`: the copies of `pentad protect`, beside rsync; it needs root.
+ * `observation`: what it costs a service to be observed; it needs root, systemd, nginx and wrk.
  *
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
  * Further arguments select cells, as in `outage postgresql-move pair standard 3 log`:
@@ -45,6 +46,7 @@ import { benchDatabase } from "./bench/database.ts";
 import { benchDisks } from "./bench/disks.ts";
 import { benchKeepalived } from "./bench/keepalived/mod.ts";
 import { benchLoad } from "./bench/load.ts";
+import { benchObservation } from "./bench/observation.ts";
 import { benchOutage } from "./bench/outage/mod.ts";
 import { benchPlan } from "./bench/plan.ts";
 import {
@@ -100,6 +102,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   disks: () => benchDisks({ lab: words[1] === "lab" }),
   witness: benchWitness,
   protect: benchProtect,
+  observation: benchObservation,
   console: benchConsole,
   takeover: () => benchTakeover(words.slice(1)),
   keepalived: () => benchKeepalived(words.slice(1)),

@@ -360,19 +360,13 @@ function copyFields() {
       since: z.string(),
       kept_apart: z.array(z.string()),
       refusals: z.array(z.strictObject({ node: z.string(), why: z.string() })).optional(),
-      findings: z.array(z.strictObject({
-        kind: z.enum(FINDING_KINDS),
-        key: z.string(),
-        what: z.string(),
-        remedy: z.string(),
-        node: z.string().nullable(),
-        waived: z.boolean(),
-      })).optional().meta({ description: "What a move would lose, or a node lacks" }),
+      findings: findingsSchema().optional(),
       faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
     })).optional().meta({
       description: "Replicated databases, each with its writer and the nodes that have every " +
         "transaction",
     }),
+    services: servicesSchema().optional(),
     record_faults: z.array(z.strictObject({
       kind: z.enum(["disk", "database"]),
       name: z.string(),
@@ -660,3 +654,31 @@ export const SCHEMAS_AGREE: readonly [
   Same<z.infer<typeof RESTORED>, RestoreReport>,
   Same<z.infer<typeof STORY_LINE>, StoryLine>,
 ] = [true, true, true, true, true, true, true, true, true, true, true];
+
+function findingsSchema() {
+  return z.array(z.strictObject({
+    kind: z.enum(FINDING_KINDS),
+    key: z.string(),
+    what: z.string(),
+    remedy: z.string(),
+    node: z.string().nullable(),
+    waived: z.boolean(),
+  })).meta({ description: "What a move would lose, or a node lacks" });
+}
+
+function servicesSchema() {
+  return z.array(z.strictObject({
+    name: z.string(),
+    resource: z.string(),
+    members: z.array(z.string()),
+    directories: z.array(z.string()),
+    inspected_by: z.array(z.string()),
+    findings: findingsSchema(),
+    disk: z.strictObject({
+      size_bytes: z.int(),
+      free_bytes: z.int(),
+      inodes: z.int(),
+      free_inodes: z.int(),
+    }).optional().meta({ description: "Only on the node that runs the service" }),
+  })).meta({ description: "The other services that pentad protect has set up" });
+}

@@ -27,6 +27,9 @@ export async function run(
     if (argv[0] === "data-worker") {
       return await (await import("../host/linux/data/data_worker.ts")).runDataWorker(argv.slice(1));
     }
+    if (argv[0] === "inspector") {
+      return await (await import("../host/linux/footprint/inspector.ts")).runInspector();
+    }
     if (argv[0] === "simulator") {
       cli.globals = { socket: argv[1] };
       return await (await import("./simulate/simulator.ts")).runSimulator(cli);

@@ -286,6 +286,7 @@ export class Daemon implements RunningNode {
       disks: this.#running?.copies.status() ?? [],
       scheduled: this.#running?.scheduled.status() ?? [],
       databases: this.#running?.databases.status() ?? [],
+      services: this.#running?.services.status() ?? [],
       recordFaults: this.#running ? recordFaults(this.#running.runtime.node.config) : [],
       newAddresses: this.#running?.addresses.status() ?? [],
       failedBoots: this.#bootTests.failed,
@@ -352,6 +353,10 @@ export class Daemon implements RunningNode {
     this.#running?.databases.isReleasing
       ? Promise.resolve({ progress: "waiting for the daemon to let go of the server" })
       : this.#jobs.run(job);
+  readonly askInspector: RunningNode["askInspector"] = (question) =>
+    this.#member().services.ask(question);
+  readonly expectService: RunningNode["expectService"] = (watch) =>
+    this.#member().services.expect(watch);
   readonly checkAddress = (address: string) => checkAddress(this.#reader().ports.address, address);
   simulate(request: string, limitMs?: number): Promise<string> {
     this.#simulations ??= new Simulations([
@@ -805,6 +810,7 @@ export class Daemon implements RunningNode {
     running.backups.stop();
     running.captures.close();
     running.control.close();
+    running.services.close();
     await running.copies.close();
     await running.scheduled.close();
     await running.databases.close();

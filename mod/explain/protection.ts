@@ -4,10 +4,16 @@
  *
  * @module
  */
+import type { ServiceFinding } from "../base/requirements/record.ts";
 import { counted } from "../base/text/counted.ts";
 import { firstOf } from "../base/text/first_of.ts";
 import { formatMillis } from "../base/time.ts";
-import type { Protection, ProtectionSummary, ResourceStatus } from "../node/view.ts";
+import type {
+  Protection,
+  ProtectionSummary,
+  ResourceStatus,
+  StatusDocument,
+} from "../node/view.ts";
 import type { Warning } from "./warning.ts";
 
 type Resources = { readonly resources: readonly ResourceStatus[] };
@@ -233,4 +239,30 @@ export function obstacleOn(
 ): string | null {
   const obstacle = protection?.obstacles?.find((each) => each.node === node);
   return obstacle === undefined ? null : `${obstacle.reason}; ${obstacle.remedy}`;
+}
+
+/** The findings that endanger a takeover are part of the verdict. These are the others. */
+export function listServiceFindings(
+  { services = [] }: Pick<StatusDocument, "services">,
+  kinds: readonly ServiceFinding["kind"][],
+): Omit<Warning, "grade">[] {
+  const open = services.flatMap(({ name, findings }) =>
+    findings.filter(({ kind, waived }) => kinds.includes(kind) && !waived).slice(0, NAMED_MAX)
+      .map(({ what, remedy }) => ({ name, what, remedy }))
+  );
+  return [...Map.groupBy(open, ({ what, remedy }) => what + remedy).values()].flatMap((alike) => {
+    const names = firstOf(alike.map(({ name }) => name), NAMED_MAX);
+    return alike.slice(0, 1).map(({ what, remedy }) => ({
+      code: "ha.service-finding",
+      what: `${names}: ${what}`,
+      fix: remedy,
+    }));
+  });
+}
+
+export function warnOfServices(status: Pick<StatusDocument, "services">): Warning[] {
+  return listServiceFindings(status, ["advice", "doubt"]).map((each) => ({
+    ...each,
+    grade: "warn",
+  }));
 }

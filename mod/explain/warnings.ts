@@ -20,7 +20,12 @@ import { formatMillis } from "../base/time.ts";
 import { timingOf } from "../base/timing.ts";
 import { profileOf } from "./standing.ts";
 import { isThere, THIRD_VOTE, witnessVotes } from "../node/votes.ts";
-import { doubtsOfProtection, warningsOfProtection } from "./protection.ts";
+import {
+  doubtsOfProtection,
+  listServiceFindings,
+  warningsOfProtection,
+  warnOfServices,
+} from "./protection.ts";
 import {
   ENDED_HERE,
   type NodeStatus,
@@ -97,6 +102,7 @@ export function notesOf(status: StatusDocument): Note[] {
   };
   return [
     ...doubtsOfProtection(status).map(({ code, what, fix }) => ({ code, what, fix })),
+    ...listServiceFindings(status, ["note"]),
     ...ofDeath(status),
     ...ofLosses(status),
     ...(votes.expected === 2 && status.witness === undefined ? [pair] : []),
@@ -265,6 +271,7 @@ export function warningsOf(status: StatusDocument): Warning[] {
     ...warningsOfDisks(status),
     ...warningsOfScheduled(status),
     ...warningsOfDatabases(status),
+    ...warnOfServices(status),
     ...warningsOfBootTests(status),
     ...ofPaths(status),
     ...ofLoss(status),

@@ -11,7 +11,7 @@
 import { memberOf } from "../base/cluster/cluster.ts";
 import { numberWord } from "./files/commands.ts";
 import type { Core } from "../base/core.ts";
-import { bootId, type NodeId, requestId, type ResourceId } from "../base/id.ts";
+import { bootId, isResourceId, type NodeId, requestId, type ResourceId } from "../base/id.ts";
 import type { ProblemCode } from "../base/problem/problem.ts";
 import { type Reason, reason } from "../base/reason.ts";
 import { pause } from "../base/slices.ts";
@@ -55,6 +55,7 @@ import { Restarts } from "./policy/restarts.ts";
 import { Retries } from "./policy/retries.ts";
 import { poweredMembers } from "./power_view.ts";
 import { hasWaits, Rest } from "./rest.ts";
+import { groupId } from "./rules/resource_groups.ts";
 import { type HaView, viewOf } from "./view.ts";
 import { encodeFailure, type Report } from "./wire.ts";
 
@@ -444,6 +445,13 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   /** Returns the definition of a resource that is in force. */
   definitionOf(id: ResourceId): Resource | undefined {
     return this.#files.definitions.resources.get(id);
+  }
+
+  /** Returns the members of a group, or the resource itself; none if neither is defined. */
+  listMembers(id: string): readonly ResourceId[] {
+    if (isResourceId(id) && this.definitionOf(id) !== undefined) return [id];
+    return this.#files.sections.resourceGroups.find(({ name }) => groupId(name) === id)?.members ??
+      [];
   }
 
   /** Says whether resources that were restarted on this node are running again. */

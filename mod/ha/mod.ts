@@ -120,6 +120,7 @@ export {
   type Definitions,
   idleProperties,
   readResources,
+  type Resource,
   resourceFault,
   RESOURCES_FILE,
   RESOURCES_MAX,

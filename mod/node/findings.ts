@@ -1,10 +1,13 @@
-/** What the findings of a database's inspection mean for its verdict. Pure. @module */
+/** What the findings of a service's inspection mean for its verdict. Pure. @module */
+import { predates } from "../base/build/build.ts";
 import { databaseResource } from "../base/cluster/replicated_database.ts";
-import { FINDING_KINDS } from "../base/requirements/record.ts";
+import { FINDING_KINDS, type ServiceFinding } from "../base/requirements/record.ts";
 import { firstOf } from "../base/text/first_of.ts";
 import { shellWord } from "../base/text/shell_word.ts";
 import type { Gap } from "../ha/mod.ts";
-import type { Overview } from "./view.ts";
+import type { NodeStatus, Overview } from "./view.ts";
+
+type Versions = { readonly nodes: readonly Pick<NodeStatus, "version">[] };
 
 /** Maximum number of findings that a reason names. */
 const NAMED_MAX = 3;
@@ -17,21 +20,58 @@ export function findRequirementGap(
 ): Gap | null {
   const database = databases?.find(({ name }) => id === databaseResource(name));
   if (database?.findings === undefined) return null;
-  const open = database.findings.filter(({ kind, node, waived }) =>
-    !waived && kind !== "advice" &&
-    (node === null || node === standby || (kind === "doubt" && node === database.writer))
+  const waiving = `pentad database waive ${database.name}`;
+  return judgeFindings(database.findings, { active: database.writer, standby, waiving });
+}
+
+/** The same for any other protected service. */
+export function findFootprintGap(
+  overview: Pick<Overview, "services"> & Versions,
+  id: string,
+  standby: string,
+): Gap | null {
+  const service = overview.services?.find(({ members }) => members.includes(id));
+  if (service === undefined) return null;
+  const { name, findings, inspected_by: [active = null, ...others] } = service;
+  const gap = judgeFindings(findings, {
+    active,
+    standby,
+    waiving: `pentad protect ${name} --waive`,
+  });
+  const isExcused = !awaitsInspection(overview) || findings.some(({ kind }) => kind === "doubt");
+  if (gap !== null || isExcused || [active, ...others].includes(standby)) return gap;
+  const reason = `${active === null ? "its host" : standby} has not inspected it yet`;
+  return { cause: "uninspected", reason, remedy: "wait a moment", isUnknown: true, isSudden: true };
+}
+
+/** False during an upgrade from a version that never inspects. */
+export function awaitsInspection({ nodes }: Versions): boolean {
+  return !nodes.some(({ version }) => predates(version, "0.3.0"));
+}
+
+function judgeFindings(
+  findings: readonly ServiceFinding[],
+  { active, standby, waiving }: {
+    readonly active: string | null;
+    readonly standby: string;
+    readonly waiving: string;
+  },
+): Gap | null {
+  const open = findings.filter(({ kind, node, waived }) =>
+    !waived && kind !== "advice" && kind !== "note" &&
+    (node === null || node === standby || (kind === "doubt" && node === active))
   ).sort((a, b) => FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind));
   const [first] = open;
   if (first === undefined) return null;
   if (first.kind === "doubt") {
     return { cause: "uninspected", reason: first.what, remedy: first.remedy, isUnknown: true };
   }
-  const waive = `pentad database waive ${database.name} ${shellWord(first.key)}`;
+  const waive = `${waiving} ${shellWord(first.key)}`;
   return {
     cause: first.kind === "lack" ? "requirement" : "unreplicated",
     reason: firstOf(open.map(({ what }) => what), NAMED_MAX, "; "),
     remedy: `${first.remedy}; or accept that with ${waive}`,
-    // The database would run there all the same, so its host may still be drained.
+    // The service would run there all the same, so its host may still be drained.
     isSudden: true,
   };
 }

@@ -7,7 +7,7 @@
 import { type NodeId, nodeId, type ResourceId } from "../base/id.ts";
 import { formatMillis, type Millis } from "../base/time.ts";
 import type { Gap, HaView, Surroundings, Verdict } from "../ha/mod.ts";
-import { findRequirementGap } from "./findings.ts";
+import { awaitsInspection, findFootprintGap, findRequirementGap } from "./findings.ts";
 import type { NodeStatus, Overview, ResourceStatus } from "./view.ts";
 import { isThere, THIRD_VOTE, votesWithout } from "./votes.ts";
 
@@ -37,7 +37,12 @@ export function groundsOf(ha: HaView, overview: Overview): string | null {
   const { lossOf, leaseGap } = surroundingsOf(overview, ha.fenceDevices);
   const hosts = overview.nodes.map(({ id }) => nodeId(id))
     .map((id) => [lossOf(id, false), lossOf(id, true), leaseGap(id)]);
-  const findings = overview.databases?.map((database) => database.findings);
+  const findings = [
+    overview.databases?.map((database) => database.findings),
+    overview.services?.map((
+      service,
+    ) => [service.members, service.inspected_by, service.findings, awaitsInspection(overview)]),
+  ];
   return JSON.stringify([whyBlind(overview), overview.failed_boot_tests, findings, hosts]);
 }
 
@@ -98,7 +103,7 @@ export function surroundingsOf(overview: Overview, devices: HaView["fenceDevices
     },
     copyGap: (id, node, outageMs) =>
       snapshotGap(overview, { id, node, outageMs }) ?? bootGap(overview, id, node) ??
-        findRequirementGap(overview, id, node),
+        findRequirementGap(overview, id, node) ?? findFootprintGap(overview, id, node),
   };
 }
 

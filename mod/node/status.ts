@@ -77,6 +77,7 @@ export interface StatusHead {
   readonly disks?: readonly DiskStatus[];
   readonly scheduled?: readonly ScheduledStatus[];
   readonly databases?: readonly DatabaseStatus[];
+  readonly services?: Overview["services"];
   readonly recordFaults?: readonly RecordFaultStatus[];
   readonly failedBoots?: readonly BootTestStatus[];
   readonly replicas?: readonly ReplicaStatus[];
@@ -114,6 +115,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     disks = [],
     scheduled = [],
     databases = [],
+    services = [],
     recordFaults = [],
     failedBoots = [],
     replicas = [],
@@ -133,6 +135,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(disks.length > 0 && { disks }),
     ...(scheduled.length > 0 && { scheduled_copies: scheduled }),
     ...(databases.length > 0 && { databases }),
+    ...(services.length > 0 && { services }),
     ...(recordFaults.length > 0 && { record_faults: recordFaults }),
     ...(failedBoots.length > 0 && { failed_boot_tests: failedBoots }),
     ...(replicas.length > 0 && { replicas }),

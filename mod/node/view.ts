@@ -6,6 +6,7 @@
  */
 import type { OwnProofAhead, ProofAhead } from "../base/cluster/death_outlook.ts";
 import type { ProblemCode } from "../base/problem/problem.ts";
+import type { DiskUsage } from "../base/requirements/inspector_calls.ts";
 import type { ServiceFinding } from "../base/requirements/record.ts";
 import type { Verdict } from "../ha/mod.ts";
 import type { StreamName } from "../streams.ts";
@@ -117,6 +118,8 @@ export interface StatusDocument {
   readonly scheduled_copies?: readonly ScheduledStatus[] | undefined;
   /** Replicated databases, each with one writer and its standbys; absent if there are none. */
   readonly databases?: readonly DatabaseStatus[] | undefined;
+  /** The other services that `protect` has set up; absent if there are none. */
+  readonly services?: readonly ServiceStatus[] | undefined;
   /** Disks and databases whose record lets no node use its copy; absent if there are none. */
   readonly record_faults?: readonly RecordFaultStatus[] | undefined;
   /**
@@ -577,6 +580,19 @@ export interface ResourceStatus {
   readonly protection?: Protection | undefined;
   /** Present only if this resource alone was asked for. */
   readonly readiness?: readonly NodeReadiness[] | undefined;
+}
+
+export interface ServiceStatus {
+  readonly name: string;
+  /** The resource or group that stands for the service. */
+  readonly resource: string;
+  readonly members: readonly string[];
+  readonly directories: readonly string[];
+  /** The nodes that have inspected it. It last ran on the first one. */
+  readonly inspected_by: readonly string[];
+  readonly findings: readonly ServiceFinding[];
+  /** Only the node that runs it knows this. */
+  readonly disk?: DiskUsage | undefined;
 }
 
 /** A copy of a guest's volumes on another node. */

@@ -1,5 +1,6 @@
 /** What a step may ask of the node that runs it. Pure. @module */
 import type { Member } from "../base/cluster/cluster.ts";
+import type { InspectorQuestion } from "../base/requirements/inspector_calls.ts";
 import type { ProfileName } from "../base/timing.ts";
 import type { ProvenTiming } from "../explain/mod.ts";
 import type { SimulationDocument, SimulationRequest } from "../explain/simulation.ts";
@@ -8,7 +9,7 @@ import type { Answer, Expectation } from "../streams.ts";
 import type { Imported } from "./cluster/imported.ts";
 import type { MemberCall } from "./control/calls.ts";
 import type { NewContainer, Prepared } from "./files/new_container.ts";
-import type { Job, JobState, Lack, Script, ScriptResult } from "./protect/host_calls.ts";
+import type { Job, JobState, Lack, Script, ScriptResult, Watch } from "./protect/host_calls.ts";
 import type { PastEvent, StatusDocument } from "../node/view.ts";
 
 /** A shared disk, and the verdict of its latest self-test. */
@@ -56,6 +57,8 @@ export interface NodeQuestions {
   planVolume(volume: { name: string; from: string; size: number }): string;
   /** Runs a script that changes nothing. */
   lookAtHost(script: Script): ScriptResult;
+  /** `protect/outline.ts` has the typed form. */
+  askInspector(question: InspectorQuestion): unknown;
   /** Says why this node could not take an address; null if it could. */
   checkAddress(address: string): Lack | null;
 }
@@ -78,6 +81,8 @@ export interface NodeActions {
   switchPower(device: FenceDevice, action: FenceAction): DeviceAnswer;
   /** Starts a job unless it runs already, and waits a moment for its end. */
   runOnHost(job: Job): JobState;
+  /** Has this node observe a service that is about to be recorded. */
+  expectService(watch: Watch): void;
 }
 
 export type NodeCalls = NodeQuestions & NodeActions;

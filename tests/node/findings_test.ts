@@ -12,7 +12,7 @@ import {
 } from "../../mod/base/requirements/record.ts";
 import { databaseStatus } from "../../mod/daemon/databases/status.ts";
 import { warningsOfDatabases } from "../../mod/explain/database_warnings.ts";
-import { findRequirementGap } from "../../mod/node/findings.ts";
+import { findFootprintGap, findRequirementGap } from "../../mod/node/findings.ts";
 
 const DATABASE = {
   ...newDatabase(["a", "b"], 0),
@@ -68,4 +68,23 @@ Deno.test("a damaged record of requirements is read, and a later one is left alo
   fc.assert(fc.property(fc.record({ requirements: any, hosts: any, waived: any }), (value) => {
     assert.deepEqual(parseRequirements(encodeText(JSON.stringify(value)))?.requirements, []);
   }));
+});
+
+Deno.test("another service is protected once both hosts have inspected it, and found nothing", () => {
+  const lack = { ...found("lack"), node: "b", waived: false };
+  const cases = [
+    [["a", "b"], [], "0.3.0", undefined],
+    [["a"], [], "0.3.0", "uninspected"],
+    [[], [], "0.3.0", "uninspected"],
+    [["a"], [], "0.2.0+7b807da8", undefined],
+    [["a", "b"], [lack], "0.3.0", "requirement"],
+    [["a", "b"], [{ ...lack, waived: true }, { ...lack, kind: "note" }], "0.3.0", undefined],
+  ] as const;
+  for (const [inspected_by, findings, version, cause] of cases) {
+    const service = { name: "web", resource: "group:web", members: ["ip:web"], directories: [] };
+    const overview = { nodes: [{ version }], services: [{ ...service, inspected_by, findings }] };
+    const gap = findFootprintGap(overview, "ip:web", "b");
+    assert.equal(gap?.cause, cause);
+    assert.ok(gap?.isSudden ?? true, "the standby may take over all the same");
+  }
 });

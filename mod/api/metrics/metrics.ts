@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { DiskUsage } from "../../base/requirements/inspector_calls.ts";
 import { PROFILE_NAMES, timingOf } from "../../base/timing.ts";
 import { warningsOf } from "../../explain/mod.ts";
 import { servicesOf, VERDICTS } from "../../explain/protection.ts";
@@ -88,6 +89,21 @@ function memberMetrics(status: Overview): readonly Metric[] {
       ...streams.flatMap(({ name, state }) => oneOf(STREAM_STATES, state, { stream: name })),
     ]),
     ...configMetrics(status),
+    ...measureServices(status),
+  ];
+}
+
+function measureServices({ services = [] }: Overview): readonly Metric[] {
+  const sample = (field: keyof DiskUsage) =>
+    services.map(({ name, disk }): Sample => [{ service: name }, disk?.[field]]);
+  return [
+    gauge(
+      "pentad_service_size_bytes",
+      "Size of the file system of a service that runs here",
+      sample("size_bytes"),
+    ),
+    gauge("pentad_service_free_bytes", "Free space on that file system", sample("free_bytes")),
+    gauge("pentad_service_free_inodes", "Free inodes on that file system", sample("free_inodes")),
   ];
 }
 

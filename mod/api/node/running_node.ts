@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { InspectorQuestion } from "../../base/requirements/inspector_calls.ts";
 import type { ProvenTiming } from "../../explain/mod.ts";
 import type { Account } from "../../base/account.ts";
 import type { ResourceId } from "../../base/id.ts";
@@ -18,6 +19,7 @@ import type {
   Lack,
   Script,
   ScriptResult,
+  Watch,
 } from "../../operations/protect/host_calls.ts";
 import type { Description } from "../../join/mod.ts";
 import type { EventLine, Overview, PastEvent, ResourceStatus, Sample } from "../../node/view.ts";
@@ -345,6 +347,10 @@ export interface RunningNode {
   lookAtHost(script: Script): Promise<ScriptResult>;
   /** Starts a job on this host unless it runs already, and waits a moment for its end. */
   runOnHost(job: Job): Promise<JobState>;
+  /** Has this host's inspector look at a service, or at the host. */
+  askInspector(question: InspectorQuestion): Promise<unknown>;
+  /** Has this node observe a service that is about to be recorded. */
+  expectService(watch: Watch): Promise<void>;
   /** Says why this node could not take an address; null if it could. */
   checkAddress(address: string): Promise<Lack | null>;
   /**

@@ -35,6 +35,7 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
   memberAddresses: (node) => Promise.try(() => node.describe().nodes),
   planVolume: (node, volume) => node.storage.planVolume(volume),
   lookAtHost: (node, script) => node.lookAtHost(script),
+  askInspector: (node, question) => node.askInspector(question),
   checkAddress: (node, address) => node.checkAddress(address),
 };
 
@@ -44,5 +45,6 @@ export const ACTIONS: OnNode<NodeActions> = {
   powerCycle,
   writeImport,
   switchPower: (node, device, action) => node.switchPower(device, action),
+  expectService: (node, watch) => node.expectService(watch),
   runOnHost: (node, job) => node.runOnHost(job),
 };

@@ -106,6 +106,8 @@ export class FarNode implements RunningNode {
   readonly prepareContainer = this.#later("node", "prepareContainer");
   readonly lookAtHost = this.#later("node", "lookAtHost");
   readonly runOnHost = this.#later("node", "runOnHost");
+  readonly askInspector = this.#later("node", "askInspector");
+  readonly expectService = this.#later("node", "expectService");
   readonly checkAddress = this.#later("node", "checkAddress");
   readonly simulate = this.#later("node", "simulate");
   readonly switchPower = this.#later("node", "switchPower");

@@ -7,27 +7,49 @@
  */
 import { isRecord } from "../cluster/database_lineage.ts";
 import { decodeText, encodeText } from "../codec/bytes.ts";
-import type { ResourceId } from "../id.ts";
+import { isWithin } from "./places.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
 export const REQUIREMENTS_FOLDER = "ha/requirements";
 const VERSION = 1;
 /** Maximum length of each list in the record. */
-export const ENTRIES_MAX = 100;
+export const ENTRIES_MAX = 250;
 const TEXT_MAX = 400;
 
 /** `lack`: a node does not meet a requirement. `doubt`: the inspection fails. */
-export const FINDING_KINDS = ["unreplicated", "lack", "doubt", "advice"] as const;
+export const FINDING_KINDS = ["unreplicated", "lack", "doubt", "advice", "note"] as const;
 
 export interface HostFinding extends Finding {
   readonly kind: (typeof FINDING_KINDS)[number];
 }
 
+/** What the service has done so far, on any host. One look would not find this again. */
+export type Observed = Readonly<Record<"read" | "written" | "endpoints", readonly string[]>>;
+
+export const NOTHING_OBSERVED: Observed = { read: [], written: [], endpoints: [] };
+
+/** The part of the record that a database does not have. */
+export interface FootprintRecord extends Observed {
+  /** The nodes that have inspected the service since `protect`. It last ran on the first one. */
+  readonly inspectors: readonly string[];
+  /** See `Survey`. */
+  readonly candidates: readonly string[];
+  readonly isolable: readonly string[];
+}
+
+export const NO_FOOTPRINT: FootprintRecord = {
+  inspectors: [],
+  candidates: [],
+  isolable: [],
+  ...NOTHING_OBSERVED,
+};
+
 export interface RequirementsRecord {
+  readonly footprint?: FootprintRecord;
   /** As last seen where the service ran, so they still count while it moves. */
   readonly requirements: readonly Requirement[];
   readonly hosts: Readonly<Record<string, readonly HostFinding[]>>;
-  /** Keys of findings; one that ends with `*` stands for all that begin like it. */
+  /** Keys of findings; one that ends with `*` stands for all that begin like it, a path for all in it. */
   readonly waived: readonly string[];
 }
 
@@ -45,12 +67,21 @@ const REQUIREMENT_FIELDS: Readonly<Record<Requirement["kind"], readonly string[]
   file: ["path", "usedBy"],
   locale: ["name", "usedBy"],
   package: ["name", "version"],
+  content: ["path", "home", "digest"],
+  account: ["type", "name", "id", "groups"],
+  password: ["name", "digest"],
+  unit: ["name", "dropIns"],
+  link: ["path", "target"],
+  mount: ["path", "source"],
+  port: ["name"],
+  job: ["path", "directory"],
+  note: FINDING_FIELDS,
   unreplicated: FINDING_FIELDS,
   advice: FINDING_FIELDS,
 };
 const HOST_FIELDS = Object.fromEntries(FINDING_KINDS.map((kind) => [kind, FINDING_FIELDS]));
 
-export function requirementsPath(id: ResourceId): string {
+export function requirementsPath(id: string): string {
   return `${REQUIREMENTS_FOLDER}/${id.replace(":", "-")}`;
 }
 
@@ -65,7 +96,7 @@ export function parseRequirements(bytes: Uint8Array | null): RequirementsRecord 
   } catch {
     return NO_REQUIREMENTS;
   }
-  const { version, requirements, hosts, waived } = Object(value);
+  const { version, requirements, hosts, waived, footprint } = Object(value);
   if (typeof version === "number" && version > VERSION) return null;
   return {
     requirements: readEntries<Requirement>(requirements, REQUIREMENT_FIELDS),
@@ -73,11 +104,31 @@ export function parseRequirements(bytes: Uint8Array | null): RequirementsRecord 
       Object.entries(isRecord(hosts) ? hosts : {})
         .map(([node, findings]) => [node, readEntries<HostFinding>(findings, HOST_FIELDS)]),
     ),
-    waived: Array.isArray(waived) ? waived.filter((key) => typeof key === "string") : [],
+    waived: readTexts(waived),
+    ...(isRecord(footprint) && { footprint: readFootprint(footprint) }),
   };
 }
 
-export function printRequirements({ requirements, hosts, waived }: RequirementsRecord): Uint8Array {
+function readTexts(list: unknown): string[] {
+  return Array.isArray(list) ? list.filter((each) => typeof each === "string") : [];
+}
+
+function readFootprint(lists: Partial<Record<keyof FootprintRecord, unknown>>): FootprintRecord {
+  const read = (name: keyof FootprintRecord) =>
+    readTexts(lists[name]).filter(({ length }) => length <= TEXT_MAX).slice(0, ENTRIES_MAX);
+  return {
+    inspectors: read("inspectors"),
+    candidates: read("candidates"),
+    isolable: read("isolable"),
+    read: read("read"),
+    written: read("written"),
+    endpoints: read("endpoints"),
+  };
+}
+
+export function printRequirements(
+  { requirements, hosts, waived, footprint }: RequirementsRecord,
+): Uint8Array {
   const record = {
     version: VERSION,
     requirements: limitEntries(readEntries<Requirement>(requirements, REQUIREMENT_FIELDS)),
@@ -86,6 +137,7 @@ export function printRequirements({ requirements, hosts, waived }: RequirementsR
         .map(([node, each]) => [node, limitEntries(readEntries<HostFinding>(each, HOST_FIELDS))]),
     ),
     waived,
+    footprint: footprint && readFootprint(footprint),
   };
   return encodeText(`${JSON.stringify(record, null, 2)}\n`);
 }
@@ -106,7 +158,7 @@ const OVERFLOW = {
   kind: "unreplicated",
   key: "more",
   what: `it has more than ${ENTRIES_MAX} requirements, and the others are not checked`,
-  remedy: "resolve the findings that pentad database list shows",
+  remedy: "resolve the other findings",
 } as const;
 
 function limitEntries<T>(entries: readonly T[]): readonly (T | typeof OVERFLOW)[] {
@@ -118,7 +170,8 @@ export function isFinding(requirement: Requirement): requirement is Extract<Requ
 }
 
 export function matchesWaiver(key: string, waiver: string): boolean {
-  return waiver.endsWith("*") ? key.startsWith(waiver.slice(0, -1)) : key === waiver;
+  if (waiver.endsWith("*")) return key.startsWith(waiver.slice(0, -1));
+  return waiver.startsWith("/") ? isWithin(key, waiver) : key === waiver;
 }
 
 /** Returns the findings about the service and about those of its hosts that are in `nodes`. */

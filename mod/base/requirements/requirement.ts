@@ -15,8 +15,30 @@ export type Requirement =
   /** A file or directory that the standby needs too. */
   | { readonly kind: "file"; readonly path: string; readonly usedBy: string }
   | { readonly kind: "locale"; readonly name: string; readonly usedBy: string }
-  /** The package of the server's program, in the version that the next start would run. */
+  /** A package, in the version that the next start would run. If that is empty, any will do. */
   | { readonly kind: "package"; readonly name: string; readonly version: string }
+  /** A file that must be equal. `home` is the directory with which it could move instead, if any. */
+  | {
+    readonly kind: "content";
+    readonly path: string;
+    readonly home: string;
+    readonly digest: string;
+  }
+  /** A user or a group. An empty `id` may differ. `groups` is a list with commas. */
+  | { readonly kind: "account" } & Readonly<Record<"type" | "name" | "id" | "groups", string>>
+  | { readonly kind: "password"; readonly name: string; readonly digest: string }
+  /** `dropIns` has the names of the files, with spaces between them. */
+  | { readonly kind: "unit"; readonly name: string; readonly dropIns: string }
+  /** A symbolic link on the way to something that the service uses. */
+  | { readonly kind: "link"; readonly path: string; readonly target: string }
+  /** A file server's directory. */
+  | { readonly kind: "mount"; readonly path: string; readonly source: string }
+  /** Must be free on the standby. The name is such as `tcp/*:80`. */
+  | { readonly kind: "port"; readonly name: string }
+  /** A file with a cron job or a timer's command that uses one of the service's directories. */
+  | { readonly kind: "job"; readonly path: string; readonly directory: string }
+  /** A limit of what is known, which calls for nothing. */
+  | Finding & { readonly kind: "note" }
   /** State that a move would lose. The service is not protected, unless its owner waives this. */
   | Finding & { readonly kind: "unreplicated" }
   /** Worth a warning, but no danger to a takeover. */

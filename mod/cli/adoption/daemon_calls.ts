@@ -9,7 +9,7 @@ import { isSame, type Tree, type TreeChange } from "../../proxmox/adoption/tree.
 import type { Cli } from "../cli.ts";
 import { configAddress } from "../client/client.ts";
 import { isProblem } from "../client/config_change.ts";
-import { readLines } from "../client/lines.ts";
+import { readLines } from "../../base/text/lines.ts";
 import { untilDone, untilMode } from "../client/outcome.ts";
 import { localStatus } from "./local_facts.ts";
 

@@ -4,7 +4,7 @@ import manifest from "../../../deno.json" with { type: "json" };
 import { ProblemError } from "../../base/problem/problem.ts";
 import { STREAMS } from "../../streams.ts";
 import type { Cli } from "../cli.ts";
-import { readLines } from "../client/lines.ts";
+import { readLines } from "../../base/text/lines.ts";
 import { safeText } from "../output/print.ts";
 
 /**

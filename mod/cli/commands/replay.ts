@@ -6,7 +6,7 @@ import { withReason } from "../../base/reason.ts";
 import { formatMillis } from "../../base/time.ts";
 import type { NodeEffect } from "../../node/mod.ts";
 import type { Cli } from "../cli.ts";
-import { readLines } from "../client/lines.ts";
+import { readLines } from "../../base/text/lines.ts";
 import { safeText } from "../output/print.ts";
 
 /** Maximum length of a line in a recording. One line can hold the node's entire initial state. */

@@ -14,6 +14,7 @@ import type {
 import { type Printer, safeText } from "./print.ts";
 import { answerLine, WITNESS_HEAD, witnessRows } from "./protection.ts";
 import { RESOURCE_HEAD, resourceRows } from "./resources.ts";
+import { foldServices, SERVICE_HEAD } from "./services.ts";
 import { type Table, withVersions } from "./versions.ts";
 import { formatBytes } from "../../base/size.ts";
 import { formatMillis } from "../../base/time.ts";
@@ -47,14 +48,16 @@ export function printStatus(print: Printer, status: StatusDocument): void {
     print.line("");
     print.table(head, rows);
   };
-  part(...nodeTable(print, status.nodes));
+  const { rows, nodes, resources, groups, disks = [] } = foldServices(print, status);
+  part(...nodeTable(print, nodes));
   part(WITNESS_HEAD, witnessRows(print, status));
   part(
     ["STREAM", "STATE", "NOW"],
     status.streams.map(({ name, state, now }) => [name, print.state(state), safeText(now)]),
   );
-  part(RESOURCE_HEAD, resourceRows(print, status.resources, status.groups));
-  const { disks = [], scheduled_copies: scheduled = [] } = status;
+  part(SERVICE_HEAD, rows);
+  part(RESOURCE_HEAD, resourceRows(print, resources, groups));
+  const { scheduled_copies: scheduled = [] } = status;
   part(DISK_HEAD, [...disks.map(diskRow), ...scheduled.map((each) => copyRow(each, status.at))]);
   part(DATABASE_HEAD, (status.databases ?? []).map((each) => databaseRow(each, status)));
   part(

@@ -18,16 +18,7 @@ import {
   type ReplicatedDatabase,
   sharedConfigPath,
 } from "../../base/cluster/replicated_database.ts";
-import { equalBytes } from "../../base/codec/bytes.ts";
-import { ProblemError } from "../../base/problem/problem.ts";
-import {
-  NO_REQUIREMENTS,
-  parseRequirements,
-  printRequirements,
-  REQUIREMENTS_FOLDER,
-  requirementsPath,
-  type RequirementsRecord,
-} from "../../base/requirements/record.ts";
+import { REQUIREMENTS_FOLDER } from "../../base/requirements/record.ts";
 import { CONFIG_BACKUPS } from "../../base/shell/database_functions.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Settings } from "../../base/settings.ts";
@@ -49,10 +40,11 @@ import type { Fact } from "../../streams.ts";
 import type { ServerRestarts } from "../control/server_restarts.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
 import { Peers } from "../copies/peers.ts";
-import { editFile, replaceFile, type TreeParts } from "../members/edit_tree_file.ts";
+import { replaceFile, type TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import type { DatabaseStatus } from "../../node/view.ts";
-import { Packages } from "../requirements/packages.ts";
+import { Packages } from "../../host/linux/footprint/packages.ts";
+import { readRequirements, updateRequirements } from "../requirements/records.ts";
 import { DatabaseAgent } from "./agent.ts";
 import { DatabaseInspector } from "./inspector.ts";
 import { DatabaseKeeper } from "./keeper.ts";
@@ -171,7 +163,9 @@ export class ReplicatedDatabases {
       const name = databaseAt(path);
       const database = name === null ? null : this.#read(name).database;
       if (name === null || database === null) return [];
-      return [databaseStatus(name, database, this.#readRequirements(name))];
+      return [
+        databaseStatus(name, database, readRequirements(this.#parts, databaseResource(name))),
+      ];
     });
   }
 
@@ -203,8 +197,12 @@ export class ReplicatedDatabases {
       node: this.#self,
       packages: this.#packages,
       instance: () => keeper.monitor.instance,
-      read: () => this.#readRequirements(name),
-      update: (edit) => this.#updateRequirements(name, edit),
+      read: () => readRequirements(this.#parts, databaseResource(name)),
+      update: (edit) =>
+        updateRequirements(this.#parts, databaseResource(name), {
+          edit: (record) => this.#kept.has(name) ? edit(record) : record,
+          reason: `database ${name}: ${this.#self} has inspected its instance`,
+        }),
     });
     this.#kept.set(name, { keeper, inspector, questions, local: null });
     inMemory(this.#folder, (path) => Deno.mkdirSync(path, { recursive: true, mode: 0o700 }));
@@ -217,31 +215,6 @@ export class ReplicatedDatabases {
     const local = this.#local(name, kept);
     kept.keeper.work(local).catch((error) => this.#faults.report(error));
     if (local !== null) kept.inspector.tend(local).catch((error) => this.#faults.report(error));
-  }
-
-  #readRequirements(name: string): RequirementsRecord {
-    const bytes = this.#parts.runtime.node.config.read(requirementsPath(databaseResource(name)));
-    return parseRequirements(bytes) ?? NO_REQUIREMENTS;
-  }
-
-  async #updateRequirements(
-    name: string,
-    edit: (record: RequirementsRecord) => RequirementsRecord,
-  ): Promise<void> {
-    await editFile(this.#parts, {
-      path: requirementsPath(databaseResource(name)),
-      folder: REQUIREMENTS_FOLDER,
-      reason: `database ${name}: ${this.#self} has inspected its instance`,
-      edit: (bytes) => {
-        const record = parseRequirements(bytes);
-        if (record === null || !this.#kept.has(name)) return null;
-        const next = printRequirements(edit(record));
-        return equalBytes(next, printRequirements(record)) ? null : next;
-      },
-    }).catch((error) => {
-      // Without a majority nothing can be stored, and the next inspection tries again.
-      if (!(error instanceof ProblemError)) throw error;
-    });
   }
 
   /** Returns the server and agent of this host's instance; null if its resource is not defined. */

@@ -181,6 +181,8 @@ export class OfflineNode implements RunningNode {
   readonly prepareContainer = refused;
   readonly lookAtHost = refused;
   readonly runOnHost = refused;
+  readonly askInspector = refused;
+  readonly expectService = refused;
   readonly checkAddress = refused;
   readonly simulate = refused;
   readonly switchPower = refused;

@@ -154,6 +154,7 @@ function tellServices(running: Running, fact: Fact): void {
   running.copies.onFact(fact);
   running.scheduled.onFact(fact);
   running.databases.onFact(fact);
+  running.services.onFact(fact);
   running.proxmox?.onFact(fact);
 }
 

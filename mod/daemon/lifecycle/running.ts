@@ -13,6 +13,7 @@ import { ResourceControl } from "../control/service.ts";
 import { ScheduledCopies } from "../copies/scheduled/service.ts";
 import { ReplicatedDisks } from "../copies/service.ts";
 import { DATABASE_COMMAND } from "../../base/cluster/replicated_database.ts";
+import { ProtectedServices } from "../requirements/services.ts";
 import { ReplicatedDatabases } from "../databases/service.ts";
 import { HistoryDesk } from "../history/service.ts";
 import { rebootHost } from "./host_reboot.ts";
@@ -52,6 +53,7 @@ export interface Running {
   readonly copies: ReplicatedDisks;
   readonly scheduled: ScheduledCopies;
   readonly databases: ReplicatedDatabases;
+  readonly services: ProtectedServices;
   readonly control: ResourceControl;
   /** Null unless this node serves Proxmox VE. */
   readonly proxmox: ProxmoxService | null;
@@ -112,6 +114,7 @@ export function surround(parts: RunningParts): Running {
   return {
     folders,
     addresses,
+    services: new ProtectedServices({ runtime, member, settings, recorder }),
     control: new ResourceControl({
       runtime,
       member,

@@ -1,9 +1,9 @@
-/** Checks whether this host meets the requirements of a service. @module */
+/** Checks whether this host meets the requirements of a database. @module */
 import type { HostFinding } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import { statPath } from "../../host/linux/fs/off_thread.ts";
 import { resultOf } from "../../host/linux/system/command.ts";
-import type { Packages } from "./packages.ts";
+import type { Packages } from "../../host/linux/footprint/packages.ts";
 
 export interface CheckedHost {
   readonly node: string;
@@ -40,8 +40,7 @@ export async function checkRequirement(
         remedy: "install the same version on all of its nodes",
       };
     }
-    case "unreplicated":
-    case "advice":
+    default:
       return null;
   }
 }

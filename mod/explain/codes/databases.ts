@@ -28,6 +28,12 @@ export const DATABASES: Explanations = {
     "the other nodes are down, or have not yet received all transactions",
     "bring those nodes back; they catch up automatically (check with pentad database list)",
   ],
+  "ha.service-finding": [
+    "the service keeps running, and pentad changes nothing by itself",
+    "its disk is filling up, its hosts differ, or not all of it was observed",
+    "do what the message says, or accept it with pentad protect NAME --waive KEY; the status as " +
+    "JSON has the key",
+  ],
   "storage.database-finding": [
     "the database keeps running, and pentad changes nothing by itself",
     "an update, a setting or a difference between its nodes needs attention",

@@ -77,6 +77,7 @@ export class SectionFiles {
   #written: Definitions = readResources("");
   #groups: Groups = readGroups("");
   #ruleFile: RuleFile = readRules("");
+  #resourceGroups: readonly ResourceGroup[] | null = null;
   #definitions: Definitions = this.#written;
   #rules = new RuleBook(this.#ruleFile);
   #groupRules: readonly NodeRule[] = [];
@@ -96,7 +97,7 @@ export class SectionFiles {
   }
 
   get resourceGroups(): readonly ResourceGroup[] {
-    return groupsIn(this.#ruleFile.rules);
+    return this.#resourceGroups ??= groupsIn(this.#ruleFile.rules);
   }
 
   /** The health checks currently in effect, and the errors in their file. */
@@ -235,6 +236,7 @@ export class SectionFiles {
     }
     if (changed(RULES_FILE)) {
       this.#ruleFile = readRules(this.textOf(RULES_FILE), this.recordIn(RULES_FILE));
+      this.#resourceGroups = null;
     }
     const { definitions, rules: groupRules, faults } = withGroups(this.#written, this.#groups);
     this.#groupFaults = faults;

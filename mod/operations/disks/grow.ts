@@ -56,7 +56,11 @@ export const DISK_GROW = operation({
   steps: { next: awaitGrowth, undo: undoGrowth },
 });
 
-function beginGrowth(name: string, text: string, cluster: Cluster): FirstStep<Growth, Grown> {
+export function beginGrowth(
+  name: string,
+  text: string,
+  cluster: Cluster,
+): FirstStep<Growth, Grown> {
   const disk = diskIn(cluster.files, name);
   const { size, present } = sizesOf(name, text, cluster);
   const isAsked = size === disk.size || (size === present && (disk.size ?? 0) <= present);
@@ -109,7 +113,7 @@ function mustBeOnline({ nodes }: ReplicatedDisk, { status }: Cluster): void {
   throw new ProblemError("storage.copy-unready", `${away.name} is ${away.state}`);
 }
 
-function awaitGrowth(growth: Growth, cluster: Cluster): Step<Growth, Grown> {
+export function awaitGrowth(growth: Growth, cluster: Cluster): Step<Growth, Grown> {
   const { name, size } = growth;
   const disk = diskIn(cluster.files, name);
   const fault = faultOf(disk);
@@ -129,7 +133,7 @@ function awaitGrowth(growth: Growth, cluster: Cluster): Step<Growth, Grown> {
 }
 
 /** Withdraws the request, unless both nodes have accepted it: their volumes never shrink again. */
-function undoGrowth(growth: Growth, cluster: Cluster): UndoStep<Growth, Grown> {
+export function undoGrowth(growth: Growth, cluster: Cluster): UndoStep<Growth, Grown> {
   const disk = diskIn(cluster.files, growth.name);
   const isTooLate = !hasNoRoom(disk) || outcomeOf(growth, cluster) !== null;
   if (isOrdered(growth, disk) && isTooLate) return awaitGrowth(growth, cluster);

@@ -28,7 +28,10 @@ import {
 import { groupsAfter, rulesAfter } from "./rule_edits.ts";
 
 /** Returns the properties of a resource as they are written; null if it is not defined. */
-export function resourceIn({ files }: Ground, id: string): ReadonlyMap<string, string> | null {
+export function resourceIn(
+  { files }: Pick<Ground, "files">,
+  id: string,
+): ReadonlyMap<string, string> | null {
   const found = parseSections(files.text(RESOURCES_FILE)).sections.find((each) =>
     idOf(each) === id
   );

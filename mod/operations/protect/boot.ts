@@ -1,4 +1,5 @@
 /** Takes a service's units out of the boot sequence, and puts them back. Pure. @module */
+import { locateDropIn } from "../../base/requirements/unit_properties.ts";
 import type { Plan, UnitFacts } from "./plan.ts";
 import { hostTask, type Task } from "./task.ts";
 
@@ -23,6 +24,7 @@ systemctl stop -- "$@"`;
 
 /** Takes pairs of a command and a unit. A failure is explained by what the unit has said since. */
 const ENTER = `while [ $# -gt 0 ]; do
+  if rm -- "${locateDropIn("$2")}" 2> /dev/null; then systemctl daemon-reload; fi
   if [ "$1" = start ]; then systemctl reset-failed -- "$2" 2> /dev/null || :; fi
   since=$(date +@%s.%6N)
   said=$(systemctl "$1" -- "$2" 2>&1) || {
@@ -57,7 +59,8 @@ export function leaveBootElsewhere(plan: Plan): readonly Task[] {
 export function enterBoot(plan: Plan): Task {
   const before = Object.values(plan.hosts).flatMap(({ units }) => units);
   const units = plan.service.units.filter((name, at) =>
-    at === 0 || before.some((unit) => unit.name === name && unit.isEnabled)
+    at === 0 || plan.service.layout?.members.includes(name) ||
+    before.some((unit) => unit.name === name && unit.isEnabled)
   );
   const args = commandsFor(units.map((name) => ({ name, isEnabled: true, isActive: true })));
   const name = `starting the service on ${plan.source}`;

@@ -1,5 +1,6 @@
 /** Checks and measures the directories that go onto a replicated disk. Pure. @module */
-import { FILES_FOLDER, isToBeMade } from "../../base/cluster/disk_place.ts";
+import { isToBeMade } from "../../base/cluster/disk_place.ts";
+import { HOST_OWN, isWithin, UNMOUNTABLE } from "../../base/requirements/places.ts";
 import { formatBytes, parseSize } from "../../base/size.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
 import type { Asking } from "../calls.ts";
@@ -10,25 +11,12 @@ import { type Directory, type DiskPlan, originalOf, type Plan, type Service } fr
 import { cannotProtect } from "./recipe.ts";
 import { look, lookForLines } from "./task.ts";
 
-/** Each service's disk is mounted at its name in this directory. */
-export const MOUNTS_FOLDER = "/var/lib/pentad-services";
-
-const GIB = 1024 ** 3;
+export const GIB = 1024 ** 3;
 /** ext4 gets an inode for so many bytes. */
 export const BYTES_PER_INODE = 16_384;
 /** What ext4 leaves of a small disk, after its journal and its tables. */
-const USABLE = 0.8;
+export const USABLE = 0.8;
 const DIRECTORIES_MAX = 32;
-/** The agent `Filesystem` uses a path as a pattern and as a format, and splits it into words. */
-const UNMOUNTABLE = /[\p{Cc}%\\[\]*?^$]| {2}| $/u;
-/** A host needs these to boot, to be reached, or to run pentad. */
-const HOST_OWN = [
-  ...["/bin", "/boot", "/dev", "/lib", "/lib64", "/proc", "/run", "/sbin", "/sys", "/root/.ssh"],
-  ...["/usr/bin", "/usr/lib", "/usr/sbin", "/usr/local/bin", "/var/lib/dpkg", "/var/log/journal"],
-  ...["/etc/drbd.d", "/etc/network", "/etc/ssh", "/etc/systemd", "/etc/pentad", "/etc/pve"],
-  ...["/opt/pentad", "/var/cache/pentad", "/var/lib/pentad", FILES_FOLDER.slice(0, -1)],
-  MOUNTS_FOLDER,
-];
 
 /** Prints the real path, or nothing if that is not a directory. */
 const RESOLVE = `[ ! -d "$1" ] || realpath -- "$1"`;
@@ -52,10 +40,6 @@ LC_ALL=C.UTF-8 findmnt --list --noheadings --output TARGET | while IFS= read -r 
   case $target/ in "$1"/*) printf 'mount %s\n' "$target" ;; esac
 done`;
 
-export function isWithin(path: string, folder: string): boolean {
-  return `${path}/`.startsWith(folder === "/" ? folder : `${folder}/`);
-}
-
 /** Returns the directories by their real paths, without those inside another. Throws if one is unfit. */
 export function* resolveDirectories(given: readonly Directory[]): Asking<readonly Directory[]> {
   const all: Directory[] = [];
@@ -69,7 +53,12 @@ export function* resolveDirectories(given: readonly Directory[]): Asking<readonl
   const outermost = all.filter(({ path }, at) =>
     !all.some((other, its) => isWithin(path, other.path) && (path !== other.path || its < at))
   );
-  if (outermost.length <= DIRECTORIES_MAX) return outermost;
+  mustBeFew(outermost);
+  return outermost;
+}
+
+export function mustBeFew(directories: readonly Directory[]): void {
+  if (directories.length <= DIRECTORIES_MAX) return;
   throw cannotProtect(`a service can have at most ${DIRECTORIES_MAX} directories`);
 }
 
@@ -100,7 +89,7 @@ export function mustBeApart({ directories }: Service, others: readonly Plan[]): 
       if (own === undefined) continue;
       throw cannotProtect(
         `"${own.path}" overlaps with "${taken}", which moves with ${service.resource}; to let ` +
-          "two services share it, add the second one to that group",
+          `two services share it, run pentad protect ${service.name} with the other's unit after it`,
       );
     }
   }

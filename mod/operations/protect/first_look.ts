@@ -1,5 +1,5 @@
 /** The first step of `protect`: the hosts, the recipe, and what the service consists of. Pure. @module */
-import { FIRST_RELEASE } from "../../base/build/build.ts";
+import { predates, THIRD_RELEASE } from "../../base/build/build.ts";
 import { isHostAddress, parseIp, sameNetwork } from "../../base/ip.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../node/votes.ts";
@@ -8,10 +8,10 @@ import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { membersOf, mustBeMembers, usage } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
 import { measure, mustBeApart, mustStay, resolveDirectories } from "./directories.ts";
-import type { Plan, ProtectRequest } from "./plan.ts";
+import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
+import { type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeFor } from "./recipes.ts";
-import { type Needs, needsOf } from "./survey.ts";
 import { look } from "./task.ts";
 
 /** Returns a plan without hosts. `others` are the plans of the protected services. */
@@ -24,9 +24,9 @@ export function* firstLook(
   if (request.address !== undefined) checkAddress(request.address);
   const standby = standbyOf(request, source, cluster);
   mustBeArmed(cluster);
-  mustAllTakePart(cluster);
+  mustAllTakePart(cluster, request.with?.length ? SEVERAL_UNITS : THIRD_RELEASE.version);
   const address = request.address === undefined ? null : yield* addPrefix(request.address);
-  const recipe = recipeFor(request.service);
+  const recipe = recipeFor(request.service, request);
   const found = yield* recipe.inspect(request, cluster);
   if (others.some(({ service }) => service.name === found.name)) {
     const why = `a service called "${found.name}" is protected already; choose another --name`;
@@ -39,7 +39,22 @@ export function* firstLook(
   }
   const { disk, owners } = yield* measure(service, request.size);
   const plan = { recipe: recipe.name, request, service, address, source, standby, hosts: {}, disk };
-  return { plan, needs: yield* needsOf(plan, owners) };
+  return yield* addNeeds(plan, owners, cluster);
+}
+
+export function* addNeeds(
+  plan: Plan,
+  owners: readonly string[],
+  { files, status }: Cluster,
+): Asking<{ readonly plan: Plan; readonly needs: Needs }> {
+  const needs = yield* findNeeds(plan, owners, files);
+  const notes = [...plan.service.notes ?? [], ...describeGaps(needs, plan)];
+  const accounts = needs.requirements?.filter(({ kind }) => kind === "account") ?? [];
+  const { version } = status.nodes.find(({ name }) => name === plan.standby) ?? {};
+  const service = predates(version, SEVERAL_UNITS)
+    ? yield* addChecksums(plan, needs, files)
+    : plan.service;
+  return { plan: { ...plan, service: { ...service, notes }, owners: accounts }, needs };
 }
 
 function checkAddress(address: string): void {
@@ -78,8 +93,8 @@ function standbyOf({ standby }: ProtectRequest, source: string, cluster: Cluster
   throw usage(`${source} runs the service, so the standby must be another node`);
 }
 
-/** The operation visits every member, and a released daemon would never hand it on. */
-function mustAllTakePart({ status }: Cluster): void {
+/** The operation visits every member, and a daemon older than `oldest` would not understand it. */
+export function mustAllTakePart({ status }: Cluster, oldest: string): void {
   for (const { name, state, version, self } of status.nodes) {
     if (!isThere(state)) throw cannotProtect(`${name} is ${state}, and every node must be online`);
     if (self && state === "maintenance") {
@@ -87,9 +102,7 @@ function mustAllTakePart({ status }: Cluster): void {
         `${name} is in maintenance, so the service could not start there; end that first`,
       );
     }
-    if (self || (version !== undefined && version.split("+")[0] !== FIRST_RELEASE.version)) {
-      continue;
-    }
+    if (self || (version !== undefined && !predates(version, oldest))) continue;
     throw cannotProtect(`${name} runs an older version of pentad; run pentad upgrade --all`);
   }
 }

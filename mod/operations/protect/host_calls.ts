@@ -1,4 +1,5 @@
 /** What a step may have done on the host of its node. Pure. @module */
+import type { Outline } from "../../base/requirements/inspector_calls.ts";
 
 /** A program for `sh -eu`, which runs as root. Users' text belongs in `args`, secrets in `env`. */
 export interface Script {
@@ -29,4 +30,11 @@ export interface Lack {
   readonly what: string;
   /** What to do on that host, beginning with a verb. */
   readonly remedy: string;
+}
+
+/** How a daemon watches over a service. */
+export interface Watch {
+  readonly outline: Outline;
+  /** The units that get a mount namespace of their own, so that they can be observed. */
+  readonly isolated: readonly string[];
 }

@@ -1,8 +1,19 @@
 /** What `protect` has found out, from which its tasks follow. Pure. @module */
+import { matchesWaiver } from "../../base/requirements/record.ts";
+import type { Requirement } from "../../base/requirements/requirement.ts";
+
+/** The first version that understands a service of several units, and a change. */
+export const SEVERAL_UNITS = "0.3.0";
 
 export interface ProtectRequest {
   /** A unit, or the absolute path of a file. */
   readonly service: string;
+  /** Further units, which move with it. */
+  readonly with?: readonly string[] | undefined;
+  /** True if even a database goes onto a replicated disk. */
+  readonly disk?: boolean | undefined;
+  /** The keys of findings that the owner accepts. In a plan, all of them. */
+  readonly waive?: readonly string[] | undefined;
   readonly name?: string | undefined;
   readonly data: readonly string[];
   readonly config: readonly string[];
@@ -27,6 +38,18 @@ export interface Directory {
   readonly mayBeMissing?: true;
 }
 
+/** The units of a service whose needs are observed. */
+export interface UnitLayout {
+  /** Each has a resource. They start in this order. */
+  readonly members: readonly string[];
+  /** The units that do the work of those members that are only wrappers. */
+  readonly children: readonly string[];
+  readonly isolated: readonly string[];
+}
+
+/** The SHA-256 of each file, by path. Empty unless a node with version 0.2.0 has taken part. */
+export type Checksums = Readonly<Record<string, string>>;
+
 export interface Service<Details = unknown> {
   /** Of the group, the disk and the record. */
   readonly name: string;
@@ -38,7 +61,10 @@ export interface Service<Details = unknown> {
   readonly packages: readonly string[];
   /** The standby needs the same IDs for these, and for the owners of the directories' files. */
   readonly users: readonly string[];
+  /** The standby needs the same content in these. */
+  readonly files?: readonly string[];
   readonly directories: readonly Directory[];
+  readonly layout?: UnitLayout;
   /** Room on the disk for what the recipe itself stores there. */
   readonly extraBytes?: number;
   readonly extraFiles?: number;
@@ -85,8 +111,67 @@ export interface Plan<Details = unknown> {
   readonly hosts: Readonly<Record<string, HostFacts>>;
   /** Null if the service has no directories. */
   readonly disk: DiskPlan | null;
-  /** For `unprotect`: the resources that were meant to run when it began. */
+  /** For `unprotect` and a change: the resources that were meant to run when it began. */
   readonly started?: readonly string[];
+  /** For `unprotect`: true if its resources have been removed by hand, and only the disk is left. */
+  readonly isOrphaned?: true;
+  /** For a change: the recorded plan. The units, directories and hosts here are then only what is added. */
+  readonly before?: Plan<Details>;
+  /** The accounts that own its files, which only `protect` looks for everywhere. Not recorded. */
+  readonly owners?: readonly Requirement[];
+}
+
+/** Returns the plan that is recorded in the end. */
+export function applyChange({ before, owners: _, ...plan }: Plan): Plan {
+  if (before === undefined) return plan;
+  const { service, request, disk } = before;
+  const hosts = Object.entries(plan.hosts).map(([node, { units, directories }]) => [node, {
+    units: [...before.hosts[node]?.units ?? [], ...units],
+    directories: [...before.hosts[node]?.directories ?? [], ...directories],
+    volume: before.hosts[node]?.volume ?? null,
+  }]);
+  const unite = (
+    field: "data" | "config" | "with",
+  ) => [...new Set([...request[field] ?? [], ...plan.request[field] ?? []])];
+  return {
+    ...before,
+    request: { ...request, data: unite("data"), config: unite("config"), with: unite("with") },
+    service: {
+      ...plan.service,
+      units: [...service.units, ...plan.service.units],
+      directories: [...service.directories, ...plan.service.directories],
+    },
+    hosts: { ...before.hosts, ...Object.fromEntries(hosts) },
+    disk: disk && { ...disk, size: plan.disk?.size ?? disk.size },
+  };
+}
+
+export function isWaived(key: string, { waive = [] }: ProtectRequest): boolean {
+  return waive.some((waiver) => matchesWaiver(key, waiver));
+}
+
+export function isGrowing({ before, disk }: Plan): boolean {
+  return (disk?.size ?? 0) > (before?.disk?.size ?? Infinity);
+}
+
+/** False for a change that adds nothing. */
+export function isRestarting({ before, service }: Plan): boolean {
+  return before === undefined || service.units.length + service.directories.length > 0;
+}
+
+/** Version 0.2.0 stores no layout, and its recipe for units takes only one. */
+export function readUnitLayout({ recipe, service }: Pick<Plan, "recipe" | "service">): UnitLayout {
+  const members = recipe === "unit" ? service.units.slice(0, 1) : [];
+  return service.layout ?? { members, children: [], isolated: [] };
+}
+
+export function readChecksums({ details }: Service): Checksums {
+  const { files } = Object(details);
+  return typeof files === "object" ? { ...files } : {};
+}
+
+export function listFiles(service: Service): readonly string[] {
+  return service.files ?? Object.keys(readChecksums(service));
 }
 
 /** Where the original of a directory with data is kept. */

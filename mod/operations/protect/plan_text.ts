@@ -4,7 +4,7 @@ import { encodeText, toHex } from "../../base/codec/bytes.ts";
 import { sha256 } from "../../base/codec/seal.ts";
 import { formatBytes } from "../../base/size.ts";
 import { counted } from "../../base/text/counted.ts";
-import { originalOf, type Plan } from "./plan.ts";
+import { isGrowing, isRestarting, originalOf, type Plan } from "./plan.ts";
 
 /** For the manager's rounds and the commits between the stop and the start. */
 const BASE_PAUSE_S = 3;
@@ -41,29 +41,32 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     resource: service.resource,
     node: source,
     standby,
-    plan: [...lines, ...service.notes ?? [], pause],
+    plan: [...lines, ...service.notes ?? [], ...isRestarting(plan) ? [pause] : []],
     plan_id: toHex(sha256(encodeText(JSON.stringify(essence)))).slice(0, 16),
-    pause_s: pauseS,
+    pause_s: isRestarting(plan) ? pauseS : 0,
   };
 }
 
 /** `own` are the lines of the recipe. */
 export function protectLines(plan: Plan, own: readonly string[]): string[] {
-  const { service, source, standby, address, hosts } = plan;
+  const { service, source, standby, address, hosts, before } = plan;
   const [withUnits, running] = [false, true].map((mustRun) =>
     Object.keys(hosts).filter((node) =>
       hosts[node]?.units.some(({ isActive }) => !mustRun || (isActive && node !== source))
     ).join(" and ")
   );
+  const reach = address === null
+    ? "no address moves with it, so clients must find the active host themselves (see --address)"
+    : `clients reach it at ${address}`;
   return [
-    `${service.name} becomes ${service.resource}: ${source} runs it, and ${standby} takes over`,
+    before === undefined
+      ? `${service.name} becomes ${service.resource}: ${source} runs it, and ${standby} takes over`
+      : `${service.resource} is changed on ${source}, where it runs`,
     ...diskLines(plan),
     ...own,
     ...(withUnits ? [`systemd no longer starts ${service.units.join(", ")} on ${withUnits}`] : []),
     ...(running ? [`it also runs on ${running} now, and is stopped there`] : []),
-    address === null
-      ? "no address moves with it, so clients must find the active host themselves (see --address)"
-      : `clients reach it at ${address}`,
+    ...(before === undefined ? [reach] : []),
   ];
 }
 
@@ -73,9 +76,15 @@ function diskLines(plan: Plan): string[] {
   const places = [source, standby].flatMap((node) =>
     hosts[node]?.volume ? [`${hosts[node].volume} on ${node}`] : []
   );
+  const target = plan.before === undefined
+    ? `a new replicated disk of ${formatBytes(disk.size)}: ${places.join(", ")}`
+    : "its replicated disk";
+  const copy = `${counted(disk.files, "file")} (${
+    formatBytes(disk.bytes)
+  }) are copied to ${target}`;
   return [
-    `${counted(disk.files, "file")} (${formatBytes(disk.bytes)}) are copied to a new replicated ` +
-    `disk of ${formatBytes(disk.size)}: ${places.join(", ")}`,
+    ...isGrowing(plan) ? [`its disk and the file system grow to ${formatBytes(disk.size)}`] : [],
+    ...plan.service.directories.length === 0 ? [] : [copy],
     ...plan.service.directories.map(({ path, role }) => {
       const having = [source, standby].filter((node) => hosts[node]?.directories.includes(path));
       return role === "data"

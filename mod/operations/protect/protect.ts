@@ -16,14 +16,18 @@ import {
   type Wait,
   waitOrFail,
 } from "../operation.ts";
+import { amend, planAmendment } from "./amendment.ts";
+import { findActiveNode, findPlan, lookAgain, wantsChange } from "./change.ts";
 import { firstLook } from "./first_look.ts";
-import { isDefined } from "./group/members.ts";
-import type { Plan, ProtectRequest } from "./plan.ts";
+import { growDisk } from "./group/extend.ts";
+import type { Needs } from "./needs.ts";
+import { listLivePlans, listOrphans } from "./outline.ts";
+import { isGrowing, isRestarting, type Plan, type ProtectRequest } from "./plan.ts";
 import { type Outcome, outcomeOf, outcomeSchema, protectLines } from "./plan_text.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
-import { plansIn, removeRecord, writeRecord } from "./record.ts";
-import { type Needs, survey } from "./survey.ts";
+import { removeRecord, writeRecord } from "./record.ts";
+import { survey } from "./survey.ts";
 import type { DONE, Task } from "./task.ts";
 import {
   checkTasks,
@@ -41,14 +45,23 @@ export const PROTECT_LOCK = "protect";
 const PATH_MAX = 1024;
 const LACKS_MAX = 40;
 
-/** The hosts are being inspected; those that are done are in the plan. */
-interface Inspecting {
-  readonly plan: Plan;
-  readonly needs: Needs;
-  readonly lacks: readonly string[];
+interface Terms {
   readonly isPlanOnly: boolean;
   /** The ID of the plan that the user has agreed to; null if there is none. */
   readonly agreed: string | null;
+}
+
+/** A change is on its way to the node that runs the service. */
+interface Locating extends Terms {
+  readonly plan: Plan;
+  readonly request: ProtectRequest;
+}
+
+/** The hosts are being inspected; those that are done are in the plan. */
+interface Inspecting extends Terms {
+  readonly plan: Plan;
+  readonly needs: Needs;
+  readonly lacks: readonly string[];
 }
 
 interface Working {
@@ -56,7 +69,7 @@ interface Working {
   readonly position: Position;
 }
 
-type State = Inspecting | Working;
+type State = Locating | Inspecting | Working;
 
 export const PROTECT = operation({
   name: "protect",
@@ -65,8 +78,17 @@ export const PROTECT = operation({
   summary: "Turns a service that runs on this node's host into one that another node takes over",
   input: () => {
     const paths = z.array(z.string().startsWith("/").max(PATH_MAX)).max(64).default([]);
+    const keys = z.array(z.string().min(1).max(400)).max(64).optional();
     return {
       service: z.string().min(1).max(PATH_MAX).meta({ description: "Such as a systemd unit" }),
+      with: z.array(z.string().min(1).max(256)).max(16).optional().meta({
+        description: "Further units, which move with it",
+      }),
+      disk: z.boolean().optional().meta({
+        description: "Use a replicated disk even for a database",
+      }),
+      waive: keys.meta({ description: "The paths or keys of findings that no longer count" }),
+      revoke: keys.meta({ description: "Waivers that end" }),
       name: diskName().optional().meta({ description: "Of the group and the disk" }),
       data: paths.meta({ description: "Directories with the service's data" }),
       config: paths.meta({ description: "Directories with more of its configuration" }),
@@ -90,6 +112,7 @@ export const PROTECT = operation({
   problems: [
     "cli.usage",
     "ha.cannot-protect",
+    "ha.cannot-waive",
     "ha.hosts-unready",
     "ha.task-failed",
     "ha.disarmed",
@@ -97,15 +120,29 @@ export const PROTECT = operation({
     "ha.bad-file",
     "storage.disk-exists",
     "storage.no-copy",
+    "storage.copy-unready",
   ],
   timeoutS: 600,
   subject: ({ service }) => service,
   locks: () => [PROTECT_LOCK],
   *begin(input, cluster): Asking<FirstStep<State, Outcome>> {
-    const { plan_only: isPlanOnly = false, plan_id: agreed = null, ...request } = input;
-    const others = livePlans(cluster);
-    const same = others.find((each) => each.request.service === request.service);
-    if (same !== undefined) return unchanged(same, request, cluster);
+    const {
+      plan_only: isPlanOnly = false,
+      plan_id: agreed = null,
+      revoke: revoked = [],
+      ...request
+    } = input;
+    const others = listLivePlans(cluster.files);
+    const same = findPlan(others, request);
+    if (same !== undefined) {
+      return beginChange(same, { request, revoked, isPlanOnly, agreed }, cluster);
+    }
+    const orphan = findPlan(listOrphans(cluster.files), request)?.service.name;
+    if (orphan !== undefined && (request.name ?? orphan) === orphan) {
+      const why =
+        `the disk ${orphan} still holds its data; get that back with pentad unprotect ${orphan}`;
+      throw new ProblemError("storage.disk-exists", why);
+    }
     const found = yield* firstLook(request, others, cluster);
     const state = yield* inspect({ ...found, lacks: [], isPlanOnly, agreed }, cluster);
     // A dry run ends here, and must not hide what this host lacks.
@@ -115,22 +152,48 @@ export const PROTECT = operation({
   steps: { next, undo },
 });
 
-/** Forgets the services whose resources have been removed by hand. */
-function livePlans(cluster: Cluster): readonly Plan[] {
-  return plansIn(cluster.files).filter(({ service }) => isDefined(cluster, service.resource));
+function keep(plan: Plan, { note }: Cluster, isAmended = false): Finish<Outcome> {
+  const { request, service } = plan;
+  if (!isAmended) note(`${request.service} is ${service.resource} already; nothing changes`);
+  return { result: { ...outcome(plan), plan: [], pause_s: 0 } };
 }
 
-function unchanged(plan: Plan, request: ProtectRequest, { note }: Cluster): Finish<Outcome> {
-  const { name, resource } = plan.service;
-  const essence = ({ data, config, address }: ProtectRequest) =>
-    JSON.stringify([data.toSorted(), config.toSorted(), address]);
-  if (essence(plan.request) !== essence(request) || (request.name ?? name) !== name) {
-    const why = `${request.service} is protected as ${resource}, with other options; to change ` +
-      `them, first run pentad unprotect ${name}`;
-    throw new ProblemError("ha.exists", why);
+/** What needs no host is done at once. Only the host of the service can find out the rest. */
+function beginChange(
+  recorded: Plan,
+  { request, revoked, ...terms }: Terms & Pick<Locating, "request"> & {
+    readonly revoked: readonly string[];
+  },
+  cluster: Cluster,
+): FirstStep<State, Outcome> {
+  const amendment = planAmendment(recorded, { request, revoked }, cluster);
+  const { plan, lines, waived } = amendment;
+  const wish = { ...request, waive: waived };
+  const isChanging = wantsChange(plan, wish, cluster);
+  if (!terms.isPlanOnly) amend(amendment, cluster);
+  if (isChanging) {
+    const state = { ...terms, plan, request: wish };
+    return {
+      state,
+      progress: "inspecting the service",
+      preview: { ...outcome(plan), plan: lines },
+    };
   }
-  note(`${request.service} is ${resource} already; nothing changes`);
-  return { result: { ...outcome(plan), plan: [], pause_s: 0 } };
+  const { result } = keep(plan, cluster, lines.length > 0);
+  return { result: { ...result, plan: lines }, ...(lines.length > 0 && { did: "done" }) };
+}
+
+function* locate(state: Locating, cluster: Cluster): Asking<Step<State, Outcome>> {
+  const { plan, request, isPlanOnly, agreed } = state;
+  const away = handOver(findActiveNode(plan, cluster), cluster);
+  const progress = "inspecting the service";
+  if (away !== null) {
+    return "node" in away ? { state, progress, ...away } : waitOrFail(cluster, away.wait);
+  }
+  const found = yield* lookAgain(request, plan, cluster);
+  const inspecting = { ...found, lacks: [], isPlanOnly, agreed };
+  if (isRestarting(found.plan)) return { state: yield* inspect(inspecting, cluster), progress };
+  return isGrowing(found.plan) ? beginTasks(inspecting, cluster) : keep(plan, cluster);
 }
 
 function* next(state: State, cluster: Cluster): Asking<Step<State, Outcome>> {
@@ -141,6 +204,7 @@ function* next(state: State, cluster: Cluster): Asking<Step<State, Outcome>> {
       cluster,
     );
   }
+  if ("request" in state) return yield* locate(state, cluster);
   const { hosts, source } = state.plan;
   const pending = membersOf(cluster).find((node) => !Object.hasOwn(hosts, node));
   const progress = `inspecting ${pending ?? source}`;
@@ -186,7 +250,7 @@ function beginTasks(state: Inspecting, cluster: Cluster): FirstStep<State, Outco
   else if (agreed !== result.plan_id) {
     throw cannotProtect("the service has changed since the plan was shown");
   }
-  removeRecord(cluster.files, plan);
+  if (plan.before === undefined) removeRecord(cluster.files, plan);
   return { ...advance(plan, moveTo(tasks[0] as Task)), preview: result };
 }
 
@@ -205,9 +269,14 @@ function advance(plan: Plan, { position, ...rest }: Move): Advance<State, Outcom
 }
 
 function tasksOf(plan: Plan): readonly Task[] {
-  return recipeOf(plan).protect(plan);
+  if (plan.before === undefined) return recipeOf(plan).protect(plan);
+  return [
+    ...isGrowing(plan) ? growDisk(plan) : [],
+    ...isRestarting(plan) ? recipeOf(plan).extend?.(plan) ?? [] : [],
+  ];
 }
 
 function outcome(plan: Plan): Outcome {
-  return outcomeOf(plan, protectLines(plan, recipeOf(plan).describe?.(plan) ?? []), plan.standby);
+  const own = plan.before === undefined ? recipeOf(plan).describe?.(plan) ?? [] : [];
+  return outcomeOf(plan, protectLines(plan, own), plan.standby);
 }

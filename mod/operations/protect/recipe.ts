@@ -16,6 +16,14 @@ export interface Recipe<Details> {
   recognizes(service: string): boolean;
   /** Runs on the host of the service, and changes nothing. Throws {@link cannotProtect}. */
   inspect(request: ProtectRequest, cluster: Cluster): Asking<Service<Details>>;
+  /** Like `inspect`, for a protected service. Returns it with only the units and directories to add. */
+  inspectAgain?(
+    request: ProtectRequest,
+    before: Plan<Details>,
+    cluster: Cluster,
+  ): Asking<Service<Details>>;
+  /** Adds those. */
+  extend?(plan: Plan<Details>): readonly Task[];
   /** Runs on that host and then on the standby, and changes nothing. */
   inspectHost?(plan: Plan<Details>, cluster: Cluster): Asking<readonly Lack[]>;
   /** The recipe's own lines of the printed plan. */

@@ -2,8 +2,8 @@
 import { ProblemError } from "../../base/problem/problem.ts";
 import { COMPOSE_RECIPE } from "./compose/recipe.ts";
 import { NFS_RECIPE } from "./nfs/nfs.ts";
-import type { Plan } from "./plan.ts";
-import type { Recipe } from "./recipe.ts";
+import type { Plan, ProtectRequest } from "./plan.ts";
+import { cannotProtect, type Recipe } from "./recipe.ts";
 import { DATABASE_RECIPES } from "./databases/recipe.ts";
 import { UNIT_RECIPE } from "./units/unit.ts";
 
@@ -15,8 +15,17 @@ const RECIPES: readonly Recipe<unknown>[] = [
   UNIT_RECIPE,
 ];
 
-export function recipeFor(service: string): Recipe<unknown> {
-  return RECIPES.find((each) => each.recognizes(service)) ?? UNIT_RECIPE;
+export function recipeFor(
+  service: string,
+  { with: more = [], disk }: Pick<ProtectRequest, "with" | "disk"> = {},
+): Recipe<unknown> {
+  const found = RECIPES.find((each) => each.recognizes(service)) ?? UNIT_RECIPE;
+  if (more.length > 0 && [service, ...more].some(NFS_RECIPE.recognizes)) {
+    throw cannotProtect(
+      "an NFS server is protected alone; add other units to its group afterwards",
+    );
+  }
+  return more.length > 0 || (disk && DATABASE_RECIPES.includes(found)) ? UNIT_RECIPE : found;
 }
 
 export function recipeOf({ recipe }: Plan): Recipe<unknown> {

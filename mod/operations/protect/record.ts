@@ -1,9 +1,15 @@
 /** The plans of the protected services, from which `unprotect` knows the way back. Pure. @module */
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
+import {
+  NO_FOOTPRINT,
+  parseRequirements,
+  printRequirements,
+  requirementsPath,
+} from "../../base/requirements/record.ts";
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import type { Draft } from "../draft.ts";
-import type { Plan } from "./plan.ts";
+import { applyChange, type Plan } from "./plan.ts";
 
 export { PROTECTED_FILE };
 
@@ -18,6 +24,7 @@ const PLANS = z.lazy(() => {
       name: z.string(),
       resource: z.string(),
       units: texts,
+      layout: z.looseObject({ members: texts, children: texts, isolated: texts }).optional(),
       directories: z.array(z.looseObject({ path, role: z.string() })),
     }),
     address: z.string().nullable(),
@@ -42,11 +49,29 @@ export function isRecorded(files: Draft, { service }: Plan): boolean {
 }
 
 export function writeRecord(files: Draft, plan: Plan): void {
-  writePlans(files, [...othersThan(plan, files), plan]);
+  writePlans(files, [...othersThan(plan, files), applyChange(plan)]);
+}
+
+/** Until the nodes have inspected the service as it is now, it is not known to be protected. */
+export function restartInspection(files: Draft, { service, request, owners = [] }: Plan): void {
+  const path = requirementsPath(service.resource);
+  const record = parseRequirements(files.read(path));
+  if (record === null) return;
+  files.write(
+    path,
+    printRequirements({
+      requirements: [...owners, ...record.requirements.filter(({ kind }) => kind === "account")],
+      hosts: {},
+      waived: request.waive ?? [],
+      footprint: { ...record.footprint ?? NO_FOOTPRINT, inspectors: [], candidates: [] },
+    }),
+  );
 }
 
 export function removeRecord(files: Draft, plan: Plan): void {
-  if (isRecorded(files, plan)) writePlans(files, othersThan(plan, files));
+  if (!isRecorded(files, plan)) return;
+  writePlans(files, othersThan(plan, files));
+  files.remove(requirementsPath(plan.service.resource));
 }
 
 function othersThan({ service }: Plan, files: Draft): readonly Plan[] {

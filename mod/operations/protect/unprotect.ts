@@ -1,17 +1,20 @@
 /** `unprotect`: leaves a protected service as a plain one, on the node that runs it. Pure. @module */
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
+import { diskIn } from "../disks/stored.ts";
 import { type Cluster, type FirstStep, operation, type Step, type Wait } from "../operation.ts";
 import { measureTree } from "./directories.ts";
-import { isDefined, isWanted, partsOfService, rootOf } from "./group/members.ts";
+import { isWanted, partsOfService, rootOf } from "./group/members.ts";
+import { listLivePlans, listOrphans } from "./outline.ts";
 import type { Plan } from "./plan.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
 import { mustPass } from "./preflight.ts";
 import { PROTECT_LOCK } from "./protect.ts";
 import { recipeOf } from "./recipes.ts";
-import { plansIn, removeRecord } from "./record.ts";
+import { removeRecord } from "./record.ts";
 import type { DONE, Task } from "./task.ts";
 import {
   checkTasks,
@@ -76,9 +79,8 @@ export const UNPROTECT = operation({
 });
 
 function planFor(given: string, cluster: Cluster): Plan {
-  const plans = plansIn(cluster.files).filter(({ service }) =>
-    isDefined(cluster, service.resource)
-  );
+  const orphans = listOrphans(cluster.files);
+  const plans = [...listLivePlans(cluster.files), ...orphans];
   const plan = plans.find(({ service }) => [service.name, service.resource].includes(given)) ??
     plans.find(({ request, service }) => [request.service, service.units[0]].includes(given));
   if (plan === undefined) {
@@ -87,6 +89,7 @@ function planFor(given: string, cluster: Cluster): Plan {
   }
   const { resource } = plan.service;
   const parts = partsOfService(cluster, resource);
+  if (orphans.includes(plan)) return planRescue(plan, cluster);
   const source = recipeOf(plan).keeperOf?.(plan, cluster) ??
     cluster.status.resources.find(({ id, state }) => parts.includes(id) && state === "started")
       ?.node ??
@@ -99,7 +102,27 @@ function planFor(given: string, cluster: Cluster): Plan {
   return { ...plan, service: { ...plan.service, notes: [] }, source, standby, started };
 }
 
+/** No node runs the service, so this one gets it. */
+function planRescue(plan: Plan, { files, status }: Cluster): Plan {
+  const source = status.node?.name ?? "";
+  const { current, nodes } = diskIn(files, plan.service.name);
+  if (!current.includes(source)) {
+    throw refusal(
+      `its resources have been removed; run the command on ${
+        current.join(" or ")
+      }, which has its data`,
+    );
+  }
+  const standby =
+    status.nodes.find(({ name, state }) =>
+      name !== source && nodes.includes(name) && isThere(state)
+    )?.name ?? source;
+  const notes = ["its resources have been removed by hand, so its disk is mounted again first"];
+  return { ...plan, service: { ...plan.service, notes }, source, standby, isOrphaned: true };
+}
+
 function* inspect(plan: Plan): Asking<Plan> {
+  if (plan.isOrphaned) return plan;
   const notes = mustPass(yield* recipeOf(plan).inspectWayBack(plan), "unprotect");
   const disk = plan.disk && { ...plan.disk, ...(yield* measureTree(rootOf(plan))).sums };
   return { ...plan, service: { ...plan.service, notes }, disk };

@@ -190,6 +190,8 @@ export class FakeNode implements RunningNode, MembershipNode {
   /** Replace these to play a host. */
   lookAtHost: RunningNode["lookAtHost"] = () => Promise.resolve({ code: 0, out: "", err: "" });
   runOnHost: RunningNode["runOnHost"] = () => Promise.resolve({ code: 0, err: "" });
+  askInspector: RunningNode["askInspector"] = () => Promise.reject(new Error("It has no host"));
+  expectService: RunningNode["expectService"] = () => Promise.resolve();
   checkAddress: RunningNode["checkAddress"] = () => Promise.resolve(null);
   /** Runs the real simulator, in this process. */
   async simulate(request: string): Promise<string> {

@@ -3,7 +3,7 @@
  * daemons.
  */
 import assert from "node:assert/strict";
-import { readLines } from "../../../mod/cli/client/lines.ts";
+import { readLines } from "../../../mod/base/text/lines.ts";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
 import { pentad as command } from "../../support/pentad_command.ts";
 import { pentad } from "../../cli/world.ts";

@@ -1,16 +1,17 @@
 /** What `protect` finds out about units and does to them, with real systemd and Debian's nginx. */
 import assert from "node:assert/strict";
 import { splitWords } from "../../../mod/base/text/words.ts";
-import type { Cluster, Stepping } from "../../../mod/operations/operation.ts";
+import { Draft } from "../../../mod/operations/draft.ts";
+import type { Cluster } from "../../../mod/operations/operation.ts";
 import { leaveBoot } from "../../../mod/operations/protect/boot.ts";
 import { mountsOf, rootOf } from "../../../mod/operations/protect/group/members.ts";
-import type { Script } from "../../../mod/operations/protect/host_calls.ts";
-import type { Plan } from "../../../mod/operations/protect/plan.ts";
-import { needsOf, survey } from "../../../mod/operations/protect/survey.ts";
+import { addChecksums, findNeeds } from "../../../mod/operations/protect/needs.ts";
+import { type Plan, readChecksums } from "../../../mod/operations/protect/plan.ts";
+import { survey } from "../../../mod/operations/protect/survey.ts";
 import { UNIT_RECIPE } from "../../../mod/operations/protect/units/unit.ts";
-import { must } from "../../../scripts/lab/shell.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
-import { SystemdHost, systemdHostMissing } from "../../support/systemd_host.ts";
+import { systemdHostMissing } from "../../support/systemd_host.ts";
+import { InspectedHost } from "./inspected_host.ts";
 
 const NAME = "a unit is inspected, leaves the boot sequence, and gets a directory with a space";
 const AGENT = "/usr/lib/ocf/resource.d/heartbeat/Filesystem";
@@ -22,96 +23,74 @@ printf '[Service]\\nNice=1\\n' > /etc/systemd/system/nginx.service.d/nice.conf
 mkdir -p /srv/uploads "$1/v2"; ln -s /srv/uploads "$1/"; ln -s v2 "$1/current"; ln -s loop "$1/loop"
 useradd --uid 4321 shop
 systemctl --quiet enable --now nginx`;
-const STANDBY = { status: { node: { name: "nodeB" } } } as Cluster;
+const STANDBY: Cluster = Object({
+  status: { node: { name: "nodeB" }, nodes: [] },
+  files: new Draft({ entry: () => null, read: () => null, list: () => [] }),
+});
 
-const WORKER = "PENTAD_DATA_WORKER=/given/deno run -A --no-check /given/worker.js";
-const MAIN = `import { runDataWorker } from "./mod/host/linux/data/data_worker.ts";
-Deno.exit(await runDataWorker(Deno.args));`;
-
-/** Returns a directory with the data worker. A host sees only this machine's root file system. */
-async function makeGiven(): Promise<string> {
-  const given = await Deno.makeTempDir();
-  await must("cp", "-r", `${import.meta.dirname}/../../../mod`, given);
-  await Deno.copyFile(Deno.execPath(), `${given}/deno`);
-  await Deno.writeTextFile(`${given}/worker.js`, MAIN);
-  return given;
-}
-
-/** Takes a step whose calls are all scripts. */
-async function take<Result extends object>(
-  host: SystemdHost,
-  step: Stepping<Result>,
-): Promise<Result> {
-  if (!(Symbol.iterator in step)) return step;
-  let next = step.next();
-  while (!next.done) {
-    const { script, args } = next.value?.args[0] as Script;
-    next = step.next(await host.run("env", WORKER, "sh", "-euc", script, "sh", ...args));
-  }
-  return next.value;
-}
-
-async function inspected(host: SystemdHost): Promise<Plan> {
+async function inspected(machine: InspectedHost): Promise<Plan> {
   const request = { service: "nginx", data: [DATA], config: [] };
-  const service = await take(host, UNIT_RECIPE.inspect(request, STANDBY));
-  assert.deepEqual(service.directories.map(({ path }) => path), ["/etc/nginx", DATA]);
+  const service = await machine.take(UNIT_RECIPE.inspect(request, STANDBY));
+  assert.deepEqual(service.directories.map(({ path }) => path), ["/etc/nginx", DATA, "/var/www"]);
   assert.ok(["nginx", "nginx-common"].every((name) => service.packages.includes(name)));
   const nodes = { source: "nodeA", standby: "nodeB" };
   return { ...nodes, recipe: "unit", request, service, address: null, hosts: {}, disk: null };
 }
 
 Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
-  const given = await makeGiven();
-  const host = await SystemdHost.make({ given });
-  try {
-    await host.must("sh", "-euc", PREPARE, "sh", DATA);
-    const found = await inspected(host);
-    assert.match(
-      UNIT_RECIPE.describe?.(found).join() ?? "",
-      /^a link leads to \/srv\/uploads,[^,]*$/,
-    );
-    const needs = await take(host, needsOf(found, ["user 4321", "user 33", "group 98765"]));
-    // From here on, the host plays a standby that differs.
-    await host.must(
-      "sh",
-      "-euc",
-      "usermod --uid 4322 shop; echo >> /etc/systemd/system/nginx.service.d/nice.conf",
-    );
-    const { facts, lacks } = await take(host, survey(found, "nodeB", needs));
-    assert.deepEqual(lacks.map(({ remedy }) => remedy), ["run usermod --uid 4321 shop"]);
-    const plan = { ...found, hosts: { nodeB: facts } };
-    const files = await take(host, UNIT_RECIPE.inspectHost?.(plan, STANDBY) ?? assert.fail());
-    assert.match(
-      files.map(({ what }) => what).join(),
-      /^\S+nice.conf differs from the one on nodeA$/,
-    );
+  await using machine = await InspectedHost.make();
+  const { host } = machine;
+  await host.must("sh", "-euc", PREPARE, "sh", DATA);
+  const found = await inspected(machine);
+  assert.match(
+    UNIT_RECIPE.describe?.(found).join() ?? "",
+    /^a link leads to \/srv\/uploads,[^,]*$/,
+  );
+  const needs = await machine.take(
+    findNeeds(found, ["user 4321", "user 33", "group 98765"], STANDBY.files),
+  );
+  const dropIn = "/etc/systemd/system/nginx.service.d/nice.conf";
+  const sums = readChecksums(await machine.take(addChecksums(found, needs, STANDBY.files)));
+  assert.equal(
+    `${sums[dropIn]}  ${dropIn}`,
+    await host.must("sha256sum", dropIn),
+    "as 0.2.0 compares it",
+  );
+  // From here on, the host plays a standby that differs.
+  await host.must(
+    "sh",
+    "-euc",
+    "usermod --uid 4322 shop; echo >> /etc/systemd/system/nginx.service.d/nice.conf",
+  );
+  const { facts, lacks } = await machine.take(survey(found, "nodeB", needs));
+  assert.deepEqual(lacks.map(({ what }) => what), [
+    "the user shop has the ID 4322 instead of 4321",
+    "/etc/systemd/system/nginx.service.d/nice.conf differs from the one on nodeA",
+  ]);
+  const plan = { ...found, hosts: { nodeB: facts } };
 
-    const task = leaveBoot(plan, "nodeB");
-    const state = () => host.must("systemctl", "show", "-p", "ActiveState,UnitFileState", "nginx");
-    await take(host, task.run(STANDBY));
-    assert.equal(await state(), "ActiveState=inactive\nUnitFileState=disabled");
-    await take(host, task.undo?.(STANDBY, { mayHaveServed: false }) ?? assert.fail());
-    assert.equal(await state(), "ActiveState=active\nUnitFileState=enabled");
+  const task = leaveBoot(plan, "nodeB");
+  const state = () => host.must("systemctl", "show", "-p", "ActiveState,UnitFileState", "nginx");
+  await machine.take(task.run(STANDBY));
+  assert.equal(await state(), "ActiveState=inactive\nUnitFileState=disabled");
+  await machine.take(task.undo?.(STANDBY, { mayHaveServed: false }) ?? assert.fail());
+  assert.equal(await state(), "ActiveState=active\nUnitFileState=enabled");
 
-    const words = splitWords(String(mountsOf(plan).at(-1)?.properties.params)) ?? [];
-    const agent = [
-      "env",
-      "OCF_ROOT=/usr/lib/ocf",
-      ...words.map((word) => `OCF_RESKEY_${word}`),
-      AGENT,
-    ];
-    await host.must("mkdir", "-p", `${rootOf(plan)}${DATA}/on the disk`);
-    const codes = [];
-    for (const action of ["monitor", "start", "monitor"]) {
-      codes.push((await host.run(...agent, action)).code);
-    }
-    assert.equal(await host.must("ls", DATA), "on the disk");
-    for (const action of ["stop", "monitor"]) codes.push((await host.run(...agent, action)).code);
-    assert.deepEqual(codes, [7, 0, 0, 0, 7]);
-  } finally {
-    await host.close();
-    await Deno.remove(given, { recursive: true });
+  const words = splitWords(String(mountsOf(plan).at(1)?.properties.params)) ?? [];
+  const agent = [
+    "env",
+    "OCF_ROOT=/usr/lib/ocf",
+    ...words.map((word) => `OCF_RESKEY_${word}`),
+    AGENT,
+  ];
+  await host.must("mkdir", "-p", `${rootOf(plan)}${DATA}/on the disk`);
+  const codes = [];
+  for (const action of ["monitor", "start", "monitor"]) {
+    codes.push((await host.run(...agent, action)).code);
   }
+  assert.equal(await host.must("ls", DATA), "on the disk");
+  for (const action of ["stop", "monitor"]) codes.push((await host.run(...agent, action)).code);
+  assert.deepEqual(codes, [7, 0, 0, 0, 7]);
 });
 
 const LINKED = `mkdir -p /opt/shop /srv/shop; cd /opt/shop; : > env
@@ -155,15 +134,15 @@ const OBSTACLES = [
 const SECOND = "a unit is stopped only if it would start again, and a linked one keeps its link";
 
 Deno.test({ name: SECOND, ignore: isSkipped(SECOND, missing) }, async () => {
-  const given = await makeGiven();
-  const host = await SystemdHost.make({ given });
+  await using machine = await InspectedHost.make();
+  const { host } = machine;
   const sh = (script: string) => host.must("sh", "-euc", script);
   const inspect = async (
     name: string,
     data = name === "shop" ? ["/srv/shop"] : [],
   ): Promise<Plan> => {
     const request = { service: name, data, config: [] };
-    const service = await take(host, UNIT_RECIPE.inspect(request, STANDBY));
+    const service = await machine.take(UNIT_RECIPE.inspect(request, STANDBY));
     const units = service.units.map((name) => ({ name, isEnabled: true, isActive: true }));
     const hosts = { a: { units, directories: [], volume: null } };
     return {
@@ -177,41 +156,36 @@ Deno.test({ name: SECOND, ignore: isSkipped(SECOND, missing) }, async () => {
       disk: null,
     };
   };
-  try {
-    await sh(LINKED);
-    for (const [service, spoil, why, mend] of OBSTACLES) {
-      await sh(`cd /opt/shop; ${spoil}`);
-      await assert.rejects(inspect(service), why);
-      await sh(`cd /opt/shop; ${mend}`);
-    }
-    await assert.rejects(inspect("shop", ["/opt/shop"]), /shop.service would move/);
-
-    const plan = await inspect("shop");
-    assert.deepEqual(plan.service.notes, []);
-    const task = leaveBoot(plan, "a");
-    const undo = () => take(host, task.undo?.(STANDBY, { mayHaveServed: false }) ?? assert.fail());
-    const state = () =>
-      sh("systemctl show --value -p WantedBy,ActiveState,UnitFileState shop | xargs");
-    const before = await state();
-    for (const _ of ["once", "again"]) await take(host, task.run(STANDBY));
-    assert.equal(await state(), "inactive linked");
-    await sh("touch /run/broken");
-    await assert.rejects(undo(), /the licence has expired/);
-    await sh("rm /run/broken");
-    await undo();
-    assert.equal(await state(), before);
-
-    const nginx = await inspect("nginx");
-    const wayBack = async () =>
-      (await take(host, UNIT_RECIPE.inspectWayBack(nginx))).lacks.map(({ what }) => what).join();
-    await sh(
-      "echo 'server { listen 192.0.2.1:81; }' > /etc/nginx/conf.d/a.conf; systemctl restart nginx",
-    );
-    assert.match(await wayBack(), /a.conf has the service listen on 192.0.2.1, which goes away/);
-    await sh("rm /etc/nginx/conf.d/a.conf");
-    assert.equal(await wayBack(), "");
-  } finally {
-    await host.close();
-    await Deno.remove(given, { recursive: true });
+  await sh(LINKED);
+  for (const [service, spoil, why, mend] of OBSTACLES) {
+    await sh(`cd /opt/shop; ${spoil}`);
+    await assert.rejects(inspect(service), why);
+    await sh(`cd /opt/shop; ${mend}`);
   }
+  await assert.rejects(inspect("shop", ["/opt/shop"]), /shop.service would move/);
+
+  const plan = await inspect("shop");
+  assert.deepEqual(plan.service.notes, []);
+  const task = leaveBoot(plan, "a");
+  const undo = () => machine.take(task.undo?.(STANDBY, { mayHaveServed: false }) ?? assert.fail());
+  const state = () =>
+    sh("systemctl show --value -p WantedBy,ActiveState,UnitFileState shop | xargs");
+  const before = await state();
+  for (const _ of ["once", "again"]) await machine.take(task.run(STANDBY));
+  assert.equal(await state(), "inactive linked");
+  await sh("touch /run/broken");
+  await assert.rejects(undo(), /the licence has expired/);
+  await sh("rm /run/broken");
+  await undo();
+  assert.equal(await state(), before);
+
+  const nginx = await inspect("nginx");
+  const wayBack = async () =>
+    (await machine.take(UNIT_RECIPE.inspectWayBack(nginx))).lacks.map(({ what }) => what).join();
+  await sh(
+    "echo 'server { listen 192.0.2.1:81; }' > /etc/nginx/conf.d/a.conf; systemctl restart nginx",
+  );
+  assert.match(await wayBack(), /a.conf has the service listen on 192.0.2.1, which goes away/);
+  await sh("rm /etc/nginx/conf.d/a.conf");
+  assert.equal(await wayBack(), "");
 });

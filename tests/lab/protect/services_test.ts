@@ -48,6 +48,7 @@ async function play(site: Site): Promise<void> {
     await site.untilProtected(site.nodes[0]);
     for (const { served, client } of all) await client.goOn(served.address);
   });
+  for (const each of all) await step(`${each.served.name} has more room`, () => grow(site, each));
   for (const each of all) await step(`${each.served.name} is plain`, () => unprotect(site, each));
   await site.nodes[1].until("nothing is left", ({ resources, disks = [] }) => {
     return resources.length + disks.length === 0;
@@ -79,6 +80,17 @@ async function takeOver(site: Site, all: readonly Served[]): Promise<void> {
     await client.goOn(served.address);
     await served.check?.(site, second);
   }
+}
+
+/** The command is given on the standby. */
+async function grow(site: Site, { served, client }: Served): Promise<void> {
+  const [first, second] = site.nodes;
+  const script = `df -BM --output=size /var/lib/pentad-services/${served.name} | tail -n 1`;
+  const measure = async () => parseInt((await site.run(second, script)).out);
+  const before = await measure();
+  await site.run(first, `pentad protect ${served.name} --size ${2 * before + 16}M --yes`);
+  assert.ok(await measure() >= 2 * before);
+  await client.goOn(served.address);
 }
 
 async function unprotect(site: Site, { served, client }: Served): Promise<void> {

@@ -79,6 +79,8 @@ export class Pair {
       },
       stamp: () => ({ ...this.node.stamp(), node: name }),
       lookAtHost: (script) => this.node.lookAtHost(onHost(name, script)),
+      askInspector: (question) =>
+        this.node.askInspector(Object.assign({ env: { HOSTNAME: name } }, question)),
       runOnHost: (job) =>
         stopping.aborted
           ? Promise.reject(new ProblemError("node.stopped", "the daemon is dead"))

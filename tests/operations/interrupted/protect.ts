@@ -51,6 +51,13 @@ export const PROTECT_ROWS: readonly Row[] = [
     prepare: (node) => withHosts(node).failing = "copying the last changes",
     refusal: "ha.task-failed",
   },
+  {
+    ...COMMON,
+    kind: "protect",
+    variant: "another directory",
+    request: ["POST", "/v1/protect", { service: "nginx", data: ["/srv/uploads"] }],
+    prepare: withProtected,
+  },
   { ...COMMON, kind: "unprotect", request: UNPROTECT, prepare: withProtected },
   {
     ...COMMON,

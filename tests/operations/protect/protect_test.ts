@@ -1,11 +1,12 @@
 /** What `protect` and `unprotect` refuse, plan and define, on hosts that are played. */
 import assert from "node:assert/strict";
+import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { openOperations, readOperation } from "../../../mod/operations/journal.ts";
 import { isOperationPath } from "../../../mod/base/tree_paths.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { Pair, setNode } from "../interrupted/pair.ts";
 import { withProtected } from "../interrupted/protect.ts";
-import { manage, REQUEST, withHosts, type World } from "./world.ts";
+import { type FakeHost, manage, REQUEST, withHosts, type World } from "./world.ts";
 
 interface Ended {
   readonly code: string | undefined;
@@ -46,6 +47,10 @@ function onStandby(script: string, output: string): (world: World) => unknown {
   return ({ hosts }) => Object.assign(hosts.nodeB?.outputs ?? {}, { [script]: output });
 }
 
+function changeStandby(change: Partial<FakeHost>): (world: World) => unknown {
+  return ({ hosts }) => Object.assign(hosts.nodeB ?? {}, change);
+}
+
 const WRITER = JSON.stringify({ path: "/var/www", name: "ftpd (process 7)", usage: "writes" });
 
 const REFUSALS: readonly Refusal[] = [
@@ -53,7 +58,7 @@ const REFUSALS: readonly Refusal[] = [
     "a missing package",
     UNREADY,
     /^nodeB: nginx is not installed; on nodeB, run apt-get install nginx$/,
-    onStandby("dpkg-query --show", ""),
+    changeStandby({ versions: {} }),
   ],
   [
     "a missing tool",
@@ -65,14 +70,14 @@ const REFUSALS: readonly Refusal[] = [
     "another version",
     UNREADY,
     /1\.26 instead of 1\.22\.1-9; .* install nginx=1\.22\.1-9/,
-    onStandby("dpkg-query --show", "nginx 1.26\n"),
+    changeStandby({ versions: { nginx: "1.26" } }),
   ],
-  ["a missing user", UNREADY, /run useradd --uid 33 www-data$/, onStandby("getent", "")],
+  ["a missing user", UNREADY, /run useradd --uid 33 www-data$/, changeStandby({ users: {} })],
   [
     "a user ID of another user",
     UNREADY,
     /usermod --uid NUMBER bob, then run usermod --uid 33 www-data$/,
-    onStandby("getent", "user www-data 34\nuser bob 33\n"),
+    changeStandby({ users: { "www-data": "34", bob: "33" } }),
   ],
   [
     "a nested mount on the standby",
@@ -180,7 +185,10 @@ Deno.test("protect does what it has planned, and the same request again changes 
   assert.equal(world.hosts.nodeB?.directories["/var/www.before-pentad"], "site of nodeB");
   const after = pictureOf(node, world);
   assert.match((await ended(pair, "/v1/protect", REQUEST)).notes.join(), /nothing changes/);
-  assert.equal((await ended(pair, "/v1/protect", { ...REQUEST, data: [] })).code, "ha.exists");
+  assert.equal(
+    (await ended(pair, "/v1/protect", { ...REQUEST, address: "192.0.2.11/24" })).code,
+    "ha.exists",
+  );
   assert.deepEqual(pictureOf(node, world), after);
   const { warnings } = await (await pair.nodeA.request("GET", "/v1/cluster-file")).json();
   assert.match(warnings.join(), /pentad protect/);
@@ -289,4 +297,111 @@ Deno.test("a service without a disk prefers its host until it has started or fai
     assert.match(first, /node-affinity: nginx-first-start\n[^]*nodes nodeA\n/);
     assert.doesNotMatch(node.text("ha/rules.cfg"), /node-affinity/);
   }
+});
+
+const MORE = { service: "nginx", data: ["/srv/uploads"] };
+
+Deno.test("protect again adds a directory before the address, and unprotect returns it", async () => {
+  using pair = new Pair();
+  const world = withProtected(pair.node);
+  const { result } = await ended(pair, "/v1/protect", { ...MORE, plan_only: true });
+  assert.equal((await ended(pair, "/v1/protect", { ...MORE, plan_id: result.plan_id })).why, "");
+  assert.match(
+    pair.node.text("ha/rules.cfg"),
+    /ocf:nginx-var-www,ocf:nginx-srv-uploads,ip:nginx,systemd:nginx/,
+  );
+  assert.match(pair.node.text("ha/rules.cfg"), /nodes nodeA,nodeB\n/);
+  assert.equal(world.disk?.["var/www"], "newer site");
+  pair.kill("nodeB");
+  assert.match((await ended(pair, "/v1/protect", MORE)).notes.join(), /nothing changes/);
+  await ended(pair, "/v1/unprotect", { service: "nginx" });
+  assert.deepEqual([world.hosts.nodeA?.directories["/srv/uploads"], world.wrongs], [
+    "uploads of nodeA",
+    [],
+  ]);
+});
+
+Deno.test("a change after which the service does not start is taken back", async () => {
+  using pair = new Pair();
+  const world = withProtected(pair.node);
+  const picture = () =>
+    structuredClone([world.hosts, pair.node.document.resources, pair.node.text("ha/rules.cfg")]);
+  const before = picture();
+  world.failing = "ocf:nginx-srv-uploads";
+  assert.match((await ended(pair, "/v1/protect", MORE)).why, /srv-uploads does not start/);
+  assert.deepEqual(picture(), before);
+  assert.doesNotMatch(pair.node.text("ha/protected.json"), /uploads/);
+  Object.assign(world.hosts.nodeA?.directories ?? {}, {
+    "/var/lib/pentad-services/nginx/srv/uploads": "newer",
+  });
+  assert.match((await ended(pair, "/v1/protect", MORE)).why, /is left from an earlier change/);
+});
+
+Deno.test("a change is refused if it would cover a directory, fill the disk or meet an old node", async () => {
+  using pair = new Pair();
+  const { directories, outputs } = withProtected(pair.node).hosts.nodeA ?? assert.fail();
+  outputs["df -B1"] = "Used\n799000000 1000000000 200 65536\n";
+  assert.match((await ended(pair, "/v1/protect", MORE)).why, /would fill its disk; .* --size 2G/);
+  delete outputs["df -B1"];
+  Object.assign(directories, { "/srv": "" });
+  await ended(pair, "/v1/protect", MORE);
+  const outer = { service: "nginx", data: ["/srv"] };
+  assert.match((await ended(pair, "/v1/protect", outer)).why, /"\/srv\/uploads" moves already/);
+  setNode(pair.node, "nodeB", { version: "0.2.0+7b807da8" });
+  assert.match((await ended(pair, "/v1/protect", outer)).why, /nodeB runs an older version/);
+});
+
+Deno.test("a waiver excuses a lack in the plan, is recorded, and can be revoked", async () => {
+  using pair = new Pair();
+  changeStandby({ users: {} })(withHosts(pair.node));
+  const waived = () => JSON.parse(pair.node.text("ha/requirements/group-nginx")).waived;
+  await ended(pair, "/v1/protect", { ...REQUEST, waive: ["user:*"] });
+  assert.deepEqual(waived(), ["user:*"]);
+  const change = { service: "nginx", waive: ["/srv/old"], revoke: ["user:*"] };
+  await ended(pair, "/v1/protect", { ...change, plan_only: true });
+  assert.deepEqual(waived(), ["user:*"]);
+  await ended(pair, "/v1/protect", change);
+  assert.deepEqual(waived(), ["/srv/old"]);
+});
+
+Deno.test("after ha remove, protect refers to unprotect, which returns the data", async () => {
+  using pair = new Pair();
+  const world = withProtected(pair.node);
+  const host = world.hosts.nodeA ?? assert.fail();
+  await ended(pair, "/v1/ha/groups/nginx/remove", {});
+  assert.deepEqual(pair.node.document.resources, []);
+  assert.match((await ended(pair, "/v1/protect", REQUEST)).why, /pentad unprotect nginx$/);
+  world.failing = "copying the files";
+  assert.equal((await ended(pair, "/v1/unprotect", { service: "nginx" })).code, "ha.task-failed");
+  world.failing = null;
+  for (const each of Object.values(world.hosts)) {
+    each.isActive = true;
+    assert.match(
+      (await ended(pair, "/v1/unprotect", { service: "nginx" })).why,
+      /runs with other data/,
+    );
+    each.isActive = false;
+  }
+  assert.equal((await ended(pair, "/v1/unprotect", { service: "nginx" })).why, "");
+  assert.deepEqual([host.isActive, host.directories["/var/www"], world.wrongs], [
+    true,
+    "newer site",
+    [],
+  ]);
+});
+
+Deno.test("what the inspection has found is taken in by protect alone, but not by a waiver", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  withProtected(node);
+  node.put(
+    "ha/requirements/group-nginx",
+    JSON.stringify({ footprint: { candidates: ["/srv/uploads"] } }),
+  );
+  node.askInspector = () => Promise.reject(new ProblemError("ha.task-failed", "it was asked"));
+  assert.equal(
+    (await ended(pair, "/v1/protect", { service: "nginx", waive: ["/srv/old"] })).why,
+    "",
+  );
+  assert.match((await ended(pair, "/v1/protect", { service: "nginx" })).why, /it was asked/);
 });

@@ -4,6 +4,13 @@
  * scripts, and `tests/lab/protect` the real everything.
  */
 import { diskPath } from "../../../mod/base/cluster/replicated_disk.ts";
+import {
+  describeNeeds,
+  type HostView,
+  listShortfalls,
+  needPackage,
+} from "../../../mod/base/requirements/compare.ts";
+import type { InspectorQuestions } from "../../../mod/base/requirements/inspector_calls.ts";
 import { parseSections, propertiesOf, RESOURCES_FILE } from "../../../mod/ha/mod.ts";
 import { idOf } from "../../../mod/operations/files/resource_edits.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
@@ -11,6 +18,7 @@ import * as SCRIPTS from "../../../mod/operations/protect/group/scripts.ts";
 import type { Job, Script } from "../../../mod/operations/protect/host_calls.ts";
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
+import { BARE_HOST } from "../../base/requirements/bare_host.ts";
 import { diskOn, putDisk } from "../disks/world.ts";
 
 export const REQUEST = { service: "nginx", data: ["/var/www"], address: "192.0.2.10/24" } as const;
@@ -23,6 +31,10 @@ export interface FakeHost {
   directories: Record<string, string>;
   /** Replaces the output of each script that contains the key. */
   outputs: Record<string, string>;
+  /** By package. */
+  versions: Record<string, string>;
+  /** The ID of each user. */
+  users: Record<string, string>;
 }
 
 export interface World {
@@ -62,22 +74,32 @@ export function withHosts(node: FakeNode): World {
     isEnabled: true,
     isActive: true,
     hasVolume: false,
-    directories: { "/etc/nginx": `settings of ${name}`, "/var/www": `site of ${name}` },
+    directories: {
+      "/etc/nginx": `settings of ${name}`,
+      "/var/www": `site of ${name}`,
+      "/srv/uploads": `uploads of ${name}`,
+    },
     outputs: {},
+    versions: { nginx: "1.22.1-9" },
+    users: { "www-data": "33" },
   });
   const hosts = { nodeA: host("nodeA"), nodeB: host("nodeB") };
   const world: World = { hosts, disk: null, failing: null, wrongs: [] };
   WORLDS.set(node, world);
-  const hostOf = ({ env }: Script) =>
+  const hostOf = ({ env }: Pick<Script, "env">) =>
     (env?.HOSTNAME ?? node.stamp().node) === "nodeB" ? hosts.nodeB : hosts.nodeA;
   node.lookAtHost = (script) =>
     Promise.resolve({ code: 0, out: answer(hostOf(script), script), err: "" });
+  node.askInspector = (question) =>
+    Promise.resolve(
+      Reflect.apply(playInspector(hostOf(Object(question)))[question.name], null, question.args),
+    );
   node.runOnHost = (job) => {
     const isFailing = world.failing !== null && job.name === `nginx: ${world.failing}`;
     const code = isFailing ? 1 : run(node, hostOf(job), job);
     return Promise.resolve({ code, err: code === 0 ? "" : "No space left on device" });
   };
-  const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.2.0" }));
+  const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.3.0" }));
   node.document = { ...node.document, nodes, resources: [] };
   return world;
 }
@@ -92,6 +114,27 @@ export function withHostsInTurn(node: FakeNode): void {
     const owner = open && { name: open.node, id: 0, boot: open.boot };
     node.document = { ...node.document, node: owner ?? node.document.node };
     return outcome;
+  };
+}
+
+/** It finds no more than the package. The comparison is the real one. */
+function playInspector({ versions, users }: FakeHost): InspectorQuestions {
+  const view: HostView = {
+    ...BARE_HOST,
+    findVersion: (name) => versions[name] ?? null,
+    findAccount(type, wanted) {
+      const [name, id = ""] = Object.entries(users).find((each) => each.includes(wanted)) ?? [];
+      return type === "user" && name ? { kind: "account", type, name, id, groups: "" } : null;
+    },
+  };
+  return {
+    survey({ needs, units }, observed) {
+      const requirements = describeNeeds([...needs, needPackage("nginx")], view);
+      return { requirements, observed, candidates: [], isolable: units, disk: null };
+    },
+    check: (requirements, source) => listShortfalls(requirements, view, source),
+    listCompanions: () => [],
+    findStrayFile: () => null,
   };
 }
 
@@ -110,9 +153,7 @@ function answer(host: FakeHost, { script, args }: Script): string {
     return content === undefined ? "" : `exists\n${content === "" ? "empty\n" : ""}`;
   }
   if (script.includes('[ ! -d "$')) return lines((path) => path in host.directories ? path : "");
-  if (script.includes("dpkg-query --search")) return lines((path) => `nginx: ${path}`);
-  if (script.includes("dpkg-query --show")) return "nginx 1.22.1-9\n";
-  if (script.includes("getent")) return "user www-data 33\n";
+  if (script.startsWith("df ")) return "Used\n5000000 1000000000 200 65536\n";
   return script.includes("bytes +=") ? "4096000 100\nuser 33\n" : "";
 }
 
@@ -132,12 +173,16 @@ function run(node: FakeNode, host: FakeHost, { script, args }: Job): number {
     if (Object.keys(world.disk ?? {}).length > 0) world.wrongs.push("files were formatted");
     world.disk = {};
   } else if (script === SCRIPTS.SET_ASIDE) {
-    if (host.isActive) world.wrongs.push("a running service lost its directory");
+    if (host.isActive || (host === world.hosts.nodeA && runs(node, "systemd:nginx"))) {
+      world.wrongs.push("a running service lost its directory");
+    }
     for (const [path, original] of pairs(args)) {
       if (!(original in directories)) move(path, original);
     }
   } else if (script === SCRIPTS.PUT_BACK) {
     for (const [path, original] of pairs(args)) if (original in directories) move(original, path);
+  } else if (script === SCRIPTS.DROP_COPIES) {
+    for (const place of args) delete world.disk?.[place];
   } else if (script === SCRIPTS.DROP_STAGED) {
     for (const path of args) delete directories[`${path}.from-pentad`];
   } else if (script === SCRIPTS.USE_STAGED) {
@@ -147,7 +192,9 @@ function run(node: FakeNode, host: FakeHost, { script, args }: Job): number {
   } else if (script === SCRIPTS.DELETE_VOLUME) {
     host.hasVolume = false;
     if (Object.values(world.hosts).every(({ hasVolume }) => !hasVolume)) world.disk = null;
-  } else if (script.includes("systemctl")) switchUnit(node, host, { script, args });
+  } else if (script.includes("systemctl") && args.length > 0) {
+    switchUnit(node, host, { script, args });
+  }
   return 0;
 }
 
@@ -200,4 +247,8 @@ export function manage(node: FakeNode): void {
     world.wrongs.push("systemd can start the unit next to its resource");
   }
   if (world.disk?.["var/www"]?.includes("torn") !== false) world.wrongs.push("the data is torn");
+  const uploads = runs(node, "ocf:nginx-srv-uploads")
+    ? world.disk?.["srv/uploads"]
+    : world.hosts.nodeA?.directories["/srv/uploads"];
+  if (uploads !== "uploads of nodeA") world.wrongs.push("it runs without its uploads");
 }

@@ -16,7 +16,7 @@ import { ProblemError } from "../../../base/problem/problem.ts";
 import { folderOf } from "../../../host/linux/fs/files.ts";
 import { exchangeFault } from "../../../host/linux/fs/private_directory.ts";
 import { treeGroup } from "../../../host/linux/fuse/group.ts";
-import { readLines } from "../../client/lines.ts";
+import { readLines } from "../../../base/text/lines.ts";
 
 /** Default name of the marker file. */
 export const MARKER = ".pentad-export-incomplete";

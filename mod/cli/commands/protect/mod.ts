@@ -34,19 +34,24 @@ interface Consent {
 export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
   const protect = new Command("protect")
     .description("let another node take over a service that runs on this host, with its data")
-    .argument("<service>", "such as a systemd unit")
-    .option("--data <directory>", "a directory with its data; may be repeated", addPath)
+    .argument("<service>", "such as a systemd unit; a protected one takes in what is new")
+    .argument("[units...]", "further units, which move with it")
+    .option("--data <directory>", "a directory with more of its data; may be repeated", addPath)
     .option("--config <directory>", "one with more of its configuration; may be repeated", addPath)
     .option("--address <ip/prefix>", "an unused address that moves with the service")
     .option("--name <name>", "of the group and the disk; default: that of the service")
     .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
     .option("--place <place>", "the volume group or directory in which each host creates that disk")
     .option("--standby <node>", "the node that takes over, if there are more than two")
+    .option("--disk", "keep even a database on a replicated disk")
+    .option("--waive <key>", "accept a finding, or leave a path behind; may be repeated", addKey)
+    .option("--revoke <key>", "end such a waiver; may be repeated", addKey)
     .option("--prove", "then move the service there and back")
     .option("--yes", YES_HELP)
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (service, { prove: mustProve, yes, dryRun, ...options }) => {
-      const call = callOf("/v1/protect", { service: serviceOf(cli, service), ...options });
+    .action(async (service, units, { prove: mustProve, yes, dryRun, ...options }) => {
+      const more = units.length > 0 && { with: units };
+      const call = callOf("/v1/protect", { service: serviceOf(cli, service), ...more, ...options });
       const planning = { ...call, input: { ...call.input, plan_only: true } };
       const ended = await agreeAndRun(cli, { call, planning }, { yes, dryRun });
       if (dryRun || ended.result === null) return printJson(cli, ended);
@@ -77,6 +82,10 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
 function addPath(path: string, earlier: readonly string[] = []): string[] {
   if (path === "") throw new ProblemError("cli.usage", "the name of a directory is empty");
   return [...earlier, resolve(path)];
+}
+
+function addKey(key: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, key.startsWith("/") ? resolve(key) : key];
 }
 
 /** The daemon has another working directory, so a file needs its absolute path. */

@@ -38,6 +38,7 @@ import {
 export const SYSTEMD_TIMEOUTS = { start: 100_000, stop: 100_000, monitor: 20_000 } as const;
 
 const LOOK_MS: Millis = 20_000;
+const QUOTE_MS: Millis = 3000;
 
 export class SystemdDriver implements KindDriver<SystemdAction> {
   readonly #processes: ProcessPort;
@@ -65,10 +66,21 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
           if (refused !== null) return done(once(refused));
           const command = SYSTEMCTL.start(unit);
           this.#run({ spec, command, timeoutMs, role: "start" }, (result) => {
-            done(failureOf("start", result) === null ? null : once(wordsOf("start", result)));
+            if (failureOf("start", result) === null) done(null);
+            else this.#explainStart(spec, result, done);
           });
         });
       });
+    });
+  }
+
+  /** systemctl only refers to the journal, which may be on another host by the time somebody looks. */
+  #explainStart(spec: StartSpec<SystemdAction>, failed: OperationResult, done: Done): void {
+    if (!failed.output.includes("journalctl")) return done(once(wordsOf("start", failed)));
+    const command = SYSTEMCTL.quote(spec.action.unit);
+    this.#run({ spec, command, timeoutMs: QUOTE_MS, role: "look" }, ({ status, output }) => {
+      const said = status === 0 ? output.trim().replaceAll("\n", "; ") : "";
+      done(once(wordsOf("start", said === "" ? failed : { ...failed, output: said })));
     });
   }
 

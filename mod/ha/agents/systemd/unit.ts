@@ -27,6 +27,8 @@ export const SYSTEMCTL = {
    * Kills a unit. A stop is queued first, so that systemd does not restart a unit with `Restart=`.
    */
   end: (unit: string) => ["/bin/sh", "-c", END, "sh", unit],
+  /** Prints the last lines that the unit's programs have logged since its latest start. */
+  quote: (unit: string) => ["/bin/sh", "-c", QUOTE, "sh", unit],
 };
 
 /**
@@ -42,6 +44,9 @@ const JOB_MODE = 'mode=; [ "$(systemctl is-system-running 2>&1)" != stopping ] |
   "mode=--job-mode=ignore-dependencies; ";
 
 const STOP = `${JOB_MODE}exec systemctl --no-ask-password stop $mode -- "$1"`;
+
+const QUOTE = 'id=$(systemctl show --value --property=InvocationID -- "$1"); exec 2> /dev/null; ' +
+  'journalctl --sync; exec journalctl -q -o cat -n 2 "_SYSTEMD_INVOCATION_ID=$id"';
 
 const END = 'systemctl stop --no-block -- "$1"; systemctl kill --signal=SIGKILL -- "$1"; ' +
   `${JOB_MODE}systemctl stop $mode -- "$1" || [ $? = ${NOT_LOADED} ] || exit; ` +

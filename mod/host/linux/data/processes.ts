@@ -93,6 +93,10 @@ export function findVisitors(table: ProcessTable): ReadonlySet<HostProcess> {
   return new Set([
     ...[...pipeline].flatMap((each) => traceLineage(table, each)),
     ...all.filter((each) => isInteractiveShell(each) || LINGERING.test(each.name)),
+    // It has a directory open only while it lists it.
+    ...all.filter(({ args, groups }) =>
+      args.at(-1) === "inspector" && groups.some((each) => each.startsWith("pentad"))
+    ),
   ]);
 }
 

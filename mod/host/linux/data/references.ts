@@ -41,12 +41,15 @@ export function listOpenFiles(process: HostProcess, isVisitor: boolean): readonl
 export function readAccessMode(reference: Reference): Reference {
   const { process, descriptor, usage } = reference;
   if (descriptor === undefined || usage !== "reads") return reference;
-  const info = readProcessFile(process.pid, `fdinfo/${descriptor}`);
-  const flags = parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? "0", 8);
-  return (flags & O_ACCMODE) === 0 ? reference : { ...reference, usage: "writes" };
+  return isOpenForWriting(process.pid, descriptor) ? { ...reference, usage: "writes" } : reference;
 }
 
-function listDescriptors(pid: number): readonly string[] {
+export function isOpenForWriting(pid: number, descriptor: string): boolean {
+  const info = readProcessFile(pid, `fdinfo/${descriptor}`);
+  return (parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? "0", 8) & O_ACCMODE) !== 0;
+}
+
+export function listDescriptors(pid: number): readonly string[] {
   const names: string[] = [];
   try {
     for (const { name } of Deno.readDirSync(`/proc/${pid}/fd`)) names.push(name);

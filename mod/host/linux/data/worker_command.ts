@@ -8,8 +8,11 @@ export function useSelfCommand(command: readonly string[]): void {
   selfCommand = command;
 }
 
-export function workerEnvironment(): Readonly<Record<string, string>> {
+export function findSelfCommand(): readonly string[] {
   const main = `${import.meta.dirname}/../../../../main.ts`;
-  selfCommand ??= [Deno.execPath(), "run", "-A", "--quiet", "--no-check", main];
-  return workerVariables(selfCommand);
+  return selfCommand ??= [Deno.execPath(), "run", "-A", "--quiet", "--no-check", main];
+}
+
+export function workerEnvironment(): Readonly<Record<string, string>> {
+  return workerVariables(findSelfCommand());
 }

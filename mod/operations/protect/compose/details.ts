@@ -2,7 +2,7 @@
 import { firstOf } from "../../../base/text/first_of.ts";
 import type { Asking } from "../../calls.ts";
 import { cannotProtect } from "../recipe.ts";
-import type { Checksums } from "../units/unit_facts.ts";
+import type { Checksums } from "../plan.ts";
 import type { Facts } from "./facts.ts";
 import type { Location } from "./location.ts";
 import { type Layout, planProject, type ProjectPlan, type Wishes } from "./plan.ts";
@@ -18,7 +18,6 @@ export interface Details {
   readonly chosen: readonly string[];
   /** The name of the directory, beside the engine's volumes, in which the originals are kept. */
   readonly originals: string;
-  /** Files outside the project's directories that must be the same on both hosts. */
   readonly files: Checksums;
   /** The file system of each path that is on a file server. */
   readonly remote: Readonly<Record<string, string>>;

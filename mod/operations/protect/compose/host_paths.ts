@@ -1,5 +1,5 @@
 /** Tells a container's data from the host's own files, among the paths that it mounts. Pure. @module */
-import { isWithin } from "../directories.ts";
+import { isWithin } from "../../../base/requirements/places.ts";
 import type { PathFact } from "./facts.ts";
 
 /**

@@ -1,9 +1,9 @@
 /** Accounts for everything that the containers of a compose project mount. Pure. @module */
+import { isWithin } from "../../../base/requirements/places.ts";
 import { encodeText } from "../../../base/codec/bytes.ts";
 import { crc32 } from "../../../base/codec/checksum.ts";
 import { type Fields, fieldsOf, listOf, textOf } from "../../../ha/agents/container/mounts.ts";
 import type { Facts, PathFact } from "./facts.ts";
-import { isWithin } from "../directories.ts";
 import { type PathPlace, placeOfPath } from "./host_paths.ts";
 import type { ComposeService, Project, ServiceMount } from "./project.ts";
 

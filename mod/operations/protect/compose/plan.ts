@@ -1,10 +1,10 @@
 /** Plans how a compose project runs from a replicated disk. Pure. @module */
+import { isWithin } from "../../../base/requirements/places.ts";
 import { pinnedName, repositoryOf } from "../../../ha/agents/container/container.ts";
 import { digestsIn, isLocal } from "../../../ha/agents/container/images.ts";
 import { fieldsOf, listOf, textOf } from "../../../ha/agents/container/mounts.ts";
 import { TAG_PREFIX } from "../../../ha/agents/container/store.ts";
 import type { Facts, ImageFact } from "./facts.ts";
-import { isWithin } from "../directories.ts";
 import { isVolatile, placeOfFolder } from "./host_paths.ts";
 import {
   type Accounted,

@@ -1,20 +1,20 @@
 /** The recipe for a compose project. Pure. @module */
+import { isWithin } from "../../../base/requirements/places.ts";
 import { counted } from "../../../base/text/counted.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
-import { isWithin, measureTree, mustBeMountable } from "../directories.ts";
+import { measureTree, mustBeMountable } from "../directories.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
 import type { Lack } from "../host_calls.ts";
-import type { Plan, ProtectRequest, Service } from "../plan.ts";
+import { listFiles, type Plan, type ProtectRequest, type Service } from "../plan.ts";
 import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { lookForLines } from "../task.ts";
-import { checksumsOf, differingFiles } from "../units/unit_facts.ts";
 import { type Details, detailsOf, type Survey, surveyProject } from "./details.ts";
 import { isMachineFile } from "./host_paths.ts";
 import { locate, type Location, lookAtPaths, projectWords } from "./location.ts";
@@ -86,6 +86,7 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
     units: [],
     packages: [],
     users: [],
+    files: filesOutside(location, survey),
     directories: layout.directories.map((path) => ({ path, role: "data", hasForeignOwners: true })),
     extraBytes: sum([...sizes.map(({ bytes }) => bytes), ...imageBytes]),
     extraFiles: sum(sizes.map(({ files }) => files)),
@@ -94,7 +95,7 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
       ...detailsOf(survey),
       location,
       originals: `${location.name}-${Math.floor(now / 1000)}`,
-      files: yield* checksumsOf(filesOutside(location, survey)),
+      files: {},
       remote: Object.fromEntries(
         remote.map((path) => [path, factOf(path, survey.facts).fileSystem]),
       ),
@@ -119,13 +120,13 @@ function filesOutside({ files, envFiles }: Location, { facts, plan }: Survey): r
 function* inspectHost(plan: Plan<Details>, { status }: Cluster): Asking<readonly Lack[]> {
   const { source, service: { details } } = plan;
   if (status.node?.name === source) return [];
-  const { location, layout, files, remote } = details;
+  const { location, layout, remote } = details;
+  const files = listFiles(plan.service);
   const external = layout.external.flatMap(({ type, name }) => [type, name]);
   const found = yield* lookForLines(LACKS, ...projectWords(location), ...external);
-  const paths = yield* lookAtPaths(layout.hostFiles.filter((path) => !Object.hasOwn(files, path)));
+  const paths = yield* lookAtPaths(layout.hostFiles.filter((path) => !files.includes(path)));
   return [
     ...found.flatMap((line) => lackIn(line, plan) ?? []),
-    ...yield* differingFiles(files, source),
     ...[...paths].flatMap(([path, { type, fileSystem }]) => {
       const wanted = remote[path] ?? fileSystem;
       if (type !== "missing" && wanted === fileSystem) return [];

@@ -1,4 +1,5 @@
 /** `ha update`: applies the files of a protected compose project, with its newest images. Pure. @module */
+import { isWithin } from "../../../base/requirements/places.ts";
 import * as z from "zod";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { isLocal } from "../../../ha/agents/container/images.ts";
@@ -15,7 +16,6 @@ import {
   type Wait,
   waitOrFail,
 } from "../../operation.ts";
-import { isWithin } from "../directories.ts";
 import { isDefined, isWanted, mountsOf, stopAll, untilStarted } from "../group/members.ts";
 import type { Plan } from "../plan.ts";
 import { PROTECT_LOCK } from "../protect.ts";

@@ -48,7 +48,8 @@ function* inspect(
   const { data, config, size, place } = request;
   if (data.length > 0 || config.length > 0 || size !== undefined || place !== undefined) {
     throw cannotProtect(
-      "a database replicates itself, so leave out --data, --config, --size and --place",
+      "a database replicates itself, so leave out --data, --config, --size and --place; " +
+        "or add --disk, to keep it on a replicated disk instead",
     );
   }
   const service = unitName(request.service);

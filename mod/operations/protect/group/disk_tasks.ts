@@ -74,6 +74,26 @@ export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
   ];
 }
 
+/** Mounts the disk of a service whose resources have been removed by hand. */
+export function remountDisk(plan: Plan): readonly Task[] {
+  const define = (cluster: Cluster) => {
+    if (!hasOwnDisk(plan, cluster)) {
+      // The removal of a resource leaves its rule.
+      dropParts(cluster, plan.service.name);
+      defineStorage(plan, deviceOf(diskIn(cluster.files, plan.service.name)), cluster);
+    }
+    confineDisk(plan, [plan.source], cluster);
+    return DONE;
+  };
+  return [
+    { name: "defining the disk again", check: define, run: define },
+    ...storageOf(plan).map((id): Task => ({
+      name: `starting ${id}`,
+      run: (cluster) => startOnSource(plan, id, cluster),
+    })),
+  ];
+}
+
 /** Its undo deletes a node's volume, unless the service may have written to it. */
 function volumeTask(plan: Plan, node: string): Task {
   const { name } = plan.service;

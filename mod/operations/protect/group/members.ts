@@ -1,11 +1,11 @@
 /** The resources of a protected service, and how a task waits for them. Pure. @module */
+import { MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { groupId, groupsIn, readRules, RULES_FILE } from "../../../ha/mod.ts";
 import { recordIn, resourceIn, setResource } from "../../files/definitions.ts";
 import type { PropertyChange } from "../../files/resource_edits.ts";
 import { type Cluster, type Ground, waitOrFail } from "../../operation.ts";
-import { MOUNTS_FOLDER } from "../directories.ts";
 import { type Directory, type Plan } from "../plan.ts";
 import { DONE, type TaskStep } from "../task.ts";
 
@@ -67,7 +67,7 @@ export function fileSystem(parameters: Readonly<Record<string, string>>): Proper
 }
 
 /** The members of a group, or the resource itself; empty if neither is defined. */
-export function partsOfService(cluster: Ground, id: string): readonly string[] {
+export function partsOfService(cluster: Pick<Ground, "files">, id: string): readonly string[] {
   if (resourceIn(cluster, id) !== null) return [id];
   const { rules } = readRules(cluster.files.text(RULES_FILE), recordIn(cluster, RULES_FILE));
   return groupsIn(rules).find(({ name }) => groupId(name) === id)?.members ?? [];

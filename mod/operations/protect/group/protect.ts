@@ -1,6 +1,6 @@
 /** The tasks that turn a service into a group of resources, with its directories on a disk. Pure. @module */
 import { groupId } from "../../../ha/mod.ts";
-import type { Asking } from "../../calls.ts";
+import { ask, type Asking } from "../../calls.ts";
 import {
   defineResource,
   dropOwnRule,
@@ -9,9 +9,10 @@ import {
   editRule,
 } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
-import { originalOf, type Plan } from "../plan.ts";
+import { planWatch } from "../outline.ts";
+import { applyChange, originalOf, type Plan } from "../plan.ts";
 import { endWithPreflight, type Preflight } from "../preflight.ts";
-import { isRecorded, removeRecord, writeRecord } from "../record.ts";
+import { isRecorded, removeRecord, restartInspection, writeRecord } from "../record.ts";
 import { hostTask, type Task } from "../task.ts";
 import { awaitStandby, confineDisk, makeDisk } from "./disk_tasks.ts";
 import {
@@ -58,7 +59,7 @@ export function protectAsGroup(plan: Plan, recipe: GroupRecipe): Task[] {
   ];
 }
 
-function copyTask(plan: Plan, name: string, when: "live" | "last"): Task {
+export function copyTask(plan: Plan, name: string, when: "live" | "last"): Task {
   const pairs = plan.service.directories.flatMap((directory) => {
     const { path, role } = directory;
     return [when === "last" && role === "data" ? originalOf(path) : path, placeOf(directory)];
@@ -67,7 +68,7 @@ function copyTask(plan: Plan, name: string, when: "live" | "last"): Task {
   return hostTask(plan, { name, node: plan.source, run });
 }
 
-function setAside(plan: Plan, node: string): Task[] {
+export function setAside(plan: Plan, node: string): Task[] {
   const args = plan.service.directories
     .filter(({ path, role }) => role === "data" && plan.hosts[node]?.directories.includes(path))
     .flatMap(({ path }) => [path, originalOf(path)]);
@@ -84,14 +85,14 @@ function startTask(plan: Plan, members: readonly Member[]): Task {
     name: "starting the resources",
     isPointOfNoReturn: true,
     check: (cluster) => defineMembers(plan, members, cluster),
-    run(cluster) {
+    *run(cluster) {
       if (isRecorded(cluster.files, plan)) {
         const step = untilStarted(cluster, ids);
         if (!("wait" in step)) dropFirstStartRule(plan, ids, cluster);
         return step;
       }
       defineMembers(plan, members, cluster);
-      writeRecord(cluster.files, plan);
+      yield* recordService(plan, cluster);
       return { wait: "starting" };
     },
     undo(cluster) {
@@ -103,6 +104,12 @@ function startTask(plan: Plan, members: readonly Member[]): Task {
       return { wait: "removing" };
     },
   };
+}
+
+export function* recordService(plan: Plan, { files }: Cluster): Asking<void> {
+  yield* ask("expectService", planWatch(applyChange(plan), files, plan.request.waive ?? []));
+  writeRecord(files, plan);
+  restartInspection(files, plan);
 }
 
 function defineMembers(plan: Plan, members: readonly Member[], cluster: Cluster): void {

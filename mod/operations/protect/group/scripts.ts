@@ -77,6 +77,10 @@ export const FORMAT = `if [ ! -b "$1" ] || ! (: 1<> "$1") 2> /dev/null; then
 fi
 mkfs.ext4 -q -F -b 4096 -m 0 -N "$2" -E nodiscard "$1"`;
 
+/** Takes the root of the disk, and its device. */
+export const RESIZE = `${ENTER_DISK}
+resize2fs -- "$1" > /dev/null`;
+
 /** Takes `live` or `last`, the root of the disk, and pairs of a directory and its place there. */
 export const COPY_TO_DISK = `${COPY}
 when=$1; shift
@@ -92,6 +96,10 @@ while [ $# -gt 0 ]; do
   copy "$1" "./$2" "./.copied/$number"
   shift 2
 done`;
+
+/** Takes the root of the disk, and places on it. They are only waste, so it does not wait for the disk. */
+export const DROP_COPIES = `(${ENTER_DISK}
+rm -rf --one-file-system -- "$@") || :`;
 
 /** Takes pairs of a directory and the name for its original. */
 export const SET_ASIDE = `${DATA_WORKER}

@@ -6,8 +6,9 @@ import { resourceIn, setResource } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { type Plan } from "../plan.ts";
 import { mustPass, type Preflight } from "../preflight.ts";
+import { unitsOf } from "../survey.ts";
 import { DONE, hostTask, type Task } from "../task.ts";
-import { confineDisk, removeDisk } from "./disk_tasks.ts";
+import { confineDisk, remountDisk, removeDisk } from "./disk_tasks.ts";
 import {
   isWanted,
   type Member,
@@ -51,18 +52,36 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
   const last = hostTask(plan, { name: "copying the last changes", node, run: copy("last") });
   const use = { script: USE_STAGED, args: paths };
   return [
+    ...plan.isOrphaned ? [...expectUnitsDown(plan, "looking"), ...remountDisk(plan)] : [],
     hostTask(plan, { name: "copying the files", node, run: copy("live"), undo }),
     ...prepare,
     hostTask(plan, { name: "copying what has changed", node, run: copy("live") }),
     stop,
     ...stopped,
     last,
+    ...plan.isOrphaned ? expectUnitsDown(plan, "looking again") : [],
     remove,
     goneTask(ids),
     hostTask(plan, { name: "putting the files in place", node, run: use }),
     ...start,
     { name: "removing the disk", run: (cluster) => removeDisk(plan, cluster, true) },
   ];
+}
+
+/** Without its resources, nothing has kept the administrator from starting the service by hand. */
+function expectUnitsDown({ source, standby, service }: Plan, doing: string): Task[] {
+  return [...new Set([standby, source])].map((node) => ({
+    name: `${doing} for the service on ${node}`,
+    runsOn: node,
+    *run() {
+      const unit = (yield* unitsOf(service.units)).find((each) => each.isActive || each.isEnabled);
+      if (unit === undefined) return DONE;
+      const why =
+        `on ${node}, ${unit.name} runs with other data than its disk has; to use that of ` +
+        `the disk, first run systemctl disable --now ${unit.name} there`;
+      throw new ProblemError("ha.cannot-unprotect", why);
+    },
+  }));
 }
 
 function stopTask(plan: Plan, ids: readonly string[], preflight: () => Asking<Preflight>): Task {
@@ -102,7 +121,7 @@ function mustBeAsMade(plan: Plan, ids: readonly string[], cluster: Cluster): voi
   const down = storage.find((id) =>
     !cluster.status.resources.some((each) => each.id === id && each.state === "started")
   );
-  if (down === undefined) return;
+  if (down === undefined || plan.isOrphaned) return;
   throw refusal(`${down} is not running, so its files cannot be read; run pentad ha start ${down}`);
 }
 

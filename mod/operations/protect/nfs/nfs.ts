@@ -1,14 +1,16 @@
 /** The recipe for the kernel's NFS server. Pure. @module */
+import { isWithin } from "../../../base/requirements/places.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import { enterBoot, leaveBoot, leaveBootElsewhere } from "../boot.ts";
-import { isWithin, resolveDirectories } from "../directories.ts";
+import { resolveDirectories } from "../directories.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
 import { PUT_BACK, SET_ASIDE } from "../group/scripts.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
 import type { Lack } from "../host_calls.ts";
 import {
+  type Checksums,
   type Directory,
   originalOf,
   type Plan,
@@ -19,15 +21,7 @@ import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { hostTask, lookForLines, type Task } from "../task.ts";
 import { preflightUnit } from "../units/preflight.ts";
-import {
-  type Checksums,
-  checksumsOf,
-  differingFiles,
-  filesOf,
-  mustRun,
-  packagesOf,
-  showUnit,
-} from "../units/unit_facts.ts";
+import { mustRun, showUnit } from "../units/unit_facts.ts";
 import { parseExports, printExports } from "./exports.ts";
 
 interface Details {
@@ -157,10 +151,7 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
   if (request.address === undefined) {
     throw cannotProtect("NFS clients only return to the same address, so specify --address");
   }
-  const shown = yield* showUnit(SERVER);
-  mustRun(SERVER, shown);
-  const tracker = yield* showUnit(TRACKER);
-  mustRun(TRACKER, tracker);
+  for (const unit of [SERVER, TRACKER]) mustRun(unit, yield* showUnit(unit));
   const data = yield* resolveDirectories(request.data.map((path) => ({ path, role: "data" })));
   const exports = parseExports(yield* lookForLines("exportfs -s"));
   if (exports.length === 0) throw cannotProtect("this host exports nothing; see exportfs -v");
@@ -169,12 +160,12 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
     throw cannotProtect(`"${stray.path}" is exported, but would not move; name it with --data too`);
   }
   const name = nameFor(request, "nfs-server");
-  const packages = yield* packagesOf([...filesOf(shown), ...filesOf(tracker)]);
   const service = {
     name,
     resource: groupId(name),
     units: [SERVER, "nfs-mountd.service", TRACKER],
-    packages: [...new Set(packages.values())].filter((each) => each.startsWith("nfs")).toSorted(),
+    packages: ["nfs-common", "nfs-kernel-server"],
+    files: ["/etc/nfs.conf", "/etc/idmapd.conf"],
     users: [],
     directories: [
       ...OWN_DIRECTORIES,
@@ -185,7 +176,7 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
     details: {
       exports: printExports(exports, name),
       tables: yield* lookForLines(TABLES),
-      files: yield* checksumsOf(["/etc/nfs.conf", "/etc/idmapd.conf"]),
+      files: {},
     },
   };
   const preflight = yield* preflightUnit({ service, address: null }, "protect");
@@ -200,13 +191,10 @@ function* inspectSource({ service }: Plan<Details>): Asking<readonly Lack[]> {
   }));
 }
 
-function* inspectStandby({ service, source, standby, hosts }: Plan<Details>): Asking<Lack[]> {
+function* inspectStandby({ standby, hosts }: Plan<Details>): Asking<Lack[]> {
   // A missing package is reported already.
   if (!hosts[standby]?.units.some(({ name }) => name === SERVER)) return [];
   const own = yield* lookForLines(OWN_EXPORTS);
   const remedy = "remove them: the server will only run here after a takeover";
-  return [
-    ...own.length === 0 ? [] : [{ what: "/etc/exports has exports of its own", remedy }],
-    ...yield* differingFiles(service.details.files, source),
-  ];
+  return own.length === 0 ? [] : [{ what: "/etc/exports has exports of its own", remedy }];
 }

@@ -1,7 +1,7 @@
 /** Has a service's own program test its configuration, if it is known to have such a test. Pure. @module */
+import { listed, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { ask, type Asking } from "../../calls.ts";
 import { errorOf } from "../task.ts";
-import { listed, type Shown } from "./unit_facts.ts";
 
 interface ConfigTest {
   readonly program: RegExp;

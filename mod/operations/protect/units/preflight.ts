@@ -1,4 +1,5 @@
 /** Whether a running unit is alone with its directories, and would start again. Pure. @module */
+import type { Shown } from "../../../base/requirements/unit_properties.ts";
 import { describeUser } from "../../../base/shell/data_worker.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { ask, type Asking } from "../../calls.ts";
@@ -8,7 +9,7 @@ import type { Plan, Service } from "../plan.ts";
 import type { Direction, Preflight } from "../preflight.ts";
 import { errorOf, lookForLines } from "../task.ts";
 import { findConfigTest, runConfigTest } from "./config_tests.ts";
-import { type Shown, showUnit } from "./unit_facts.ts";
+import { showUnit } from "./unit_facts.ts";
 
 const ABSENT = `for path; do [ -e "$path" ] || printf '%s\\n' "$path"; done`;
 const VERIFY = `systemd-analyze verify --man=no --generators=yes -- "$1"`;
@@ -28,29 +29,40 @@ export function* preflightUnit(
   { service, address }: Pick<Plan, "service" | "address">,
   direction: Direction,
 ): Asking<Preflight> {
-  const [unit = ""] = service.units;
-  const shown = yield* showUnit(unit);
-  const others = yield* checkUsers(service, shown, direction);
+  const all: Shown[] = [];
+  for (const unit of service.layout?.members ?? service.units.slice(0, 1)) {
+    all.push(yield* showUnit(unit));
+  }
+  const found = [
+    yield* checkUsers(service, (name) => all.flatMap((shown) => shown(name)), direction),
+  ];
   // A service that is down has nothing to lose.
-  if (!shown("ActiveState").includes("active")) return others;
+  const running = all.filter((shown) => shown("ActiveState").includes("active"));
   const folders = service.directories.filter(({ role }) => role === "configuration").map((
     { path },
   ) => path);
-  const test = findConfigTest(shown);
-  const fault = (yield* findUnitFault(unit, shown)) ?? (test && (yield* runConfigTest(test)));
-  const lacks = [...others.lacks];
-  if (fault !== null) {
-    lacks.push({ what: `${unit} would not start again: ${fault}`, remedy: "correct that" });
-  }
-  if (folders.length === 0) return { lacks, notes: others.notes };
-  if (direction === "unprotect" && address !== null) {
+  for (const shown of running) found.push(yield* checkStart(shown, folders));
+  const lacks = found.flatMap((each) => each.lacks);
+  if (direction === "unprotect" && address !== null && running.length > 0 && folders.length > 0) {
     lacks.push(...yield* checkListeners(address, folders));
   }
-  const edited = test === null ? yield* lookForLines(EDITED, unit, ...folders) : [];
-  const notes = edited.map((path) =>
-    `${path} has changed since ${unit} started, and pentad cannot test it before the restart`
-  );
-  return { lacks, notes: [...others.notes, ...notes] };
+  return { lacks, notes: found.flatMap((each) => each.notes) };
+}
+
+function* checkStart(shown: Shown, folders: readonly string[]): Asking<Preflight> {
+  const [unit = ""] = shown("Id");
+  const test = findConfigTest(shown);
+  const fault = (yield* findUnitFault(unit, shown)) ?? (test && (yield* runConfigTest(test)));
+  const settings = test === null ? folders.filter((path) => !path.startsWith("/var/")) : [];
+  const edited = settings.length === 0 ? [] : yield* lookForLines(EDITED, unit, ...settings);
+  return {
+    lacks: fault === null
+      ? []
+      : [{ what: `${unit} would not start again: ${fault}`, remedy: "correct that" }],
+    notes: edited.map((path) =>
+      `${path} has changed since ${unit} started, and pentad cannot test it before the restart`
+    ),
+  };
 }
 
 /** A unit's containers are not in its control group. Whether they stop with it shows only afterwards. */

@@ -1,5 +1,5 @@
 /** Splits a stream into lines of limited length. @module */
-import { ProblemError } from "../../base/problem/problem.ts";
+import { ProblemError } from "../problem/problem.ts";
 
 /**
  * Yields the lines without their line endings; text after the last newline also counts as a line.

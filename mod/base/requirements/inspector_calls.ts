@@ -1,0 +1,68 @@
+/** What a daemon asks its inspector, the process in `host/linux/footprint/`. Pure. @module */
+import type { Shortfall } from "./compare.ts";
+import type { Observed } from "./record.ts";
+import type { Requirement } from "./requirement.ts";
+
+export interface MovingDirectory {
+  readonly path: string;
+  readonly role: "data" | "configuration";
+  readonly hasForeignOwners?: true;
+}
+
+/** What is known about a service without looking at it. */
+export interface Outline {
+  readonly name: string;
+  /** The units that are observed; none for a recipe that knows what its service needs. */
+  readonly units: readonly string[];
+  /** Further units that move with it. */
+  readonly partners: readonly string[];
+  readonly directories: readonly MovingDirectory[];
+  /** The directories of the other protected services, each with the name of its service. */
+  readonly foreign: Readonly<Record<string, string>>;
+  /** The same for their units. */
+  readonly foreignUnits: Readonly<Record<string, string>>;
+  /** Where its disk is mounted; null if it has none. */
+  readonly root: string | null;
+  readonly address: string | null;
+  /** What its recipe names. The inspector fills in the versions, IDs and digests. */
+  readonly needs: readonly Requirement[];
+  readonly waived: readonly string[];
+}
+
+export interface DiskUsage {
+  readonly size_bytes: number;
+  readonly free_bytes: number;
+  readonly inodes: number;
+  readonly free_inodes: number;
+}
+
+export interface Survey {
+  readonly requirements: readonly Requirement[];
+  readonly observed: Observed;
+  /** The directories that `protect` takes in without being told. */
+  readonly candidates: readonly MovingDirectory[];
+  /** The units that lose nothing by a mount namespace of their own. */
+  readonly isolable: readonly string[];
+  readonly disk: DiskUsage | null;
+}
+
+export interface InspectorQuestions {
+  /** Looks at a service that runs on this host. */
+  survey(outline: Outline, earlier: Observed): Survey;
+  /** Says what this host lacks of the requirements that were found on `source`. */
+  check(requirements: readonly Requirement[], source: string): readonly Shortfall[];
+  /** The other units of the same packages that are enabled and running. */
+  listCompanions(units: readonly string[]): readonly string[];
+  /** Returns a file that somebody has put where a service's data would be mounted. */
+  findStrayFile(directories: readonly string[]): string | null;
+}
+
+export interface InspectorCalls extends InspectorQuestions {
+  /** Observes these services from now on, and no others. */
+  observe(outlines: readonly Outline[]): null;
+}
+
+export interface InspectorQuestion {
+  readonly name: keyof InspectorQuestions;
+  readonly args: Parameters<InspectorQuestions[keyof InspectorQuestions]>;
+}

@@ -1,0 +1,31 @@
+/** The properties of a systemd unit, from the lines of `systemctl show`. Pure. @module */
+import { splitWords } from "../text/words.ts";
+import { isWithin } from "./places.ts";
+
+/** The values of a unit's properties. */
+export type Shown = (property: string) => readonly string[];
+
+/** The drop-in that a daemon keeps for a protected unit. The administrator's own ones override it. */
+export function locateDropIn(unit: string): string {
+  return `/run/systemd/system/${unit}.d/00-pentad.conf`;
+}
+
+export function parseProperties(lines: readonly string[]): Shown {
+  return (property) =>
+    lines.filter((line) => line.startsWith(`${property}=`) && line !== `${property}=`)
+      .map((line) => line.slice(property.length + 1));
+}
+
+/** The items of a property that is a list. */
+export function listed(shown: Shown, property: string): readonly string[] {
+  return shown(property).flatMap((value) => splitWords(value) ?? []);
+}
+
+/** The unit's own files: its definition, its programs and its environment. */
+export function filesOf(shown: Shown): readonly string[] {
+  const programs = ["ExecStartPre", "ExecStart"].flatMap(shown)
+    .flatMap((command) => /^\{ path=(\/.+?) ; argv/.exec(command)?.[1] ?? []);
+  const environment = shown("EnvironmentFiles").map((file) => file.replace(/ \([^(]*\)$/, ""));
+  const all = [...shown("FragmentPath"), ...listed(shown, "DropInPaths"), ...environment];
+  return [...all, ...programs].filter((path) => !isWithin(path, "/run"));
+}

@@ -1,0 +1,53 @@
+/** One row for each protected service, in place of its resources and its disk. Pure. @module */
+import { formatBytes } from "../../base/size.ts";
+import { groupStatus } from "../../explain/mod.ts";
+import type { ServiceStatus, StatusDocument } from "../../node/view.ts";
+import { type Printer, safeText } from "./print.ts";
+import { nodesOf, remarkOn } from "./resources.ts";
+
+export const SERVICE_HEAD: readonly string[] = ["SERVICE", "STATE", "NODE", "DISK", "REASON"];
+
+type Tables = Pick<StatusDocument, "nodes" | "resources" | "groups" | "disks" | "services">;
+
+/**
+ * Returns the rows, and what is left for the other tables. A part stays there while it needs attention.
+ * Scripts get the resources, as ever.
+ */
+export function foldServices(
+  print: Printer,
+  status: Tables,
+): Tables & { readonly rows: string[][] } {
+  const { resources, groups = [], disks = [] } = status;
+  const services = print.format === "table" ? status.services ?? [] : [];
+  const listMembers = ({ members }: ServiceStatus) =>
+    members.flatMap((id) => resources.find((each) => each.id === id) ?? []);
+  const calm = services.filter((service) =>
+    listMembers(service).every(({ state }) => state === "started")
+  );
+  const rename = (id: string) => services.find(({ members }) => members.includes(id))?.name ?? id;
+  return {
+    rows: services.map((service) => {
+      const whole = groupStatus({ id: service.resource }, listMembers(service));
+      const size = disks.find(({ name }) => name === service.name)?.size_bytes ?? null;
+      const endpoint = listMembers(service).find(({ id }) => id.startsWith("ip:"))?.endpoint;
+      const remark = remarkOn(calm.includes(service) ? { ...whole, endpoint, reason: "" } : whole);
+      const cells = [nodesOf(whole) ?? "–", formatUsage(service, size), safeText(remark)];
+      return [safeText(service.name), print.state(whole.state), ...cells];
+    }),
+    nodes: status.nodes.map((node) => ({
+      ...node,
+      resources: [...new Set(node.resources.map(rename))],
+    })),
+    resources: resources.filter(({ id }) => !calm.some(({ members }) => members.includes(id))),
+    groups: groups.filter(({ id }) => !calm.some(({ resource }) => resource === id)),
+    disks: disks.filter(({ name, nodes, current, work }) =>
+      current.length < nodes.length || work !== null || !calm.some((each) => each.name === name)
+    ),
+  };
+}
+
+function formatUsage({ disk }: ServiceStatus, size: number | null): string {
+  if (disk === undefined) return size === null ? "–" : formatBytes(size);
+  const percent = Math.ceil(100 * (1 - disk.free_bytes / disk.size_bytes));
+  return `${percent} % of ${formatBytes(size ?? disk.size_bytes)}`;
+}

@@ -1,0 +1,89 @@
+/** The protected services that have no inspector of their own, as this node's tree has them. @module */
+import { diskPath, parseDisk } from "../../base/cluster/replicated_disk.ts";
+import { decodeText } from "../../base/codec/bytes.ts";
+import type { ResourceId } from "../../base/id.ts";
+import { REQUIREMENTS_FOLDER, type RequirementsRecord } from "../../base/requirements/record.ts";
+import type { Millis } from "../../base/time.ts";
+import { DISKS_FOLDER, PROTECTED_FILE, touches } from "../../base/tree_paths.ts";
+import type { Watch } from "../../operations/protect/host_calls.ts";
+import type { Plan } from "../../operations/protect/plan.ts";
+import { describeWatch } from "../../operations/protect/watch.ts";
+import type { TreeParts } from "../members/edit_tree_file.ts";
+import { readRequirements } from "./records.ts";
+
+/** The ha core reads the resources of a new plan a moment later. */
+const UNDEFINED_MS: Millis = 30_000;
+const SOURCES = [PROTECTED_FILE, REQUIREMENTS_FOLDER, DISKS_FOLDER];
+
+interface Stored {
+  readonly plan: Plan;
+  /** The nodes that could run it; null for all. */
+  readonly nodes: readonly string[] | null;
+  readonly record: RequirementsRecord;
+}
+
+export interface Entry extends Stored {
+  readonly members: readonly ResourceId[];
+}
+
+export class Catalogue {
+  readonly #parts: TreeParts;
+  /** Null if the tree has changed since it was read. */
+  #stored: readonly Stored[] | null = null;
+  #plannedAt = -Infinity;
+
+  constructor(parts: TreeParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns true if the change may concern a service. */
+  follow(change: Parameters<typeof touches>[0]): boolean {
+    if (!SOURCES.some((path) => touches(change, path))) return false;
+    if (touches(change, PROTECTED_FILE)) this.#plannedAt = performance.now();
+    this.#stored = null;
+    return true;
+  }
+
+  get isEmpty(): boolean {
+    return (this.#stored ??= this.#read()).length === 0;
+  }
+
+  /** Leaves out the services whose resources have been removed by hand. */
+  list(): readonly Entry[] {
+    const { ha } = this.#parts.runtime.node;
+    const isEarly = performance.now() < this.#plannedAt + UNDEFINED_MS;
+    return (this.#stored ??= this.#read())
+      .map((each) => ({ ...each, members: ha.listMembers(each.plan.service.resource) }))
+      .filter(({ members }) => isEarly || members.length > 0);
+  }
+
+  find(name: string): Entry | undefined {
+    return this.list().find(({ plan }) => plan.service.name === name);
+  }
+
+  describe({ plan, members, record: { waived } }: Entry): Watch {
+    const { ha } = this.#parts.runtime.node;
+    return describeWatch(plan, {
+      plans: this.list().map((each) => each.plan),
+      members: members.flatMap((id) => ha.definitionOf(id) ?? []),
+      waived,
+    });
+  }
+
+  /** A damaged file counts as empty, as in the ha core. The next `protect` reports it. */
+  #read(): readonly Stored[] {
+    const read = (path: string) => this.#parts.runtime.node.config.read(path) ?? new Uint8Array();
+    try {
+      const plans: readonly Plan[] = JSON.parse(decodeText(read(PROTECTED_FILE)) || "[]");
+      return plans.filter(({ service }) => !service.resource.startsWith("ocf:")).map((plan) => {
+        // Throws now, and not in the status, if a field is missing.
+        describeWatch(plan, { plans, members: [], waived: [] });
+        const { name, resource } = plan.service;
+        const nodes = plan.disk === null ? null : parseDisk(read(diskPath(name)))?.nodes ?? [];
+        return { plan, nodes, record: readRequirements(this.#parts, resource) };
+      });
+    } catch {
+      return [];
+    }
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * Has this host's inspector observe and inspect the services that `protect` has set up. A database that
+ * replicates itself has an inspector of its own.
+ *
+ * @module
+ */
+import { deriveKey } from "../../base/codec/seal.ts";
+import { messageOf } from "../../base/problem/message_of.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { InspectorQuestion } from "../../base/requirements/inspector_calls.ts";
+import { listFindings, NO_REQUIREMENTS } from "../../base/requirements/record.ts";
+import type { Settings } from "../../base/settings.ts";
+import type { Millis } from "../../base/time.ts";
+import { PROTECTED_FILE, touches } from "../../base/tree_paths.ts";
+import type { ServiceStatus } from "../../node/view.ts";
+import type { Watch } from "../../operations/protect/host_calls.ts";
+import type { Fact } from "../../streams.ts";
+import { RepeatedFaults } from "../copies/faults.ts";
+import type { TreeParts } from "../members/edit_tree_file.ts";
+import type { Recorder } from "../recorder/event_log.ts";
+import { Catalogue, type Entry } from "./catalogue.ts";
+import { convergeDropIns, formatDropIn } from "./drop_ins.ts";
+import { InspectorProcess } from "./inspector_process.ts";
+import { updateRequirements } from "./records.ts";
+import { type Role, ServiceInspector } from "./service_inspector.ts";
+
+const TICK_MS: Millis = 2000;
+/** How long the inspector stays after an operation has used it, and an expected service counts. */
+const LINGER_MS: Millis = 120_000;
+/** An inspector that fails at its start is not started more often. */
+const RETRY_MS: Millis = 20_000;
+
+export interface ServicesParts extends TreeParts {
+  readonly settings: Pick<Settings, "run">;
+  readonly recorder: Pick<Recorder, "write">;
+}
+
+export class ProtectedServices {
+  readonly #parts: ServicesParts;
+  readonly #process: InspectorProcess;
+  readonly #faults: RepeatedFaults;
+  readonly #inspectors = new Map<string, ServiceInspector>();
+  readonly #catalogue: Catalogue;
+  #expected: Watch | null = null;
+  #watched = "";
+  #usedAt = -Infinity;
+  #retryAt = -Infinity;
+  #isBusy = false;
+  #isClosed = false;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(parts: ServicesParts) {
+    this.#parts = parts;
+    this.#catalogue = new Catalogue(parts);
+    this.#faults = new RepeatedFaults(parts.recorder, "protected services");
+    this.#process = new InspectorProcess(() =>
+      deriveKey(parts.runtime.node.join.keys.clusterKey, "pentad requirements 1")
+    );
+  }
+
+  onFact(fact: Fact): void {
+    if (fact.fact !== "config.applied" || !this.#catalogue.follow(fact)) return;
+    if (touches(fact, PROTECTED_FILE)) this.#expected = null;
+    this.#schedule(0);
+  }
+
+  /** Answers a step of an operation. */
+  async ask({ name, args }: InspectorQuestion): Promise<unknown> {
+    this.#usedAt = performance.now();
+    this.#schedule(TICK_MS);
+    return await this.#process.call(name, ...args).catch((error) => {
+      throw new ProblemError("ha.task-failed", `inspecting the host: ${messageOf(error)}`);
+    });
+  }
+
+  /** Prepares for a service that is about to be recorded, so that its very first start is observed. */
+  async expect(watch: Watch): Promise<void> {
+    [this.#expected, this.#usedAt] = [watch, performance.now()];
+    this.#schedule(TICK_MS);
+    await this.#watch();
+  }
+
+  status(): readonly ServiceStatus[] {
+    return this.#catalogue.list().flatMap(({ plan: { service }, members, nodes, record }) => {
+      const disk = this.#inspectors.get(service.name)?.disk;
+      return members.length === 0 ? [] : [{
+        name: service.name,
+        resource: service.resource,
+        members,
+        directories: service.directories.map(({ path }) => path),
+        inspected_by: record.footprint?.inspectors ?? [],
+        findings: listFindings(
+          record,
+          nodes ?? this.#parts.runtime.spec.members.map(({ name }) => name),
+        ),
+        ...(disk && { disk }),
+      }];
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    this.#process.close();
+  }
+
+  get #self(): string {
+    const { spec, self } = this.#parts.runtime;
+    return spec.members.find(({ id }) => id === self)?.name ?? "";
+  }
+
+  #listOwn(): readonly Entry[] {
+    return this.#catalogue.list().filter(({ nodes }) => nodes?.includes(this.#self) ?? true);
+  }
+
+  #schedule(delayMs: Millis): void {
+    if (this.#isBusy || this.#isClosed) return;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(async () => {
+      this.#isBusy = true;
+      await this.#tick().catch((error) => this.#faults.report(error));
+      this.#isBusy = false;
+      if (this.#isClosed) return;
+      const isNeeded = this.#watched !== "" || performance.now() < this.#usedAt + LINGER_MS;
+      if (!isNeeded && this.#inspectors.size === 0) this.#process.release();
+      if (isNeeded || !this.#catalogue.isEmpty) this.#schedule(TICK_MS);
+    }, delayMs);
+  }
+
+  async #tick(): Promise<void> {
+    if (performance.now() > this.#usedAt + LINGER_MS) this.#expected = null;
+    if (performance.now() >= this.#retryAt) await this.#watch();
+    const names = this.#listOwn().map(({ plan }) => plan.service.name);
+    for (const name of this.#inspectors.keys()) {
+      if (!names.includes(name)) this.#inspectors.delete(name);
+    }
+    for (const name of names) {
+      const service = this.#catalogue.find(name);
+      if (service === undefined || this.#isClosed) continue;
+      const inspector = this.#inspectors.get(name) ?? this.#createInspector(name);
+      this.#inspectors.set(name, inspector);
+      await inspector.tend(this.#catalogue.describe(service).outline);
+    }
+  }
+
+  /** A standby observes too, because the start of a service shows most of its configuration. */
+  async #watch(): Promise<void> {
+    const expected = this.#expected === null ? [] : [this.#expected];
+    const watches = [...this.#listOwn().map((each) => this.#catalogue.describe(each)), ...expected];
+    const outlines = watches.map(({ outline }) => outline);
+    const describe = () =>
+      outlines.length === 0 ? "" : JSON.stringify([this.#process.pid, outlines]);
+    const dropIns = watches.flatMap(({ outline: { units, root }, isolated }) =>
+      units.map((unit) => [unit, formatDropIn(root, isolated.includes(unit))] as const)
+    );
+    try {
+      await convergeDropIns(new Map(dropIns), `${this.#parts.settings.run}/drop-ins`);
+      if (describe() !== this.#watched) await this.#process.call("observe", outlines);
+      this.#watched = describe();
+    } catch (error) {
+      this.#retryAt = performance.now() + RETRY_MS;
+      if (!this.#isClosed) this.#faults.report(error);
+    }
+  }
+
+  #createInspector(name: string): ServiceInspector {
+    return new ServiceInspector({
+      node: this.#self,
+      process: this.#process,
+      findRole: () => this.#findRole(name),
+      read: () => this.#catalogue.find(name)?.record ?? NO_REQUIREMENTS,
+      update: (edit) =>
+        updateRequirements(this.#parts, this.#catalogue.find(name)?.plan.service.resource ?? name, {
+          edit: (record) => this.#catalogue.find(name) === undefined ? record : edit(record),
+          reason: `service ${name}: ${this.#self} has inspected its host`,
+        }),
+    });
+  }
+
+  #findRole(name: string): Role {
+    const members = this.#isClosed ? [] : this.#catalogue.find(name)?.members ?? [];
+    if (members.length === 0) return "changing";
+    const { ha } = this.#parts.runtime.node;
+    const outcomes = members.map((id) => ha.restartProgress([id]).outcome);
+    if (outcomes.every((each) => each === "absent" || each === "failed")) return "standby";
+    return outcomes.every((each) => each === "done") ? "active" : "changing";
+  }
+}

@@ -1,0 +1,107 @@
+/** The packages that a service's units come from, and what they tell about it. @module */
+import { findHome } from "../../../base/requirements/places.ts";
+import { filesOf, type Shown } from "../../../base/requirements/unit_properties.ts";
+import { holdsFiles, statFile } from "./files.ts";
+import type { Package, Packages } from "./packages.ts";
+import { nameUnit, showUnits } from "./units.ts";
+
+const STATE_PARENTS = ["/var/lib", "/var/spool", "/var/cache"];
+/** A shorter word would match too many directories. */
+const WORD_MIN = 3;
+
+export interface OwnPackages {
+  /** Null on a host without dpkg. */
+  readonly names: readonly string[] | null;
+  /** The packages of the programs that the units start, which may be interpreters. */
+  readonly programs: readonly string[];
+  readonly conffiles: ReadonlyMap<string, string>;
+  /** Where they keep their configuration and state. */
+  readonly directories: readonly string[];
+  /** True if it has PAM check passwords. */
+  readonly hasLogins: boolean;
+  /** True if it is the host's mail transport agent, as Debian's policy defines that. */
+  readonly deliversMail: boolean;
+}
+
+async function findUnitPackages(units: readonly Shown[], packages: Packages): Promise<string[]> {
+  // The administrator's own copy may hide the package's file.
+  const files = units.flatMap((
+    unit,
+  ) => [
+    ...unit("FragmentPath"),
+    ...unit("SourcePath"),
+    `/usr/lib/systemd/system/${nameUnit(unit)}`,
+  ]);
+  return [...new Set(files.flatMap(await packages.findOwners(files)))];
+}
+
+/** They are the packages with the unit files, and those of the same source that these need. */
+export async function findOwnPackages(
+  units: readonly Shown[],
+  packages: Packages,
+): Promise<OwnPackages> {
+  const installed = await packages.listInstalled();
+  const lookUp = (name: string) => installed?.get(name) ?? [];
+  const own = new Set<Package>((await findUnitPackages(units, packages)).flatMap(lookUp));
+  const paths = units.flatMap(filesOf);
+  const programs = paths.flatMap(await packages.findOwners(paths));
+  for (const { source, depends } of own) {
+    for (const each of [...depends, ...programs].flatMap(lookUp)) {
+      if (each.source === source) own.add(each);
+    }
+  }
+  const names = [...own].map(({ name }) => name).sort();
+  const files = await packages.listFiles(names);
+  // The instances of a template share the package's directories, so none of them may take those.
+  const isInstance = units.every((unit) => nameUnit(unit).includes("@"));
+  const words = [...names, ...units.map(nameUnit)].flatMap((name) => name.split(/[-.]/))
+    .filter((word) => word.length >= WORD_MIN);
+  return {
+    names: installed === null ? null : names,
+    programs,
+    conffiles: new Map([...own].flatMap(({ conffiles }) => [...conffiles])),
+    directories: isInstance ? [] : findDirectories(files, words, [...own]),
+    hasLogins: files.some((path) => path.startsWith("/etc/pam.d/")),
+    deliversMail: files.includes("/usr/sbin/sendmail"),
+  };
+}
+
+function findDirectories(
+  files: readonly string[],
+  words: readonly string[],
+  own: readonly Package[],
+): readonly string[] {
+  const homes = files.filter((path) =>
+    /^\/(etc|srv|var)\//.test(path) && findHome(path, []) === path && statFile(path)?.isDirectory
+  );
+  // A package also puts hooks into other programs' directories, such as /etc/ufw.
+  const settings = homes.filter((path) => {
+    const stem = /^\/etc\/([a-z]{3,})/.exec(path)?.[1];
+    return stem !== undefined &&
+      (words.some((word) => word.startsWith(stem)) || homes.includes(`/var/lib/${stem}`));
+  });
+  // Scripts of the package create these, so dpkg does not list them.
+  const namesakes = [...settings, ...own.map(({ source }) => `/etc/${source}`)]
+    .flatMap((path) => STATE_PARENTS.map((parent) => parent + path.slice("/etc".length)));
+  const state = [...homes.filter((path) => !path.startsWith("/etc/")), ...namesakes];
+  return [...new Set([...settings, ...state.filter(isInUse)])];
+}
+
+/** An empty directory counts if it waits for the service's own user. */
+function isInUse(directory: string): boolean {
+  const info = statFile(directory);
+  return info?.isDirectory === true && (info.uid !== 0 || info.gid !== 0 || holdsFiles(directory));
+}
+
+/** They share its configuration and state, so they cannot stay behind. */
+export async function listCompanions(
+  names: readonly string[],
+  packages: Packages,
+): Promise<readonly string[]> {
+  const units = await showUnits(names.filter((name) => !name.includes("@")));
+  const others = (await packages.listFiles(await findUnitPackages(units, packages)))
+    .flatMap((path) => /\/systemd\/system\/([^/@]+\.service)$/.exec(path)?.[1] ?? []);
+  const running = (await showUnits(others.filter((name) => !names.includes(name))))
+    .filter((unit) => unit("SubState")[0] === "running" && unit("UnitFileState")[0] === "enabled");
+  return [...new Set(running.map(nameUnit))].filter((name) => !names.includes(name));
+}

@@ -1,0 +1,118 @@
+/** Asks dpkg about this host's packages, and again only after they have changed. @module */
+import { statPath } from "../fs/off_thread.ts";
+import { resultOf } from "../system/command.ts";
+
+export const DPKG_STATUS = "/var/lib/dpkg/status";
+const BOUNDS = { limitMs: 60_000, bytesMax: 16 * 1024 ** 2, env: { LC_ALL: "C" } } as const;
+const PATHS_PER_CALL = 500;
+const REMEMBERED_MAX = 20_000;
+const FIELDS = ["db:Status-Status", "Package", "Version", "source:Package", "Depends", "Conffiles"];
+const FORMAT = `--showformat=${FIELDS.map((name) => `\${${name}}`).join("\\t")}\\r`;
+
+export interface Package {
+  readonly name: string;
+  readonly version: string;
+  readonly source: string;
+  readonly depends: readonly string[];
+  /** The MD5 sum that each configuration file has in the package. */
+  readonly conffiles: ReadonlyMap<string, string>;
+}
+
+export class Packages {
+  #changedAt = 0;
+  readonly #answers = new Map<string, string>();
+  readonly #owners = new Map<string, readonly string[]>();
+  #installed: ReadonlyMap<string, Package> | null = null;
+
+  /** Returns the package that a file belongs to; null if there is none. */
+  async findOwner(path: string): Promise<string | null> {
+    return (await this.findOwners([path]))(path)[0] ?? null;
+  }
+
+  /** Returns a function that names the packages of each of these paths. */
+  async findOwners(paths: readonly string[]): Promise<(path: string) => readonly string[]> {
+    if (!await this.#refresh()) return () => [];
+    // dpkg would take these for patterns.
+    const unknown = [...new Set(paths.flatMap(spell))]
+      .filter((path) => !this.#owners.has(path) && !/[*?[\\\p{Cc}]/u.test(path));
+    for (let at = 0; at < unknown.length; at += PATHS_PER_CALL) {
+      const some = unknown.slice(at, at + PATHS_PER_CALL);
+      const text = await queryDpkg("--search", "--", ...some);
+      for (const path of some) this.#owners.set(path, []);
+      for (const [, names = "", path = ""] of text.matchAll(/^(\S+(?:, \S+)*): (\/.*)$/gm)) {
+        this.#owners.set(path, names.split(", ").map((name) => name.replace(/:.*/, "")));
+      }
+    }
+    const found = new Map(paths.map((path) => [
+      path,
+      [...new Set(spell(path).flatMap((each) => this.#owners.get(each) ?? []))],
+    ]));
+    return (path) => found.get(path) ?? [];
+  }
+
+  /** Returns null if the package is not installed. */
+  async readVersion(name: string): Promise<string | null> {
+    return parsePackages(await this.#query("--show", FORMAT, "--", name))[0]?.version ?? null;
+  }
+
+  /** Returns null on a host without dpkg. */
+  async listInstalled(): Promise<ReadonlyMap<string, Package> | null> {
+    if (!await this.#refresh()) return null;
+    return this.#installed ??= new Map(
+      parsePackages(await queryDpkg("--show", FORMAT)).map((each) => [each.name, each]),
+    );
+  }
+
+  async listFiles(names: readonly string[]): Promise<readonly string[]> {
+    const text = names.length === 0 ? "" : await this.#query("--listfiles", "--", ...names);
+    return text.split("\n").filter((line) => line.startsWith("/"));
+  }
+
+  async #query(...words: readonly string[]): Promise<string> {
+    if (!await this.#refresh()) return "";
+    const key = words.join(" ");
+    const answer = this.#answers.get(key) ?? await queryDpkg(...words);
+    this.#answers.set(key, answer);
+    return answer;
+  }
+
+  /** Forgets what may be outdated. Returns false on a host without dpkg. */
+  async #refresh(): Promise<boolean> {
+    const changedAt = (await statPath(DPKG_STATUS))?.mtime?.getTime();
+    if (changedAt === undefined) return false;
+    if (changedAt !== this.#changedAt || this.#owners.size > REMEMBERED_MAX) {
+      this.#answers.clear();
+      this.#owners.clear();
+      this.#installed = null;
+    }
+    this.#changedAt = changedAt;
+    return true;
+  }
+}
+
+async function queryDpkg(...words: readonly string[]): Promise<string> {
+  return (await resultOf(["dpkg-query", ...words], BOUNDS)).out;
+}
+
+/** Debian may list a file of /usr/lib as one of /lib, or the reverse. */
+function spell(path: string): readonly string[] {
+  const short = /^(?:\/usr)?(\/(?:s?bin|lib(?:64)?)\/.*)/.exec(path)?.[1];
+  return short === undefined ? [path] : [short, `/usr${short}`];
+}
+
+function parsePackages(text: string): Package[] {
+  return text.split("\r").flatMap((entry) => {
+    const [state, name = "", version = "", source = "", depends = "", files = ""] = entry.split(
+      "\t",
+    );
+    if (version === "" || state === "config-files") return [];
+    const sums = files.matchAll(/^ (\/.*) ([0-9a-f]{32})/gm);
+    return [{
+      name,
+      version,
+      source,
+      depends: depends.split(/[,|]/).flatMap((each) => /[^\s:(]+/.exec(each)?.[0] ?? []),
+      conffiles: new Map(sums.map(([, path = "", sum = ""]) => [path, sum])),
+    }];
+  });
+}

@@ -1,0 +1,189 @@
+/** Collects the paths of a service's footprint, with what `classifyPath` must know about each. @module */
+import { isMoving, type Use, type UsedPath } from "../../../base/requirements/classify.ts";
+import type { Outline } from "../../../base/requirements/inspector_calls.ts";
+import type { Mentions } from "../../../base/requirements/mentions.ts";
+import {
+  findHome,
+  isConfiguration,
+  isHarmless,
+  isWithin,
+  stripFileName,
+} from "../../../base/requirements/places.ts";
+import type { Requirement } from "../../../base/requirements/requirement.ts";
+import { filesOf, listed, type Shown } from "../../../base/requirements/unit_properties.ts";
+import { mountAt, mountBelow, readMounts } from "../fuse/mountinfo.ts";
+import { isSettingsFile, listSettingsFiles, scanFile, scanUnit } from "./configuration.ts";
+import { attempt, readLink, statFile, walkTree } from "./files.ts";
+import { isRemote } from "./observer.ts";
+import type { Packages } from "./packages.ts";
+
+const SCANNED_MAX = 2000;
+const SIBLINGS_MAX = 100;
+/** By convention, a home in these belongs to one program. */
+const ONE_PROGRAM = /^\/(etc|var\/(cache|lib|spool))\//;
+/** The system keeps these links itself. */
+const SYSTEM_LINK = /^\/(s?bin|lib\w*|usr|etc\/(alternatives|systemd))(\/|$)/;
+
+type Place = Pick<UsedPath, "path" | "use" | "type" | "home" | "remote">;
+
+/** Returns the paths that no directory which moves with this service may have inside. */
+export function listBarriers(outline: Outline, units: readonly Shown[]): readonly string[] {
+  // systemd reads these while the service's directories are not mounted.
+  const definitions = units.flatMap((
+    unit,
+  ) => [...unit("FragmentPath"), ...listed(unit, "DropInPaths")])
+    .flatMap((path) => attempt(() => Deno.realPathSync(path)) ?? []);
+  const moving = [...outline.directories.map(({ path }) => path), ...Object.keys(outline.foreign)];
+  const mounts = readMounts().filter(({ target }) => !moving.includes(target))
+    .map(({ target }) => `${target}/`);
+  return [...moving, ...outline.waived.filter((key) => key[0] === "/"), ...definitions, ...mounts]
+    .filter((path) => !isHarmless(path) && findHome(path, []) !== null);
+}
+
+export class UsedPaths {
+  /** The local ports and sockets that the administrator's configuration names. */
+  readonly endpoints = new Set<string>();
+  /** The links to directories that move, but for those that systemd makes for a dynamic user. */
+  readonly links: Requirement[] = [];
+  /** What `~` may stand for. */
+  homeDirectories: readonly string[] = [];
+  readonly #outline: Outline;
+  readonly barriers: readonly string[];
+  readonly #conffiles: ReadonlyMap<string, string>;
+  readonly #mounts = readMounts();
+  readonly #places = new Map<string, Place>();
+  readonly #scanned = new Set<string>();
+
+  constructor(
+    outline: Outline,
+    barriers: readonly string[],
+    conffiles: ReadonlyMap<string, string>,
+  ) {
+    this.#outline = outline;
+    this.barriers = barriers;
+    this.#conffiles = conffiles;
+  }
+
+  /** Returns false if nothing is at that path. */
+  add(path: string, use: Use): boolean {
+    const place = this.#locate(path, use);
+    // The kernel reports real paths, so a link has been put in the place of that one since.
+    if (place === null || (use === "writes" && place.path !== path)) return false;
+    this.#places.set(`${place.path}\n${use}`, place);
+    if (place.path !== path) this.#addLink(path, place);
+    return true;
+  }
+
+  addUnit(unit: Shown): void {
+    const mentions = scanUnit(unit);
+    for (const path of filesOf(unit)) this.add(path, "names");
+    this.#addMentions(mentions, true);
+    const definitions = [...unit("FragmentPath"), ...listed(unit, "DropInPaths")];
+    // The administrator's own script is configuration too.
+    for (const path of [...filesOf(unit), ...mentions.paths]) {
+      const isSystem = /^\/(usr\/(?!local\/)|s?bin\/|lib\/)/.test(path);
+      if (!isSystem && !definitions.includes(path)) this.scan(path);
+    }
+  }
+
+  scanDirectory(directory: string): void {
+    if (this.#scanned.has(directory) || !this.mayTouch(directory)) return;
+    this.#scanned.add(directory);
+    for (const path of listSettingsFiles(directory)) {
+      const real = attempt(() => Deno.realPathSync(path)) ?? path;
+      if (!isWithin(real, directory)) this.add(real, "names");
+      this.scan(real);
+    }
+  }
+
+  /** Adds what a file names, and what the files that it includes name. */
+  scan(path: string): void {
+    if (this.#scanned.has(path) || this.#scanned.size >= SCANNED_MAX) return;
+    const file = this.mayTouch(path) ? scanFile(path) : null;
+    if (file === null || (file.isScript && isConfiguration(path))) return;
+    this.#scanned.add(path);
+    this.#addMentions(file, this.#conffiles.get(path) !== file.md5);
+  }
+
+  /** Returns barriers for the homes that hold several things, of which the service names only some. */
+  listSharedHomes(): readonly string[] {
+    const places = [...this.#places.values()];
+    const homes = places.flatMap(({ type, home }) => type === "directory" ? home ?? [] : [])
+      .filter((home) => !ONE_PROGRAM.test(home) && !places.some(({ path }) => path === home));
+    return [...new Set(homes)].filter((home) => {
+      const entries = [...walkTree(home, SIBLINGS_MAX)].filter(({ path }) =>
+        stripFileName(path) === home
+      );
+      return entries.length > 1 && entries.every(({ info }) => info.isDirectory);
+    }).map((home) => `${home}/`);
+  }
+
+  async list(packages: Packages): Promise<readonly UsedPath[]> {
+    const places = [...this.#places.values()];
+    const findOwners = await packages.findOwners(
+      places.flatMap(({ path, home }) => [path, home ?? path]),
+    );
+    return places.map((place) => ({
+      ...place,
+      packages: findOwners(place.path),
+      homePackages: place.home === null ? [] : findOwners(place.home),
+      isSoftware: place.home !== null && statFile(`${place.home}/bin`) !== null,
+    }));
+  }
+
+  /** A package's untouched file also names files as examples, so only its directories count. */
+  #addMentions({ paths, ports }: Mentions, isDeliberate: boolean): void {
+    if (isDeliberate) ports.forEach((port) => this.endpoints.add(port));
+    const expand = (path: string) =>
+      path[0] === "~" ? this.homeDirectories.map((home) => home + path.slice(1)) : [path];
+    for (const path of paths.flatMap(expand)) {
+      if (isDeliberate) this.endpoints.add(path);
+      if (isHarmless(path)) continue;
+      // The service may create the file later, or only when it stops.
+      const isAbsent = !isConfiguration(path) && this.mayTouch(path) && statFile(path) === null;
+      const present = isAbsent ? stripFileName(path) : path;
+      const place = this.#locate(present, "names");
+      if (place === null || (place.type === "file" && !isDeliberate)) continue;
+      this.add(present, "names");
+      // A program opens the compiled form of the table that it names.
+      if (place.type === "file" && isConfiguration(path)) this.add(`${path}.db`, "names");
+      const isOwn = place.home !== null || isMoving(place.path, this.#outline);
+      if (isOwn && place.type === "file" && isSettingsFile(place.path)) this.scan(place.path);
+    }
+  }
+
+  /** Without the same link, the service would find the standby's own files at that path. */
+  #addLink(given: string, place: Place): void {
+    const names = given.split("/");
+    const path = names.map((_, at) => names.slice(0, at + 1).join("/")).find((each) =>
+      readLink(each)
+    );
+    if (path === undefined || SYSTEM_LINK.test(path) || isMoving(path, this.#outline)) return;
+    const target = readLink(path);
+    if (!isMoving(place.path, this.#outline)) {
+      const home = findHome(stripFileName(path), this.barriers);
+      if (place.type === "file") this.#places.set(given, { ...place, path: given, home });
+    } else if (!target.startsWith("private/")) this.links.push({ kind: "link", path, target });
+  }
+
+  #locate(given: string, use: Use): Place | null {
+    const path = this.mayTouch(given) ? attempt(() => Deno.realPathSync(given)) : given;
+    if (path === null) return null;
+    const mount = mountBelow(this.#mounts, path);
+    const remote = mount && isRemote(mount) ? { path: mount.target, source: mount.source } : null;
+    if (!this.mayTouch(path)) return { path, use, type: "directory", home: null, remote };
+    const info = statFile(path);
+    if (info === null || !(info.isFile || info.isDirectory)) return null;
+    const isMoved = isMoving(path, this.#outline);
+    const home = isMoved ? null : findHome(info.isFile ? stripFileName(path) : path, this.barriers);
+    const type = info.isFile ? "file" : mountAt(this.#mounts, path) ? "mount point" : "directory";
+    return { path, use, type, home, remote };
+  }
+
+  /** A file server may be dead, and a look at another service's disk could make its unmount fail. */
+  mayTouch(path: string): boolean {
+    const mount = mountBelow(this.#mounts, path);
+    return !isHarmless(path) && !(mount !== null && mount.target !== "/" && isRemote(mount)) &&
+      !Object.keys(this.#outline.foreign).some((folder) => isWithin(path, folder));
+  }
+}

@@ -1,0 +1,74 @@
+/** What a repeated `protect` changes in the records alone: the waivers, and the observation. Pure. @module */
+import { ProblemError } from "../../base/problem/problem.ts";
+import {
+  ENTRIES_MAX,
+  listFindings,
+  matchesWaiver,
+  parseRequirements,
+  printRequirements,
+  requirementsPath,
+} from "../../base/requirements/record.ts";
+import { firstOf } from "../../base/text/first_of.ts";
+import { membersOf } from "../disks/stored.ts";
+import type { Cluster } from "../operation.ts";
+import { readRequirements } from "./outline.ts";
+import { type Plan, type ProtectRequest, readUnitLayout } from "./plan.ts";
+import { writeRecord } from "./record.ts";
+
+const NAMED_MAX = 5;
+
+export interface Amendment {
+  readonly plan: Plan;
+  readonly waived: readonly string[];
+  /** What changes, as sentences. */
+  readonly lines: readonly string[];
+}
+
+export function planAmendment(
+  plan: Plan,
+  { request, revoked }: { readonly request: ProtectRequest; readonly revoked: readonly string[] },
+  cluster: Cluster,
+): Amendment {
+  const record = readRequirements(cluster.files, plan.service.resource);
+  const waived = [...new Set([...record.waived, ...request.waive ?? []])]
+    .filter((key) => !revoked.includes(key)).sort();
+  if (waived.length > ENTRIES_MAX) {
+    throw new ProblemError("ha.cannot-waive", `a service has at most ${ENTRIES_MAX} waivers`);
+  }
+  const findings = listFindings(record, membersOf(cluster));
+  const describe = (waiver: string) => {
+    const matching = findings.filter(({ key }) => matchesWaiver(key, waiver)).map(({ what }) =>
+      what
+    );
+    return firstOf(matching, NAMED_MAX, "; ") || `${waiver}, which matches no present finding`;
+  };
+  const lines = [
+    ...waived.filter((key) => !record.waived.includes(key)).map((key) =>
+      `accepted: ${describe(key)}`
+    ),
+    ...record.waived.filter((key) => !waived.includes(key)).map((key) =>
+      `no longer accepted: ${describe(key)}`
+    ),
+  ];
+  // A service that version 0.2.0 has protected keeps the host's mounts until its owner asks.
+  const isolated = plan.service.layout === undefined ? record.footprint?.isolable ?? [] : [];
+  if (isolated.length === 0) return { plan, waived, lines };
+  const service = { ...plan.service, layout: { ...readUnitLayout(plan), isolated } };
+  lines.push(`from its next start, ${isolated.join(", ")} has PrivateMounts=yes, and is observed`);
+  return { plan: { ...plan, service }, waived, lines };
+}
+
+export function amend({ plan, waived, lines }: Amendment, { files, note }: Cluster): void {
+  if (lines.length === 0) return;
+  const path = requirementsPath(plan.service.resource);
+  const record = parseRequirements(files.read(path));
+  if (record === null) {
+    throw new ProblemError(
+      "ha.cannot-waive",
+      `a later version has written ${path}; upgrade this node`,
+    );
+  }
+  files.write(path, printRequirements({ ...record, waived }));
+  writeRecord(files, plan);
+  lines.forEach((line) => note(line));
+}

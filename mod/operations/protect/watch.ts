@@ -1,0 +1,61 @@
+/**
+ * What the inspector is told about a protected service. The daemon's main thread loads this, so it
+ * imports no schema. Pure.
+ *
+ * @module
+ */
+import { needAccount, needContent, needPackage } from "../../base/requirements/compare.ts";
+import type { Outline } from "../../base/requirements/inspector_calls.ts";
+import { MOUNTS_FOLDER } from "../../base/requirements/places.ts";
+import type { Resource } from "../../ha/mod.ts";
+import type { Watch } from "./host_calls.ts";
+import { listFiles, type Plan, readUnitLayout } from "./plan.ts";
+
+/** The waiver with which a service's units keep the host's mounts, and are not observed. */
+const OBSERVATION = "observation";
+
+export interface Neighbours {
+  /** The plans of all protected services. */
+  readonly plans: readonly Plan[];
+  /** The present members of its group. What an administrator has added moves with it too. */
+  readonly members: readonly Resource[];
+  readonly waived: readonly string[];
+}
+
+export function describeWatch(
+  plan: Pick<Plan, "recipe" | "service" | "address">,
+  { plans, members, waived }: Neighbours,
+): Watch {
+  const { service: { name, directories, packages, users }, address } = plan;
+  const layout = readUnitLayout(plan);
+  const root = `${MOUNTS_FOLDER}/${name}`;
+  const actions = members.flatMap(({ action }) => action ?? []);
+  const mounts = actions.flatMap((action) =>
+    action.kind === "ocf" && action.type === "Filesystem" ? action.parameters.directory ?? [] : []
+  ).filter((path) => path !== root && !directories.some((each) => each.path === path));
+  const others = plans.map(({ service }) => service).filter((each) => each.name !== name);
+  const outline: Outline = {
+    name,
+    units: [...layout.members, ...layout.children],
+    partners: actions.flatMap((action) => action.kind === "systemd" ? [action.unit] : []),
+    directories: [
+      ...directories,
+      ...mounts.map((path) => ({ path, role: "data", hasForeignOwners: true } as const)),
+    ],
+    foreign: Object.fromEntries(
+      others.flatMap((each) => each.directories.map(({ path }) => [path, each.name])),
+    ),
+    foreignUnits: Object.fromEntries(
+      others.flatMap((each) => each.units.map((unit) => [unit, each.name])),
+    ),
+    root: directories.length === 0 ? null : root,
+    address,
+    needs: [
+      ...packages.map((each) => needPackage(each)),
+      ...users.flatMap((each) => [needAccount("user", each), needAccount("group", each)]),
+      ...layout.members.length > 0 ? [] : listFiles(plan.service).map((path) => needContent(path)),
+    ],
+    waived,
+  };
+  return { outline, isolated: waived.includes(OBSERVATION) ? [] : layout.isolated };
+}

@@ -1,0 +1,213 @@
+/** The rules by which a service's footprint is accounted for. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import {
+  classifyPath,
+  type Subject,
+  type UsedPath,
+} from "../../../mod/base/requirements/classify.ts";
+import {
+  type Account,
+  describeNeeds,
+  type HostView,
+  listShortfalls,
+  needAccount,
+  needContent,
+  needPackage,
+} from "../../../mod/base/requirements/compare.ts";
+import { findMentions } from "../../../mod/base/requirements/mentions.ts";
+import { findHome, isWithin, stripFileName } from "../../../mod/base/requirements/places.ts";
+import type { Requirement } from "../../../mod/base/requirements/requirement.ts";
+import { Sightings, SIGHTINGS_MAX } from "../../../mod/base/requirements/sightings.ts";
+import { mustBeMountable } from "../../../mod/operations/protect/directories.ts";
+import { BARE_HOST } from "./bare_host.ts";
+
+Deno.test("a home is the outermost directory that could move", () => {
+  const cases = {
+    "/var/lib/shop/orders": "/var/lib/shop",
+    "/var/lib/private/shop": "/var/lib/private/shop",
+    "/home/alice/.local/share/shop/a": "/home/alice/.local/share/shop",
+    "/usr/local/etc/shop": "/usr/local/etc/shop",
+    "/var/www/blog/a": "/var/www/blog",
+    "/data/shop/a": "/data/shop",
+    "/data": null,
+    "/home/alice": null,
+    "/home/alice/.ssh": null,
+    "/etc/ssl/private": null,
+    "/usr/share/shop": null,
+    "/srv/100%": null,
+  };
+  for (const [path, home] of Object.entries(cases)) {
+    assert.equal(findHome(path, ["/var/www/html", "/data/"]), home, path);
+  }
+});
+
+Deno.test("protect accepts every home, and none has a barrier inside", () => {
+  const names = "etc var lib usr local bin opt root .ssh pentad ssh cache dpkg boot a".split(" ");
+  const paths = fc.array(fc.constantFrom(...names), { minLength: 1, maxLength: 4 }).map((all) =>
+    `/${all.join("/")}`
+  );
+  fc.assert(
+    fc.property(paths, paths, (path, barrier) => {
+      const home = findHome(path, [barrier]);
+      if (home === null) return;
+      mustBeMountable(home);
+      assert.ok(isWithin(path, home) && !barrier.startsWith(`${home}/`));
+    }),
+    { numRuns: 2000 },
+  );
+});
+
+Deno.test("paths and local ports are found in any syntax, but not in comments", () => {
+  const cases = {
+    "root /var/www/html;": ["/var/www/html"],
+    "\ufeff[a]\r\n\tPath = /srv/our office\r\n": ["/srv/our", "/srv/our office"],
+    'file "/var/lib/a b/db"; // x': ["/var/lib/a", "/var/lib/a b/db"],
+    "maps = hash:/etc/aliases, unix:/run/a.sock": ["/etc/aliases", "/run/a.sock"],
+    "url: sqlite:////opt/a/b.db": ["/opt/a/b.db"],
+    "include /etc/a/conf.d/*.conf": ["/etc/a/conf.d"],
+    "box %{home}/mail": ["~/mail"],
+    "# /a\n; /b\n// /c\nx 1 # /d\n</Directory>\nhttp://example.org/e 10.0.0.0/8 $base/f": [],
+  };
+  for (const [text, paths] of Object.entries(cases)) {
+    assert.deepEqual(findMentions(text).paths, paths, text);
+  }
+  assert.deepEqual(findMentions("pass http://LocalHost:3000/; to [::1]:25 or 10.0.0.1:80").ports, [
+    "3000",
+    "25",
+  ]);
+});
+
+const SUBJECT: Subject = {
+  name: "shop",
+  units: ["shop.service"],
+  partners: [],
+  directories: [{ path: "/srv/shop", role: "data" }],
+  foreign: { "/srv/wiki": "wiki" },
+  foreignUnits: {},
+  root: "/var/lib/pentad-services/shop",
+  address: null,
+  needs: [],
+  waived: ["/var/cache/shop"],
+  ownPackages: ["shop"],
+};
+const FOLDER = { type: "directory" } as const;
+const OTHERS = { homePackages: ["other"] };
+
+/** The use, the path, what is required or advised, what protect takes in, and further facts. */
+const DISPOSITIONS:
+  readonly (readonly [UsedPath["use"], string, string, string, Partial<UsedPath>?])[] = [
+    ["writes", "/srv/shop/a", "", ""],
+    ["writes", "/var/log/shop/a", "", ""],
+    ["writes", "/opt/shop/logs/a.log", "", ""],
+    ["writes", "/opt/shop/db/000003.log", "run pentad protect shop", "/opt/shop"],
+    ["writes", "/var/cache/shop/a", "run pentad protect shop", ""],
+    ["writes", "/var/spool/other/a", "run pentad protect shop --data /var/spool/other", "", OTHERS],
+    ["writes", "/var/lib/misc/a", "run pentad protect shop", "/var/lib/misc", OTHERS],
+    [
+      "writes",
+      "/etc/shop.state",
+      "give its files a directory of their own, then run pentad protect shop",
+      "",
+    ],
+    ["reads", "/srv/wiki/a", "run pentad unprotect shop && pentad protect wiki shop.service", ""],
+    ["reads", "/etc/hosts", "", ""],
+    ["reads", "/etc/network/interfaces", "", ""],
+    ["reads", "/etc/other/key", "content", "", OTHERS],
+    ["reads", "/etc/mime.types", "content", "", { packages: ["media-types"] }],
+    ["reads", "/usr/lib/shop/a.so", "package", "", { packages: ["shop-a"] }],
+    ["reads", "/usr/lib/shop/own.so", "content", ""],
+    ["reads", "/opt/jdk", "run pentad protect shop --config /opt/jdk", "", FOLDER],
+    ["reads", "/mnt/nas/a", "mount", "", { remote: { path: "/mnt/nas", source: "nas:/" } }],
+    ["names", "/etc/till/a.conf", "content", "/etc/till"],
+    ["names", "/srv/office", "run pentad protect shop", "/srv/office", FOLDER],
+    ["names", "/srv", "", "", FOLDER],
+    ["names", "/var/lib/other", "", "", { ...FOLDER, ...OTHERS }],
+    ["names", "/opt/jdk", "file", "", { ...FOLDER, isSoftware: true }],
+  ];
+
+Deno.test("each path moves, is harmless, must be equal, or is reported", () => {
+  for (const [use, path, required, taken, more] of DISPOSITIONS) {
+    const home = findHome(more?.type === "directory" ? path : stripFileName(path), []);
+    const usual = {
+      type: "file",
+      packages: [],
+      homePackages: [],
+      isSoftware: false,
+      remote: null,
+    } as const;
+    const { need, candidate } = classifyPath({ ...usual, use, path, home, ...more }, SUBJECT);
+    const found = need?.kind === "unreplicated" ? need.remedy : need?.kind ?? "";
+    assert.deepEqual([found, candidate?.path ?? ""], [required, taken], `${use} ${path}`);
+  }
+});
+
+Deno.test("sightings take no more memory for more files, and say when they are full", () => {
+  const sightings = new Sightings();
+  for (let at = 0; at < 10_000; at++) {
+    sightings.add(`/srv/site/${at}/index.html`, false);
+    sightings.add(`/var/spool/shop/${at}/job`, true);
+  }
+  assert.deepEqual([...sightings.read, ...sightings.written, sightings.isFull], [
+    "/srv/site",
+    "/var/spool/shop",
+    false,
+  ]);
+  for (let at = 0; at < 2 * SIGHTINGS_MAX; at++) sightings.add(`/srv/${at}/a`, true);
+  assert.deepEqual([sightings.read.size + sightings.written.size, sightings.isFull], [
+    SIGHTINGS_MAX,
+    true,
+  ]);
+});
+
+const ALICE: Account = {
+  kind: "account",
+  type: "user",
+  name: "alice",
+  id: "1500",
+  groups: "staff",
+};
+const SOURCE: HostView = {
+  ...BARE_HOST,
+  digestFile: () => "one",
+  digestPassword: () => "one",
+  findVersion: () => "1",
+  findAccount: (_, wanted) => ["alice", "1500"].includes(wanted) ? ALICE : null,
+  listDropIns: () => ["/etc/systemd/system/a.service.d/a b.conf"],
+};
+const UNIT: Requirement = { kind: "unit", name: "a.service", dropIns: "" };
+const PASSWORD: Requirement = { kind: "password", name: "alice", digest: "" };
+
+const DIFFERENCES: readonly (readonly [Requirement, Partial<HostView>, RegExp])[] = [
+  [needContent("/etc/a $b"), { digestFile: () => "two" }, /^run rsync -aRL 'h1:\/etc\/a \$b' \/$/],
+  [needPackage("a"), { findVersion: () => "2" }, /^minor: run apt-get install a=1,/],
+  [needPackage("a", ""), { findVersion: () => "2" }, /^$/],
+  [needPackage("a", ""), BARE_HOST, /^run apt-get install a$/],
+  [
+    needAccount("user", "1500"),
+    BARE_HOST,
+    /^run useradd --create-home --no-user-group --uid 1500 alice$/,
+  ],
+  [needAccount("user", "alice", ""), { findAccount: () => ({ ...ALICE, id: "7" }) }, /^$/],
+  [
+    needAccount("user", "alice"),
+    { findAccount: () => ({ ...ALICE, groups: "" }) },
+    /--groups staff alice$/,
+  ],
+  [PASSWORD, BARE_HOST, /^run ssh h1 getent shadow alice/],
+  [PASSWORD, { digestPassword: () => "two" }, /^minor: /],
+  [UNIT, { listDropIns: () => ["/etc/systemd/system/a.service.d/c.conf"] }, /c\.conf h1:\/ /],
+  [{ kind: "port", name: "tcp/*:80" }, { isPortTaken: () => true }, /^stop that program/],
+];
+
+Deno.test("a host meets its own requirements, and each difference has a remedy", () => {
+  for (const [need, change, remedy] of DIFFERENCES) {
+    const requirements = describeNeeds([need], SOURCE);
+    assert.deepEqual([requirements.length, listShortfalls(requirements, SOURCE, "h1")], [1, []]);
+    const found = listShortfalls(requirements, { ...SOURCE, ...change }, "h1");
+    assert.match(
+      found.map((each) => `${each.isMinor ? "minor: " : ""}${each.remedy}`).join(),
+      remedy,
+    );
+  }
+});

@@ -1,0 +1,60 @@
+/** What a node records from its inspector's answers. */
+import assert from "node:assert/strict";
+import {
+  listFindings,
+  NO_REQUIREMENTS,
+  NOTHING_OBSERVED,
+} from "../../../mod/base/requirements/record.ts";
+import { ServiceInspector } from "../../../mod/daemon/requirements/service_inspector.ts";
+import { outlineUnit } from "./inspected_host.ts";
+
+/** Each round has the open ports, or null for a failure. Returns the ports and findings after each. */
+async function record(rounds: readonly (readonly string[] | null)[]): Promise<string[]> {
+  const seen: string[] = [];
+  let stored = NO_REQUIREMENTS;
+  const call = () => {
+    const requirements = rounds[seen.length]?.map((name) => ({ kind: "port", name }));
+    if (requirements === undefined) return Promise.reject(new Error("It hangs"));
+    return Promise.resolve(
+      Object({ requirements, observed: NOTHING_OBSERVED, candidates: [], isolable: [] }),
+    );
+  };
+  const inspector = new ServiceInspector({
+    node: "a",
+    process: { call },
+    findRole: () => "active",
+    read: () => stored,
+    update: (edit) => Promise.resolve(void (stored = edit(stored))),
+  });
+  while (seen.length < rounds.length) {
+    // Another outline makes an inspection due.
+    await inspector.tend(outlineUnit(`shop${seen.length}`));
+    const ports = stored.requirements.flatMap((need) => need.kind === "port" ? [need.name] : []);
+    seen.push([...ports, ...listFindings(stored, ["a"]).map(({ key }) => key)].join());
+  }
+  return seen;
+}
+
+Deno.test("a port that is open for a moment is not recorded", async () => {
+  assert.deepEqual(await record([["53"], ["53", "7"], ["53", "8"], ["53", "8"]]), [
+    "53",
+    "53",
+    "53",
+    "53,8",
+  ]);
+});
+
+Deno.test("a server that stays without ports is reported, until it has one again", async () => {
+  assert.deepEqual(await record([["25"], [], [], [], ["25"], ["25"]]), [
+    "25",
+    "25",
+    "25",
+    "25,ports",
+    "",
+    "25",
+  ]);
+});
+
+Deno.test("only a repeated failure casts doubt, and the requirements outlast it", async () => {
+  assert.deepEqual(await record([["25"], null, null, ["25"]]), ["25", "25", "25,inspection", "25"]);
+});
