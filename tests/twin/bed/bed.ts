@@ -9,7 +9,7 @@ import { FACTS, type Service, SERVICES } from "../services.ts";
 import { Client } from "./client.ts";
 import { provideDebianRoot } from "./debian_root.ts";
 import { Rack } from "../../support/rack.ts";
-import { INSTALL_DRBD, SharedDisk } from "./shared_disk.ts";
+import { INSTALL_DRBD, SharedDisks } from "./shared_disk.ts";
 
 export const NODES = ["nodeA", "nodeB"] as const;
 export type Node = typeof NODES[number];
@@ -36,16 +36,20 @@ export async function finishAll(works: readonly Promise<unknown>[]): Promise<voi
 /** The caller must open and close it. */
 export class Bed {
   readonly rack: Rack;
-  readonly #disk: SharedDisk;
+  readonly #disk: SharedDisks;
   #client: Client | null = null;
 
-  private constructor(rack: Rack) {
+  private constructor(rack: Rack, disks: number) {
     this.rack = rack;
-    this.#disk = new SharedDisk(rack);
+    this.#disk = new SharedDisks(rack, disks);
   }
 
-  static async make(): Promise<Bed> {
-    return new Bed(await Rack.make({ names: HOSTS, root: await provideDebianRoot() }));
+  /** `packages` are installed besides the usual ones. */
+  static async make({ packages = "", disks = 1 } = {}): Promise<Bed> {
+    return new Bed(
+      await Rack.make({ names: HOSTS, root: await provideDebianRoot(packages) }),
+      disks,
+    );
   }
 
   get client(): Client {
@@ -96,7 +100,7 @@ export class Bed {
   }
 
   async cutPower(node: Node): Promise<void> {
-    await this.rack.cutPower(node, { "/var/lib/pentad-services/nginx": this.#disk.image });
+    await this.rack.cutPower(node, this.#disk.mounts);
     await this.#disk.release(node);
   }
 

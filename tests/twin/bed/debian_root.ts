@@ -17,33 +17,52 @@ const MASKED = [
   "sys-kernel-tracing.mount sys-fs-fuse-connections.mount",
 ].join(" ");
 
-const DOWNLOAD = `echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/unsafe-io
+function scriptDownload(packages: string): string {
+  return `echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/unsafe-io
 apt-get update
-apt-get install -y --download-only --no-install-recommends ${INSTALLED} ${DOWNLOADED}`;
-const INSTALL = `printf '#!/bin/sh\\nexit 101\\n' | install /dev/stdin /usr/sbin/policy-rc.d
-apt-get install -y --no-install-recommends ${INSTALLED}
+apt-get install -y --download-only --no-install-recommends ${packages} ${DOWNLOADED}`;
+}
+
+function scriptInstall(packages: string): string {
+  return `printf '#!/bin/sh\\nexit 101\\n' | install /dev/stdin /usr/sbin/policy-rc.d
+apt-get install -y --no-install-recommends ${packages}
 systemctl mask ${MASKED}
 rm /usr/sbin/policy-rc.d
 : > /etc/resolv.conf`;
+}
 
-/** Returns the root, which is made once and kept in the user's cache. Nobody may modify it. */
-export async function provideDebianRoot(): Promise<string> {
+/**
+ * Returns the root, which is made once and kept in the user's cache. Nobody may modify it. With `more`
+ * packages, it is a second root.
+ */
+export async function provideDebianRoot(more = ""): Promise<string> {
+  const base = more === "" ? null : await provideDebianRoot();
   const cache = Deno.env.get("XDG_CACHE_HOME") || `${Deno.env.get("HOME")}/.cache`;
-  const folder = `${cache}/pentad-twin`;
+  const folder = `${cache}/pentad-twin${base === null ? "" : "/extended"}`;
   Deno.mkdirSync(folder, { recursive: true });
   using lock = Deno.openSync(`${folder}/lock`, { create: true, write: true });
   await lock.lock(true);
-  const [root, stamp, recipe] = [`${folder}/trixie`, `${folder}/recipe`, DOWNLOAD + INSTALL];
+  const packages = `${INSTALLED} ${more}`.trim();
+  const [download, install] = [scriptDownload(packages), scriptInstall(packages)];
+  const [root, stamp, recipe] = [`${folder}/trixie`, `${folder}/recipe`, download + install];
   if (infoAt(stamp) !== null && Deno.readTextFileSync(stamp) === recipe) return root;
   if (infoAt(root) === null) {
     await must("rm", "-rf", "--one-file-system", `${root}.new`);
-    await must("unshare", "--mount", "debootstrap", "--variant=minbase", "trixie", `${root}.new`);
+    if (base !== null) await must("cp", "-a", base, `${root}.new`);
+    else {await must(
+        "unshare",
+        "--mount",
+        "debootstrap",
+        "--variant=minbase",
+        "trixie",
+        `${root}.new`,
+      );}
     Deno.renameSync(`${root}.new`, root);
   }
   for (const file of ["/etc/hosts", "/etc/resolv.conf"]) Deno.copyFileSync(file, root + file);
-  await runInRoot(root, DOWNLOAD, []);
+  await runInRoot(root, download, []);
   // Without a network of its own, PostgreSQL would avoid the ports that this machine uses.
-  await runInRoot(root, INSTALL, ["--net"]);
+  await runInRoot(root, install, ["--net"]);
   Deno.writeTextFileSync(stamp, recipe);
   return root;
 }

@@ -1,43 +1,51 @@
 #!/bin/sh
-# Plays drbdadm, drbdsetup, losetup, blockdev and modprobe for one disk. Both hosts have the same loop device,
-# so its two "copies" are always equal. The link `primary` names the only host that may use it.
+# Plays drbdadm, drbdsetup, losetup, blockdev and modprobe. Both hosts have the same loop device for a disk,
+# so its two "copies" are always equal. The link `DISK/primary` names the only host that may use it.
 cd /given/drbd || exit 20
 read -r self < /etc/hostname
-for last; do :; done
+for disk; do :; done
 
-role() { [ "$(readlink primary)" = "$1" ] && echo Primary || echo Secondary; }
+role() { [ "$(readlink "$disk/primary")" = "$1" ] && echo Primary || echo Secondary; }
 describe() {
-  [ -e "$2.up" ] && read -r name < "$2.up" || return 0
-  [ -e synced ] && disk=UpToDate || disk=Inconsistent
-  echo "$1 resource name:$name role:$(role "$2") suspended:no
-$1 connection name:$name connection:Connected role:Secondary
-$1 device name:$name volume:0 minor:200 disk:$disk
-$1 peer-device name:$name volume:0 replication:Established peer-disk:$disk"
+  [ -e "$disk/$2.up" ] && read -r minor < "$disk/minor" || return 0
+  [ -e "$disk/synced" ] && state=UpToDate || state=Inconsistent
+  echo "$1 resource name:$disk role:$(role "$2") suspended:no
+$1 connection name:$disk connection:Connected role:Secondary
+$1 device name:$disk volume:0 minor:$minor disk:$state
+$1 peer-device name:$disk volume:0 replication:Established peer-disk:$state"
 }
-announce() { for file in *.up; do describe change "${file%.up}" >> "${file%.up}.events"; done; }
+describe_all() { for disk in */; do disk=${disk%/}; describe exists "$self"; done; echo "exists -"; }
+announce() { for file in *.events; do describe change "${file%.events}" >> "$file"; done; }
 refuse() { echo "State change failed: $1" >&2; exit 11; }
 
 case "${0##*/} $1" in
-  "drbdadm primary" | "drbdadm secondary" | "drbdadm role" | "drbdadm sh-dev") [ -e "$self.up" ] || exit 10 ;;
+  "drbdadm primary" | "drbdadm secondary" | "drbdadm role" | "drbdadm sh-dev")
+    [ -e "$disk/$self.up" ] && read -r minor < "$disk/minor" || exit 10 ;;
 esac
 case "${0##*/} $*" in
-  losetup*--show*) echo "$last" ;;
-  "blockdev --getsize64"*) stat -c %s "$last" ;;
+  losetup*--show*) echo "$disk" ;;
+  "blockdev --getsize64"*) stat -c %s "$disk" ;;
+  *"events2 --now") describe_all ;;
   *"events2 --now"*) describe exists "$self"; echo "exists -" ;;
-  *events2) : > "$self.events"; describe exists "$self"; echo "exists -"; exec tail -n +1 -f "$self.events" ;;
+  *events2) : > "$self.events"; describe_all; exec tail -n +1 -f "$self.events" ;;
   *get-gi*) printf '%016d:%016d:%016d:%016d:1:1:0:1:0:0:0\n' 1000 0 0 0 ;;
-  "drbdadm adjust"*) [ -e "$self.up" ] || echo "$last" > "$self.up"; announce ;;
-  *new-current-uuid*) : > synced; announce ;;
+  "drbdadm adjust"*)
+    mkdir -p "$disk"
+    sed -nE '/device/ { s/.*(minor |drbd)([0-9]+).*/\2/p; q }' "/etc/drbd.d/$disk.res" 1<> "$disk/minor"
+    : >> "$self.events" > "$disk/$self.up"; announce ;;
+  *new-current-uuid*) : > "$disk/synced"; announce ;;
   "drbdadm primary"*)
-    [ "$(role "$self")" = Primary ] || ln -s "$self" primary || refuse "Multiple primaries not allowed by config"
+    [ "$(role "$self")" = Primary ] || ln -s "$self" "$disk/primary" ||
+      refuse "Multiple primaries not allowed by config"
     announce ;;
   "drbdadm secondary"*)
     [ "$(role "$self")" = Primary ] || exit 0
-    perl -MFcntl -e 'sysopen(F, "/dev/drbd200", O_EXCL) or exit 1' || refuse "Device is held open by someone"
-    rm primary; announce ;;
+    perl -MFcntl -e 'sysopen(F, $ARGV[0], O_EXCL) or exit 1' "/dev/drbd$minor" ||
+      refuse "Device is held open by someone"
+    rm "$disk/primary"; announce ;;
   "drbdadm role"*) echo "$(role "$self")/Secondary" ;;
-  "drbdadm sh-dev"*) echo /dev/drbd200 ;;
-  drbdadm*verify*) printf "change peer-device name:$last replication:%s\n" VerifyS Established >> "$self.events" ;;
+  "drbdadm sh-dev"*) echo "/dev/drbd$minor" ;;
+  drbdadm*verify*) printf "change peer-device name:$disk replication:%s\n" VerifyS Established >> "$self.events" ;;
   "drbdsetup status"*) echo out-of-sync:0 ;;
-  "drbdsetup down"*) rm -f "$self.up" synced; echo "destroy resource name:$last" >> "$self.events" ;;
+  "drbdsetup down"*) rm -f "$disk/$self.up" "$disk/synced"; echo "destroy resource name:$disk" >> "$self.events" ;;
 esac

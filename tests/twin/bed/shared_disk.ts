@@ -1,8 +1,9 @@
-/** A loop device that both hosts share, in place of DRBD, which namespaces cannot have. @module */
+/** Loop devices that both hosts share, in place of DRBD, which namespaces cannot have. @module */
 import { must } from "../../../scripts/lab/shell.ts";
 import type { Rack } from "../../support/rack.ts";
 
-export const DISK_MIB = 128;
+export const DISK_MIB = 256;
+const FIRST_MINOR = 200;
 
 /** Nothing can be mounted at a name that /proc lacks, so a preloaded library redirects it. */
 const PROC_DRBD = `void *dlsym(void *, const char *); int strcmp(const char *, const char *);
@@ -22,13 +23,13 @@ printf '[Service]\\nEnvironment=LD_PRELOAD=/usr/lib/proc_drbd.so\\n' \\
   > /etc/systemd/system/pentad.service.d/drbd.conf`;
 
 /** The caller must close it. */
-export class SharedDisk {
-  readonly image: string;
+export class SharedDisks {
+  readonly #images: readonly string[];
   readonly #state: string;
-  #device = "";
+  readonly #devices: string[] = [];
 
-  constructor(rack: Rack) {
-    this.image = `${rack.folder}/shared.img`;
+  constructor(rack: Rack, count: number) {
+    this.#images = Array.from({ length: count }, (_, at) => `${rack.folder}/shared-${at}.img`);
     this.#state = `${rack.given}/drbd`;
   }
 
@@ -37,27 +38,49 @@ export class SharedDisk {
     Deno.copyFileSync(new URL("drbd.sh", import.meta.url), `${this.#state}/drbd.sh`);
     Deno.writeTextFileSync(`${this.#state}/proc_drbd.c`, PROC_DRBD);
     Deno.writeTextFileSync(`${this.#state}/version`, "version: 8.4.11\n");
-    await must("truncate", `--size=${DISK_MIB}M`, this.image);
-    this.#device = (await must("losetup", "--find", "--show", this.image)).trim();
+    for (const image of this.#images) {
+      await must("truncate", `--size=${DISK_MIB}M`, image);
+      this.#devices.push((await must("losetup", "--find", "--show", image)).trim());
+    }
   }
 
-  /** Shell lines that show the device to a host that boots. */
+  /** Shell lines that show the devices to a host that boots. */
   get attachment(): string {
-    const numbers = Deno.readTextFileSync(`/sys/block/${this.#device.slice("/dev/".length)}/dev`);
+    const devices = this.#devices.map((device, at) => {
+      const numbers = Deno.readTextFileSync(`/sys/block/${device.slice("/dev/".length)}/dev`);
+      const name = `drbd${FIRST_MINOR + at}`;
+      return `mkdir /sys/block/${name}; echo ${DISK_MIB * 2048} > /sys/block/${name}/size
+        mknod /dev/${name} b ${numbers.trim().replace(":", " ")}`;
+    });
     return `mount -t tmpfs none /sys/module; mount -t tmpfs none /sys/block
-      mkdir -p /sys/module/loop /sys/module/drbd/parameters /sys/block/drbd200
-      echo ${DISK_MIB * 2048} > /sys/block/drbd200/size
-      mknod /dev/drbd200 b ${numbers.trim().replace(":", " ")}`;
+      mkdir -p /sys/module/loop /sys/module/drbd/parameters
+      ${devices.join("\n")}`;
   }
 
-  /** Takes the disk from a host that has been switched off. */
+  /** The image behind the mount point of each protected service. */
+  get mounts(): Readonly<Record<string, string>> {
+    return Object.fromEntries(this.#names.map((name) => {
+      const minor = Number(Deno.readTextFileSync(`${this.#state}/${name}/minor`));
+      return [`/var/lib/pentad-services/${name}`, this.#images[minor - FIRST_MINOR] ?? ""];
+    }));
+  }
+
+  /** Takes the disks from a host that has been switched off. */
   async release(host: string): Promise<void> {
-    await must("rm", "-f", `${this.#state}/${host}.up`);
-    const primary = `${this.#state}/primary`;
-    if (await Deno.readLink(primary).catch(() => null) === host) await Deno.remove(primary);
+    for (const name of this.#names) {
+      await must("rm", "-f", `${this.#state}/${name}/${host}.up`);
+      const primary = `${this.#state}/${name}/primary`;
+      if (await Deno.readLink(primary).catch(() => null) === host) await Deno.remove(primary);
+    }
   }
 
   async close(): Promise<void> {
-    if (this.#device !== "") await must("losetup", "--detach", this.#device);
+    for (const device of this.#devices) await must("losetup", "--detach", device);
+  }
+
+  get #names(): readonly string[] {
+    return [...Deno.readDirSync(this.#state)].flatMap(({ name, isDirectory }) =>
+      isDirectory ? [name] : []
+    );
   }
 }

@@ -1,0 +1,73 @@
+/** What administrators do to the programs once they are protected. @module */
+import assert from "node:assert/strict";
+import { finishAll, NODES } from "../bed/bed.ts";
+import type { Trial } from "./trial.ts";
+
+/** The hosts have no SSH, so rsync reads the first node's files from a copy. */
+const RSYNC = 'rsync() { command rsync "$1" "/given/nodeA/.${2#nodeA:}" "$3"; }';
+const APT = "apt-get install -y -qq --no-download --no-install-recommends";
+
+/** Each is done on the first node alone, and must then be named in a warning. */
+const ADDITIONS: readonly (readonly [script: string, subject: RegExp])[] = [
+  [
+    `mkdir -p /etc/letsencrypt/live/shop; cd /etc/letsencrypt/live/shop
+    openssl req -x509 -newkey ed25519 -nodes -subj /CN=later -keyout key.pem -out cert.pem
+    echo "<VirtualHost *:443>\nSSLEngine on\nSSLCertificateFile $PWD/cert.pem
+      SSLCertificateKeyFile $PWD/key.pem\n</VirtualHost>" > /etc/apache2/sites-enabled/tls.conf
+    a2enmod -q ssl; systemctl reload apache2`,
+    /shop is NOT protected: .*letsencrypt/,
+  ],
+  ["useradd --uid 1501 --no-user-group bob", /NOT protected: on nodeB, the user bob/],
+  [
+    `mkdir /etc/systemd/system/notes.service.d /given/nodeA; cd /etc/systemd/system/notes.service.d
+    printf '[Service]\\nNice=1\\n' > nice.conf; systemctl daemon-reload
+    cp --parents $PWD/nice.conf /given/nodeA`,
+    /notes is NOT protected: .*nice\.conf/,
+  ],
+  [
+    `${APT} mariadb-plugin-provider-lz4; mariadb -e "install soname 'provider_lz4'"`,
+    /shop is NOT protected: .*provider-lz4/,
+  ],
+  [
+    // No configuration names this directory, and the file is open only for a moment.
+    `install -d -o www-data /srv/uploads; cd /var/www/html
+    echo '<?php file_put_contents("/srv/uploads/a", "photo");' > put.php
+    echo '<?php readfile("/srv/uploads/a");' > get.php; curl -sSf localhost/put.php`,
+    /shop is NOT protected: it writes to \/srv\/uploads/,
+  ],
+];
+
+/** Follows each printed remedy. Returns the check that a client still finds the additions. */
+export async function addLater(trial: Trial): Promise<() => Promise<void>> {
+  const { rack } = trial.bed;
+  for (const [script, subject] of ADDITIONS) {
+    await rack.must("nodeA", script);
+    const began = performance.now();
+    const fix = await trial.expectWarning("nodeA", subject);
+    console.log(`after ${((performance.now() - began) / 1000).toFixed(0)} s: ${fix}`);
+    const [, node = "nodeA", command = ""] = /^(?:on (\w+), )?run ([^;]+)/.exec(fix) ??
+      assert.fail(fix);
+    const agreed = /^(pentad|apt-get) /.test(command) ? `${command} --yes` : command;
+    await rack.must(node, `${RSYNC}\n${agreed}`);
+    await trial.expectQuiet("nodeA");
+  }
+  return async () => {
+    const script = `curl -sSkv https://${trial.findAddress("shop")}/get.php 2>&1`;
+    assert.match(await rack.must("client", script), /CN=later[^]*photo/);
+  };
+}
+
+export async function keepHabits(trial: Trial): Promise<void> {
+  const { rack } = trial.bed;
+  const care = `${APT} --reinstall mosquitto php8.4-fpm apache2
+    cd /etc/logrotate.d; logrotate -s /dev/null -f mosquitto apache2`;
+  await finishAll(NODES.map((node) => rack.must(node, care)));
+  await trial.expectQuiet("nodeA");
+  await assert.rejects(rack.must("nodeB", "systemctl start valkey-server"), /Assertion failed/);
+  await rack.must("nodeB", "mkdir -p /opt/notes; echo new > /opt/notes/notes.py");
+  await rack.must("nodeA", "fallocate -l 210M /opt/notes/large");
+  await trial.expectWarning("nodeA", /notes\.py was written on nodeB/);
+  await trial.expectWarning("nodeB", /notes: over 90 % of the room/);
+  await rack.must("nodeB", "rm /opt/notes/notes.py");
+  await rack.must("nodeA", "rm /opt/notes/large");
+}
