@@ -6,28 +6,29 @@ type Turn = readonly string[];
 
 /** A run takes one turn of each rotation. The turns of a rotation take about the same time. */
 export const ROTATIONS: readonly (readonly Turn[])[] = [
-  [nameTests("lab/protect", "services"), nameTests("lab/protect", "compose")],
   [
     [
       "tests/lab: two machines and a witness",
-      ...nameTests("lab", "upgrade/upgrade"),
-      ...nameTests("daemon", "databases/cluster", "members/members", "members/ssh_cut"),
-      ...nameTests("daemon", "files/mount", "proxmox/moves", "demo"),
-    ],
-    [
-      ...nameTests("lab", "replace/replace", "machines", "san", "thin_copies"),
-      ...nameTests("daemon", "systemd", "upgrade", "members/ssh_rounds", "failures/full_disk"),
-      ...nameTests("cli", "install_cut"),
+      ...nameTests("lab", "protect/services", "upgrade/upgrade"),
+      ...nameTests("daemon", "databases/cluster", "members/ssh_cut", "proxmox/moves", "demo"),
     ],
     [
       ...nameTests("twin", "upgrade"),
+      ...nameTests("lab", "replace/replace", "machines"),
+      ...nameTests("daemon", "systemd", "upgrade", "files/mount"),
+      ...nameTests("cli", "install_cut"),
+    ],
+    [
+      ...nameTests("lab", "protect/compose"),
       ...nameTests("daemon", "databases/accidents", "readiness/truth", "members/renewal_rounds"),
-      ...nameTests("daemon", "operations/killed"),
+      ...nameTests("daemon", "operations/killed", "members/members"),
       ...nameTests("host", "compose/compose"),
     ],
     [
-      ...nameTests("lab", "judgement"),
+      ...nameTests("twin", "programs/programs"),
+      ...nameTests("lab", "judgement", "san", "thin_copies"),
       ...nameTests("daemon", "databases/protect", "monitoring/console", "members/deploy"),
+      ...nameTests("daemon", "members/ssh_rounds", "failures/full_disk"),
     ],
   ],
   [

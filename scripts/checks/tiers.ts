@@ -43,10 +43,10 @@ const TRIO = ["witness", "fencing", "copies"].map((name) => `tests/lab/${name}_t
  * The other lab tests that keep their hosts busy for long. They come first, so that the two lanes
  * meet at short steps, and never run two of them at once.
  */
-const LONG_LABS = ["replace/replace", "upgrade/upgrade", "machines", "judgement"]
+const LONG_LABS = ["replace/replace", "machines", "judgement"]
   .map((name) => `tests/lab/${name}_test.ts`);
-/** The labs with real systemd. */
-const HEAVY_LABS = "tests/lab/protect";
+/** The labs with real systemd, and the one in which a released daemon must keep up during its upgrade. */
+const HEAVY_LABS = ["tests/lab/protect", "tests/lab/upgrade"];
 /**
  * These tests mostly wait, and none has the profile `fast`. One of them at a time runs beside the
  * other steps, in this order. The first ones run beside the heavy steps, so the busiest come last.
@@ -104,7 +104,7 @@ export function slowTier(options: TierOptions): Step[] {
   const { seed, seeds } = options;
   const named = [...FIRST_DAEMONS, ...WAITING];
   const daemons = findTests(MACHINE_FOLDERS.daemons).filter((file) => !named.includes(file));
-  const heavy = findTests([HEAVY_LABS, ...MACHINE_FOLDERS.twin]);
+  const heavy = findTests([...HEAVY_LABS, ...MACHINE_FOLDERS.twin]);
   const simulations = [usualSeeds(seed, seeds), ...furtherSeeds(seed)];
   return [
     ...[...UNIT_STEPS.slow, mutantStep(seed, "computing"), ...simulations].map(computing),

@@ -40,12 +40,12 @@ Deno.test("each long series is one step, and has its turn within four seeds", ()
   }
 });
 
-Deno.test("every run has README's commands, and either NFS or compose on DRBD", () => {
-  for (let seed = 1; seed <= 12; seed++) {
-    const names = STEPS.filter((step) => step.heavy && !sitsOut(step, seed))
-      .flatMap(({ name }) => /lab\/protect\/(\w+)_test/.exec(name)?.[1] ?? []);
-    assert.match(names.join(), /^(?:compose,readme|readme,services)$/);
-  }
+Deno.test("every run has README's commands on DRBD, and NFS and compose take turns", () => {
+  const runs = [0, 1, 2, 3].map((seed) =>
+    STEPS.filter((step) => step.heavy && !sitsOut(step, seed))
+      .flatMap(({ name }) => /lab\/protect\/(\w+)_test/.exec(name)?.[1] ?? []).join()
+  );
+  assert.deepEqual(runs, ["readme,services", "readme", "compose,readme", "readme"]);
 });
 
 Deno.test("no test returns early with a notice of a skip, which would count as a pass", () => {
