@@ -140,6 +140,8 @@ export class SshHosts implements SshRoots {
     Deno.writeTextFileSync(`${folder}/ssh/sshd_config`, settings(folder));
     const script = [
       ...(this.#own ? OWN_FOLDERS.map((path) => overlay(folder, path)) : []),
+      // A new host has nothing of what pentad has unpacked on this machine.
+      ...(this.#own ? ["rm -rf /var/cache/pentad"] : []),
       "mount -t tmpfs tmpfs /run",
       "mkdir -p /run/sshd",
       `mount --bind ${folder}/passwd /etc/passwd`,

@@ -37,7 +37,7 @@ function canBeOrphaned({ disk, service }: Plan): boolean {
   return disk !== null && service.units.length > 0;
 }
 
-/** Those of them whose disks still hold their data, and that have not been protected anew. */
+/** Those of them whose disks still hold their data, and that have not been protected again. */
 export function listOrphans(files: Draft): readonly Plan[] {
   const listParts = (
     { service }: Plan,
