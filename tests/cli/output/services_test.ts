@@ -20,6 +20,9 @@ function fold(format: Format, state: string) {
 Deno.test("a terminal gets one row for a service, and its resources only while they do not run", () => {
   const rows = [["web", "a", "75 % of 4 KiB"]];
   assert.deepEqual(fold("table", "started"), [rows, ["exec:other"]]);
-  assert.deepEqual(fold("table", "error"), [rows, [...MEMBERS, "exec:other"]]);
+  assert.deepEqual(fold("table", "error"), [[["web", "–", "75 % of 4 KiB"]], [
+    ...MEMBERS,
+    "exec:other",
+  ]]);
   assert.deepEqual(fold("plain", "started"), [[], [...MEMBERS, "exec:other"]]);
 });
