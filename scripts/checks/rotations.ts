@@ -8,27 +8,32 @@ type Turn = readonly string[];
 export const ROTATIONS: readonly (readonly Turn[])[] = [
   [
     [
-      "tests/lab: two machines and a witness",
-      ...nameTests("lab", "protect/services", "upgrade/upgrade"),
-      ...nameTests("daemon", "databases/cluster", "members/ssh_cut", "proxmox/moves", "demo"),
+      ...nameTests("lab", "protect/services", "machines", "san", "thin_copies"),
+      ...nameTests("daemon", "members/ssh_cut", "proxmox/moves", "demo"),
     ],
     [
       ...nameTests("twin", "upgrade"),
-      ...nameTests("lab", "replace/replace", "machines"),
       ...nameTests("daemon", "systemd", "upgrade", "files/mount"),
       ...nameTests("cli", "install_cut"),
     ],
     [
       ...nameTests("lab", "protect/compose"),
-      ...nameTests("daemon", "databases/accidents", "readiness/truth", "members/renewal_rounds"),
-      ...nameTests("daemon", "operations/killed", "members/members"),
-      ...nameTests("host", "compose/compose"),
+      ...nameTests("daemon", "databases/accidents", "readiness/truth"),
     ],
     [
       ...nameTests("twin", "programs/programs"),
-      ...nameTests("lab", "judgement", "san", "thin_copies"),
-      ...nameTests("daemon", "databases/protect", "monitoring/console", "members/deploy"),
-      ...nameTests("daemon", "members/ssh_rounds", "failures/full_disk"),
+      ...nameTests("daemon", "databases/protect", "members/deploy", "members/ssh_rounds"),
+      ...nameTests("daemon", "failures/full_disk", "members/renewal_rounds"),
+    ],
+    [
+      ...nameTests("lab", "upgrade/upgrade", "judgement"),
+      ...nameTests("daemon", "databases/cluster", "monitoring/console", "members/members"),
+    ],
+    [
+      "tests/lab: two machines and a witness",
+      ...nameTests("lab", "replace/replace"),
+      ...nameTests("daemon", "operations/killed"),
+      ...nameTests("host", "compose/compose"),
     ],
   ],
   [

@@ -28,14 +28,14 @@ Deno.test("each test that mostly waits has a step of its own, and uses the profi
   }
 });
 
-Deno.test("each long series is one step, and has its turn within four seeds", () => {
+Deno.test("each long series is one step, and has its turn within six seeds", () => {
   const series = listSeries(OPTIONS).map(({ name }) => name);
   for (const turns of ROTATIONS) {
     for (const name of turns.flat()) {
       const [step, ...namesakes] = STEPS.filter((each) => each.name === name);
       assert.ok(step && namesakes.length === 0 && series.includes(name), name);
       const seeds = turns.map((_, at) => 4711 + at).filter((seed) => !sitsOut(step, seed));
-      assert.ok(seeds.length === 1 && turns.length <= 4, name);
+      assert.ok(seeds.length === 1 && turns.length <= 6, name);
     }
   }
 });
