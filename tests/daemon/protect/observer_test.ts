@@ -80,6 +80,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
   await host.sh(
     "mkdir -p /srv/apps/shop/public /srv/apps/wiki; echo 'root /srv/apps/shop/public' > /etc/shop/a",
   );
+  await host.sh("mkdir /news; echo 'location /news' >> /etc/shop/a");
   const { candidates } = await host.call("survey", { ...OUTLINE, directories }, NOTHING_OBSERVED);
   assert.deepEqual(candidates.map(({ path }) => path), ["/srv/apps/shop"]);
 });

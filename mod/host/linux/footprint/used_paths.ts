@@ -13,7 +13,7 @@ import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { filesOf, listed, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { mountAt, mountBelow, readMounts } from "../fuse/mountinfo.ts";
 import { isSettingsFile, listSettingsFiles, scanFile, scanUnit } from "./configuration.ts";
-import { attempt, readLink, statFile, walkTree } from "./files.ts";
+import { attempt, holdsFiles, readLink, statFile, walkTree } from "./files.ts";
 import { isRemote } from "./observer.ts";
 import type { Packages } from "./packages.ts";
 
@@ -144,6 +144,10 @@ export class UsedPaths {
       const present = isAbsent ? stripFileName(path) : path;
       const place = this.#locate(present, "names");
       if (place === null || (place.type === "file" && !isDeliberate)) continue;
+      // Such a word is more often the path of a URL. If the service writes there, that will be seen.
+      if (stripFileName(present) === "/" && place.home !== null && !holdsFiles(place.path)) {
+        continue;
+      }
       this.add(present, "names");
       // A program opens the compiled form of the table that it names.
       if (place.type === "file" && isConfiguration(path)) this.add(`${path}.db`, "names");
