@@ -188,6 +188,10 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     this.#witness.onLost(lun, because);
   }
 
+  isSettled(): boolean {
+    return this.#witness.isSettled;
+  }
+
   isKept(lostAt: Instant): boolean {
     return this.#witness.isKept(lostAt);
   }

@@ -103,6 +103,11 @@ const KEPT_DISKS = [
     was: "a node that reached a disk late could not re-register, because it ran new resources",
   },
   {
+    seed: 577741713,
+    shape: { nodes: 2, disks: 3, witness: true, habits: true, profile: "fast" },
+    was: "a restarted daemon that lost its key on two disks stayed unregistered on one for ever",
+  },
+  {
     seed: 120,
     shape: MOVED,
     was: "a node used a cluster spec that another leader had dropped",

@@ -56,7 +56,7 @@ export interface LunListener {
   onPulsed(lun: Lun, issuedAt: Instant): void;
   /**
    * Called when another node removed our registration. `raced` is true if this happened while we
-   * were trying to remove the registration of that node.
+   * were trying to remove the registration of that node, or if it cannot be undone for another reason.
    */
   onEjected(lun: Lun, raced: boolean): void;
   /**
@@ -64,6 +64,8 @@ export interface LunListener {
    * lost its reservation key at `lostAt`.
    */
   isKept(lostAt: Instant): boolean;
+  /** True if no witness disk can still show that: each has this node's key, or has had it removed. */
+  isSettled(): boolean;
   /** True if this node holds the witness vote. */
   holdsVote(): boolean;
   /** Called for each valid pulse slot of another node that is read from the disk. */
@@ -364,7 +366,8 @@ export class Lun {
     const kept = this.#isKept();
     if (!this.#context.mayRegister({ absence, lostAt, kept })) {
       const { busy, clearedAt } = this.#context.standing;
-      if (absence !== "ejected" || !busy || this.#mournedAt > clearedAt) return;
+      if (absence !== "ejected" || !busy) return;
+      if (this.#mournedAt > clearedAt) return this.#giveUpIfStranded();
       // Another node removed this node's key and may have taken over its resources, so tell the
       // storage core that they must stop here.
       this.#mournedAt = this.#context.now();
@@ -373,6 +376,17 @@ export class Lun {
     this.#state = "opening";
     this.#detail = "this node is registering again";
     this.hurry();
+  }
+
+  /**
+   * A node that still has most witness disks keeps its resources. But if those disks cannot vouch for
+   * it either, the resources would run for ever on a disk that refuses their writes.
+   */
+  #giveUpIfStranded(): void {
+    const { standing, calm, timing } = this.#context;
+    const isHeard = calm && standing.isSound(this.#context.now(), timing);
+    if (standing.hasLapsed || !isHeard || !this.#listener.isSettled()) return;
+    this.#listener.onEjected(this, true);
   }
 
   /**

@@ -60,6 +60,8 @@ export class Standing {
   /** The latest time at which no resource had run since that confirmation. */
   #bareAt: Instant = EPOCH;
   #busy = 0;
+  /** True from the loss of the lease until the resources are gone. */
+  hasLapsed = false;
   /**
    * True if any resource has run here since this node was last confirmed to have no resource
    * processes.
@@ -135,6 +137,7 @@ export class Standing {
    */
   onEmpty(now: Instant): void {
     this.#cleared = true;
+    this.hasLapsed = false;
     this.#clearedAt = this.#bareAt = now;
     this.#busy = 0;
     this.#ran = false;
@@ -152,6 +155,7 @@ export class Standing {
   onLapse(): void {
     this.#cleared = false;
     this.#restartedAt = null;
+    this.hasLapsed = true;
   }
 
   onRestarted(now: Instant): void {

@@ -129,6 +129,14 @@ export class Witness {
     return panel.order.length - taken < panel.needed;
   }
 
+  /** True if each of several witness disks has our key, or has had it removed. */
+  get isSettled(): boolean {
+    const panel = this.panel();
+    if (panel === null || panel.order.length < 2) return false;
+    const isKnown = (lun: Lun) => lun.liveKey !== null || lun.absence === "ejected";
+    return this.#seated(panel).filter(isKnown).length === panel.order.length;
+  }
+
   /**
    * True if no other node can have taken over this node's resources, because our reservation key
    * has been on a majority of the witness disks since `lostAt`, or since before any running
