@@ -130,6 +130,8 @@ Deno.test(
         await hosts.until("the event runs", async () => await sql(1, own) === "1");
         assert.equal(await sql(1, "select name from mysql.event where status = 'ENABLED'"), "tick");
         assert.equal(await sql(0, "select @@event_scheduler"), "OFF");
+        // MariaDB deadlocks if an event is due while the upgrade alters the table of events.
+        await sql(1, "drop event shop.tick");
         const { agent, server } = hosts.host(1).local;
         const socket = `--socket=${agent.parts.action.parameters.socket}`;
         await must(
@@ -142,7 +144,6 @@ Deno.test(
         assert.equal(await sql(1, "select @@event_scheduler"), "OFF");
         await server.inspect?.("writer");
         assert.equal(await sql(1, "select @@event_scheduler"), "ON");
-        await sql(1, "drop event shop.tick");
         await hosts.untilAllCurrent();
       });
 

@@ -2,6 +2,7 @@
  * The witness of a running pair moves to another disk, and the survivor of a failure relies on that
  * disk.
  */
+import { isDeepStrictEqual } from "node:util";
 import assert from "node:assert/strict";
 import { LocalCluster, type LocalNode, pause } from "../../support/local_cluster.ts";
 
@@ -17,6 +18,18 @@ async function insist(node: LocalNode, ...words: string[]): Promise<string> {
   }
 }
 
+/** Each node learns of a new witness, and of the other's pulse on it, in its own time. */
+async function untilWitnessIs(node: LocalNode, disk: string | null, at: number): Promise<void> {
+  const wanted = [disk, true, [[node.diskAt(at), "ready", ["nodeA", "nodeB"]]]];
+  for (const end = performance.now() + 30_000;; await pause(100)) {
+    const now = await node.witness();
+    const disks = now.disks.map(({ path, state, seen }) => [path, state, seen]);
+    const found = [now.disk, now.votes, disks];
+    if (isDeepStrictEqual(found, wanted)) return;
+    assert.ok(performance.now() < end, `the witness on ${node.name}: ${JSON.stringify(found)}`);
+  }
+}
+
 Deno.test("a dead witness disk is replaced while the pair runs, and a later failover works", async () => {
   const cluster = new LocalCluster({
     names: ["nodeA", "nodeB"],
@@ -27,7 +40,7 @@ Deno.test("a dead witness disk is replaced while the pair runs, and a later fail
     // With `fast`, a busy machine can leave the outcome of a change unknown.
     await cluster.form("standard");
     const first = await a.witness();
-    assert.deepEqual(first.disks.map(({ path, state }) => [path, state]), [[a.diskAt(0), "ready"]]);
+    await untilWitnessIs(a, first.disk, 0);
     const blank = await a.cli("storage", "witness", "set", a.diskAt(1));
     assert.equal(blank.code, 7, blank.stderr);
     assert.match(blank.stderr, /no valid pentad label.*\n[^]*code +storage\.witness-unfit/);
@@ -45,11 +58,7 @@ Deno.test("a dead witness disk is replaced while the pair runs, and a later fail
         ({ streams }) =>
           streams.some(({ name, now }) => name === "storage" && now.includes("goes first")),
       );
-      const state = await node.witness();
-      assert.deepEqual([state.disk, state.votes], [after, true]);
-      assert.deepEqual(state.disks.map(({ path, seen }) => [path, seen]), [
-        [node.diskAt(1), ["nodeA", "nodeB"]],
-      ]);
+      await untilWitnessIs(node, after ?? null, 1);
     }
     assert.match(
       (await a.cli("storage", "witness", "set", a.diskAt(1))).stderr,
