@@ -9,6 +9,7 @@ import { freeze, thaw } from "./freezer.ts";
 import type { LabNetwork } from "./network.ts";
 import { processorTime } from "./processor_time.ts";
 import { must, type Ran, ran, until } from "./shell.ts";
+import { preparePadding } from "./wide_registers.ts";
 
 /** Maximum time that a host takes to boot, on a busy machine. */
 const BOOT_SECONDS = 120;
@@ -77,7 +78,8 @@ export class LabHost {
       await append(`${this.#share}/hosts`, `${address} ${alias}\n`);
       await append(`${this.#share}/known_hosts`, `${alias},${address} ${kind} ${value}\n`);
     }
-    await Deno.writeTextFile(this.switch, this.#switchScript(), { mode: 0o755 });
+    const script = this.#switchScript(await preparePadding(this.#own));
+    await Deno.writeTextFile(this.switch, script, { mode: 0o755 });
   }
 
   /** Gives a host that is off an empty disk. */
@@ -254,11 +256,12 @@ export class LabHost {
     }
   }
 
-  #switchScript(): string {
+  #switchScript(padding: readonly string[]): string {
     const kernel = [
       ...["nice", "-n", String(this.#nice)],
       ...["taskset", "--cpu-list", String(this.#core)],
       ...this.#network.prefix,
+      ...padding,
       ...["sh", "-c", STARTER, this.#own, "linux.uml", `mem=${this.#memory}`, `umid=${this.name}`],
       ...[`uml_dir=${this.#own}/kernel`, "noreboot", "panic=-1", "quiet", "root=/dev/root"],
       ...["rootfstype=hostfs", "rootflags=/", "ro", `init=${this.#share}/host.sh`],

@@ -1,4 +1,5 @@
 /** Whether this machine can run the lab. @module */
+import { hasWideRegisters } from "./wide_registers.ts";
 
 /** Programs that the lab calls, with the Debian package of each. */
 const PROGRAMS: readonly (readonly [program: string, package_: string])[] = [
@@ -29,6 +30,7 @@ export function labMissing(): string | null {
   if (Deno.uid() !== 0) return "not root";
   if (Deno.build.arch !== "x86_64") return `no user-mode kernel for ${Deno.build.arch}`;
   const missing = PROGRAMS.filter(([program]) => !found(program)).map(([, name]) => name);
+  if (hasWideRegisters() && !found("gcc")) missing.push("gcc", "libc6-dev");
   if (missing.length > 0) return `not installed: ${missing.join(" ")}`;
   if (!exists("/dev/net/tun")) return "no /dev/net/tun";
   return null;
