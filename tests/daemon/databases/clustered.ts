@@ -113,7 +113,9 @@ const mariadb: ClusteredDatabase = {
     ...["config=/run/mariadb/my.cnf", "datadir=/run/mariadb/data", "log=/run/mariadb/log"],
     ...["pid=/run/mariadb/pid", "socket=/run/mariadb/socket", "replication_user=replica"],
   ],
-  make: `chown mysql: . data; cat >my.cnf <<'EOT'\n${mariadbSettings(["bind-address=0.0.0.0"])}\nEOT
+  make: `chown mysql: . data; cat >my.cnf <<'EOT'\n${
+    mariadbSettings("/run/mariadb", ["bind-address=0.0.0.0"])
+  }\nEOT
     set -- /run/mariadb; ${MAKE_MARIADB}`,
   copy: ":",
   reboot: "rm -f pid",

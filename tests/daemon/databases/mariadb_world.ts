@@ -20,13 +20,13 @@ export function mariadbMissing(): string | null {
   return null;
 }
 
-/** The settings of a small server. */
-export function mariadbSettings(more: readonly string[]): string {
+/** The settings of a small server. At its start, a server deletes all temporary tables in its `folder`. */
+export function mariadbSettings(folder: string, more: readonly string[]): string {
   return [
     ...["[mysqld]", "log_bin=mysql-bin", "skip-name-resolve", "performance_schema=0"],
     ...["innodb_buffer_pool_size=8M", "innodb_log_file_size=4M", "innodb_undo_tablespaces=0"],
     ...["aria_pagecache_buffer_size=1M", "key_buffer_size=1M", "max_connections=30"],
-    ...[...more, ""],
+    ...[`tmpdir=${folder}`, ...more, ""],
   ].join("\n");
 }
 
@@ -59,7 +59,7 @@ export const mariadb: Installation = {
   engine: "mariadb",
   ocf: "/nowhere",
   make: async (folder, at) => {
-    const settings = mariadbSettings([`bind-address=${addressOf(at)}`, `port=${PORT}`]);
+    const settings = mariadbSettings(folder, [`bind-address=${addressOf(at)}`, `port=${PORT}`]);
     await Deno.writeTextFile(`${folder}/my.cnf`, settings);
     await run('chown mysql: "$1"', folder);
     if (at === 0) await run(MAKE_MARIADB, folder);

@@ -80,8 +80,10 @@ class Pair {
 
   async inspect(): Promise<string[]> {
     const found = await this.server.inspect?.("writer") ?? [];
-    return found.map((each) => "key" in each ? each.key : "path" in each ? each.path : "")
-      .filter((key) => key !== "account:replica@%");
+    const keys = found.map((each) => "key" in each ? each.key : "path" in each ? each.path : "");
+    const tmpdir = `${this.hosts.folder}/${this.hosts.host(this.writer).name}`;
+    assert.ok(keys.includes(tmpdir), "the standby needs the directory for temporary tables");
+    return keys.filter((key) => key !== "account:replica@%" && key !== tmpdir);
   }
 }
 
