@@ -1,6 +1,6 @@
 /**
- * What observation costs a service. The files are on the host's own file system, which is the worst
- * case: a replicated disk is not watched at all.
+ * What observation costs a service. A protected service writes to a disk of its own, which is not
+ * watched. The host's own file system is the worst case.
  *
  * @module
  */
@@ -13,11 +13,11 @@ import { programsMissing } from "../../tests/support/skip.ts";
 import { systemdHostMissing } from "../../tests/support/systemd_host.ts";
 import { percentile, row } from "./machine_limits.ts";
 
-const ROUNDS = 9;
+const ROUNDS = 31;
 const FILES = 100_000;
 const PREPARE = `mkdir -p /etc/systemd/system/nginx.service.d; cd /etc/systemd/system
 printf '%s\\n' [Service] PrivateMounts=yes > nginx.service.d/own.conf
-printf '%s\\n' [Service] Type=oneshot PrivateMounts=yes WorkingDirectory=/srv/files \\
+printf '%s\\n' [Service] Type=oneshot PrivateMounts=yes WorkingDirectory=/srv/disk/files \\
   'ExecStart=/bin/sh -c "seq ${FILES} | xargs touch"' [Unit] StartLimitIntervalSec=0 > files.service
 head -c 1024 /dev/zero > /var/www/html/small; systemctl daemon-reload; systemctl start nginx`;
 
@@ -31,7 +31,7 @@ export async function benchObservation(): Promise<void> {
     return Number(/Requests\/sec: +(\S+)/.exec(said)?.[1]);
   };
   const create = async () => {
-    await host.sh("rm -rf /srv/files; mkdir /srv/files");
+    await host.sh("rm -rf /srv/disk/files; mkdir -p /srv/disk/files");
     const began = performance.now();
     await host.sh("systemctl start files");
     return 1000 * FILES / (performance.now() - began);
@@ -47,6 +47,8 @@ export async function benchObservation(): Promise<void> {
     );
     row(`inspector after ${round * FILES} files`, memory);
   }
+  await host.sh("mount -t tmpfs tmpfs /srv/disk");
+  await compare(host, "files", create, "files on its own disk");
 }
 
 /** The two cases take turns in going first, so that a drift of the machine favours neither. */
@@ -54,6 +56,7 @@ async function compare(
   host: InspectedHost,
   unit: string,
   measure: () => Promise<number>,
+  title = unit,
 ): Promise<void> {
   const [ratios, plain]: [number[], number[]] = [[], []];
   for (let round = 0; round < ROUNDS; round++) {
@@ -67,5 +70,5 @@ async function compare(
   }
   const [low, median, high] = [0.25, 0.5, 0.75].map((part) => percentile(ratios, part).toFixed(2));
   const base = percentile(plain, 0.5).toFixed(0);
-  row(`${unit}, observed`, `${median} × ${base}/s unobserved (quartiles ${low} and ${high})`);
+  row(`${title}, observed`, `${median} × ${base}/s unobserved (quartiles ${low} and ${high})`);
 }

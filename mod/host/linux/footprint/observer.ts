@@ -48,6 +48,8 @@ export class Observer {
   #pids = "";
   #mounts: ReadonlySet<number> = new Set();
   #marks = 0;
+  /** The directory that this batch has silenced last. Thousands of its events may have been queued. */
+  #silenced = "";
 
   /** Throws if the kernel refuses. */
   constructor() {
@@ -69,6 +71,7 @@ export class Observer {
   drain(): boolean {
     return this.group.read((events) => {
       const former = this.#mounts;
+      this.#silenced = "";
       this.#findMounts(events.length > 0);
       for (const [pid, own] of Map.groupBy(events, (event) => event.pid)) {
         const isOurs = this.#recognize(pid);
@@ -95,13 +98,14 @@ export class Observer {
 
   #record({ fd, mask, pid }: FileEvent): void {
     const path = readLink(`/proc/self/fd/${fd}`).replace(DELETED, "");
-    if (!path.startsWith("/")) return;
+    const directory = stripFileName(path);
+    if (!path.startsWith("/") || directory === this.#silenced) return;
     const silence: Silence = this.sightings.add(path, (mask & FAN_WRITES) !== 0);
     const silenced = silence === "file" || silence === "directory" ? FAN_ACCESSES : FAN_OPEN;
     if (++this.#marks > MARKS_MAX) this.#heedAll();
     if (silence === "file" || silence === "opens") return this.group.ignoreFile(fd, silenced);
+    if (silence === "directory") this.#silenced = directory;
     // The unit may have a /tmp of its own, and the process may be in a chroot.
-    const directory = stripFileName(path);
     if (this.group.ignoreDirectory(`/proc/${pid}/root${directory}`, silenced)) return;
     this.group.ignoreDirectory(directory, silenced);
   }
