@@ -342,6 +342,8 @@ function copyFields() {
         left_ms: z.int().nullable(),
       }).nullable(),
       faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
+      pools: z.array(z.strictObject({ node: z.string(), name: z.string(), percent: z.int() }))
+        .optional().meta({ description: "Thin pools; each has reached 0, 80, 90 or 100 percent" }),
       flaws: z.array(
         z.strictObject({ node: z.string(), flaw: z.enum(["incomplete", "rolled-back"]) }),
       ).optional(),
@@ -673,6 +675,10 @@ function servicesSchema() {
     members: z.array(z.string()),
     directories: z.array(z.string()),
     inspected_by: z.array(z.string()),
+    ports: z.array(z.string()).optional().meta({ description: "Such as tcp/*:80" }),
+    used_percent: z.int().optional().meta({
+      description: "Of its disk; on other nodes, to within 5",
+    }),
     findings: findingsSchema(),
     disk: z.strictObject({
       size_bytes: z.int(),

@@ -24,3 +24,10 @@ export {
   whyUnproven,
   worstText,
 } from "./proven_timing.ts";
+export {
+  foldIncident,
+  foldMoves,
+  foldWarnings,
+  listServices,
+  type ServiceRow,
+} from "./services/folding.ts";

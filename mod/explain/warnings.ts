@@ -8,10 +8,13 @@ import { perNode } from "../base/instances.ts";
 import { hostOf } from "../base/address.ts";
 import { clauseOf, isProblemCode, PROBLEMS } from "../base/problem/problem.ts";
 import {
+  HELD,
   LATE_CHECK,
   LOCAL_DATA,
   NO_DISK_FOLLOWS,
   OUTDATED,
+  PARTIAL,
+  UNANSWERING,
   UNCHECKED,
   UNREADY,
   UNSTARTABLE,
@@ -488,6 +491,7 @@ function ofResources(status: StatusDocument): Warning[] {
     starting.has(awaitedBy(each) ?? "") ? [] : ofResource(each, status);
   return [
     ...resources.flatMap((each) => ofInstances(each, judge) ?? judge(each)),
+    ...resources.flatMap(warnOfSilence),
     ...startsOf(resources, { isLong: true }).map((each): Warning => ({ grade: "warn", ...each })),
   ];
 }
@@ -575,6 +579,18 @@ function ofResource(
   }
   const isDown = state === "error" || state === "recovery" || state === "fence";
   return isDown ? ofDown(resource, { ha, nodes }) : [];
+}
+
+/** Warns about a protected unit that pentad leaves alone, although it serves nobody. */
+function warnOfSilence({ id, state, node, detail }: ResourceStatus): Warning[] {
+  if (state !== "started") return [];
+  if (detail.includes(HELD)) {
+    const fix = `start it again with systemctl on ${node}, or run pentad ha restart ${id}`;
+    return [{ grade: "warn", code: "ha.held", what: `${id} is held on ${node}: ${detail}`, fix }];
+  }
+  if (!detail.includes(UNANSWERING) && !detail.includes(PARTIAL)) return [];
+  const fix = `see pentad ha logs ${id}; to start it afresh, run pentad ha restart ${id}`;
+  return [{ grade: "bad", code: "ha.unanswering", what: `${id}: ${detail}`, fix }];
 }
 
 /** Warns about a resource in the state `error`, `recovery` or `fence`. */
@@ -904,6 +920,8 @@ function ofMount({ mount }: StatusDocument): Warning[] {
     ? PROXMOX_MOUNT_FIX
     : mount.why?.endsWith(SERVED_MOUNT)
     ? SERVED_MOUNT_FIX
+    : mount.why?.includes("/dev/fuse")
+    ? 'run modprobe fuse, or give the container /dev/fuse; or set "mount" in the settings to "off"'
     : 'move the contents of that directory elsewhere, or set "mount" in the settings to another ' +
       'directory or to "off"';
   return [{ grade: "warn", code: "config.not-mounted", what, fix }];

@@ -454,6 +454,14 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       [];
   }
 
+  /** The node on which the manager has a resource started; null if none, or if HA is disarmed. */
+  findHost(id: ResourceId): NodeId | null {
+    const entry = this.#files.status.services.get(id);
+    const isManaged = this.#isFresh && this.#files.mode !== "disarmed" &&
+      this.definitionOf(id)?.wanted === "started";
+    return isManaged && entry?.state === "started" ? entry.node : null;
+  }
+
   /** Says whether resources that were restarted on this node are running again. */
   restartProgress(ids: readonly ResourceId[]): Answer {
     return this.#agent.requested.progressOf(ids);
@@ -849,6 +857,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       definitions,
       machines: this.#files.machines,
       rules: this.#files.rules,
+      protectedResources: this.#files.protectedResources,
       recent: this.#recent,
       maxWorkers: this.#files.datacenter.maxWorkers,
       network: this.#files.datacenter.migrationNetwork,

@@ -236,8 +236,11 @@ export type ProcessHealth =
    * log, what the check has put right.
    */
   | { readonly state: "running"; readonly why?: string; readonly repair?: string }
-  /** `isOrderly`: it has shut down or rebooted by itself, which is no failure. */
-  | { readonly state: "stopped"; readonly isOrderly?: true }
+  /**
+   * `isOrderly`: it has shut down or rebooted by itself, which is no failure. `held`: its administrator
+   * has stopped it, so it stays as it is; the text is for the status.
+   */
+  | { readonly state: "stopped"; readonly isOrderly?: true; readonly held?: string }
   | {
     readonly state: "failed";
     readonly why: string;

@@ -163,6 +163,10 @@ export interface DiskStatus {
   /** The nodes with a current copy; `since` says when this list took effect (RFC 3339, UTC). */
   readonly current: readonly string[];
   readonly since: string;
+  /** The thin pools of its copies. Each is at least `percent` full. */
+  readonly pools?:
+    | readonly { readonly node: string; readonly name: string; readonly percent: number }[]
+    | undefined;
   /** Size of the device; null on a node without a copy. */
   readonly size_bytes: number | null;
   /** The node that may write; null if there is none, or if this node cannot tell. */
@@ -591,6 +595,10 @@ export interface ServiceStatus {
   /** The nodes that have inspected it. It last ran on the first one. */
   readonly inspected_by: readonly string[];
   readonly findings: readonly ServiceFinding[];
+  /** Such as `tcp/*:80`. */
+  readonly ports?: readonly string[] | undefined;
+  /** How full its disk is. On other nodes than its own, this may be five points off. */
+  readonly used_percent?: number | undefined;
   /** Only the node that runs it knows this. */
   readonly disk?: DiskUsage | undefined;
 }

@@ -6,6 +6,11 @@
  */
 import { equalBytes } from "../base/codec/bytes.ts";
 import { ProblemError } from "../base/problem/problem.ts";
+import {
+  parseRequirements,
+  printRequirements,
+  REQUIREMENTS_FOLDER,
+} from "../base/requirements/record.ts";
 import type { RecordFaultStatus } from "../node/view.ts";
 import { DATABASE_KIND } from "./databases/kind.ts";
 import { DISK_KIND } from "./disks/kind.ts";
@@ -95,7 +100,7 @@ export function withoutNodes(
   return rewritten(tree, (kind, record) => {
     const gone = kind.nodes(record).filter(isGone);
     return gone.reduce((left, node) => kind.withoutNode(left, { node, now }), record);
-  });
+  }).concat(forgetInspections(tree, isGone));
 }
 
 /**
@@ -112,12 +117,35 @@ export function withSuccessor(tree: RecordTree, succession: Succession): readonl
     tree,
     (kind, record, name) =>
       kind.nodes(record).includes(node) ? kind.withSuccessor(record, name, succession) : record,
-  );
+  ).concat(forgetInspections(tree, (each) => each === node));
 }
 
 /** Returns the changes that the records of a backup need before a cluster acts on them. */
 export function afterRestore(tree: RecordTree): readonly RecordChange[] {
   return rewritten(tree, (kind, record) => kind.afterRestore(record));
+}
+
+/** Another machine with a node's name has to show for itself that it could run a service. */
+function forgetInspections(
+  tree: RecordTree,
+  isGone: (node: string) => boolean,
+): readonly RecordChange[] {
+  return (tree.list(REQUIREMENTS_FOLDER) ?? []).flatMap(({ path }) => {
+    const record = parseRequirements(tree.read(path));
+    if (!record?.footprint?.inspectors.some(isGone)) return [];
+    const inspectors = record.footprint.inspectors.filter((node) => !isGone(node));
+    const hosts = Object.fromEntries(
+      Object.entries(record.hosts).filter(([node]) => !isGone(node)),
+    );
+    return [{
+      path,
+      bytes: printRequirements({
+        ...record,
+        hosts,
+        footprint: { ...record.footprint, inspectors },
+      }),
+    }];
+  });
 }
 
 function rewritten(

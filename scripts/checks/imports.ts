@@ -104,6 +104,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "explain/group_status.ts",
     "explain/incident_summary.ts",
     "explain/outlook.ts",
+    "explain/services/folding.ts",
     "explain/simulation.ts",
   ],
   "console/state": ["base"],

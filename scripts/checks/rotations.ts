@@ -8,7 +8,14 @@ type Turn = readonly string[];
 export const ROTATIONS: readonly (readonly Turn[])[] = [
   [
     [
-      ...nameTests("lab", "protect/services", "machines", "san", "thin_copies"),
+      ...nameTests(
+        "lab",
+        "protect/services",
+        "protect/thin_pool",
+        "machines",
+        "san",
+        "thin_copies",
+      ),
       ...nameTests("daemon", "members/ssh_cut", "proxmox/moves", "demo"),
     ],
     [
@@ -26,6 +33,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
       ...nameTests("daemon", "failures/full_disk", "members/renewal_rounds"),
     ],
     [
+      ...nameTests("twin", "programs/life"),
       ...nameTests("lab", "upgrade/upgrade", "judgement"),
       ...nameTests("daemon", "databases/cluster", "monitoring/console", "members/members"),
     ],

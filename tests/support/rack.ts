@@ -31,10 +31,13 @@ export class Rack {
 
   static async make(options: RackOptions): Promise<Rack> {
     const rack = new Rack(options, await Namespaces.make(options.names.length));
-    for (const name of options.names) {
-      await must("mkfs.ext4", "-q", "-m0", "-Jsize=16", "-N50000", rack.#image(name), "4G");
-    }
+    for (const name of options.names) await rack.wipe(name);
     return rack;
+  }
+
+  /** Gives a host that is off an empty disk. */
+  async wipe(name: string): Promise<void> {
+    await must("mkfs.ext4", "-qF", "-m0", "-Jsize=16", "-N50000", this.#image(name), "4G");
   }
 
   address(name: string): string {

@@ -175,6 +175,11 @@ export class Run implements Observer {
         await twin.expectSame();
       });
     }
+    if (!this.#options.services.includes("nginx")) return;
+    await until("the record has lost its checksums", COMMAND_LIMIT_S, async () => {
+      const record = await bed.rack.must("nodeA", "pentad config get ha/protected.json");
+      return record.includes('"version": 2') && !/[0-9a-f]{64}/.test(record);
+    });
   }
 
   async #disturb(bed: Bed, fault: Fault, service: Service | null): Promise<void> {

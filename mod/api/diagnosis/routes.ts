@@ -2,7 +2,7 @@
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { incidentSummary } from "../../explain/incident_summary.ts";
-import { meaningOf } from "../../explain/mod.ts";
+import { foldIncident, meaningOf } from "../../explain/mod.ts";
 import { codeReport, EVENTS_MAX, incidentReport, REBOOT } from "../../explain/reports.ts";
 import type { PastEvent } from "../../node/view.ts";
 import { haFilesOf } from "../ha_files.ts";
@@ -100,17 +100,22 @@ export const diagnosisRoutes: readonly Route[] = [
         summary: z.stringbool().default(false).meta({
           description: "Add to each incident its cause in words, its timeline and its takeovers",
         }),
+        services: z.stringbool().default(false).meta({
+          description:
+            "In that summary, name each protected service once, instead of its resources",
+        }),
       })
     ),
     answer: { status: 200, content: INCIDENTS },
     problems: ["ha.no-such-resource", "api.busy"],
-    async handle({ node, query }) {
+    async handle({ node, query, shared }) {
       const members = await membersOf(node, query.subject);
       const report = incidentReport(await eventsOf(node), query, members);
       if (!query.summary) return json(report);
+      const status = query.services ? await wholeStatus(shared) : null;
       const incidents = report.incidents.map((each) => ({
         ...each,
-        summary: incidentSummary(each),
+        summary: incidentSummary(status === null ? each : foldIncident(each, status)),
       }));
       return json({ ...report, incidents });
     },

@@ -14,6 +14,8 @@ import { DRILL_FILE, isUnderWay, parseDrill } from "../../base/cluster/drill.ts"
 import {
   doubtsOfProtection,
   focusedOn,
+  foldIncident,
+  foldWarnings,
   type Incident,
   incidentsIn,
   isThere,
@@ -138,7 +140,7 @@ export class Notifier {
     const status = { ...overview, resources, notification_faults: faults };
     const now = Date.now();
     const judged = { ...status, resources: resources.map(failedWhileRetried) };
-    const warnings = [...warningsOf(judged), ...doubtsOfProtection(judged)];
+    const warnings = [...foldWarnings(warningsOf(judged), judged), ...doubtsOfProtection(judged)];
     const conditions = this.#conditions.look(warnings, now);
     const known = toldIn(told?.data ?? null);
     const version = told?.entry?.version ?? 0;
@@ -189,7 +191,7 @@ export class Notifier {
       ...{ occasion, fresh, others },
       ...{ cluster: status.cluster?.name ?? "", node: status.node?.name ?? "", at: status.at },
       clusterId: status.cluster?.id ?? "",
-      ...{ incident: occasion === "new" ? await this.#incident(fresh) : null, drill },
+      ...{ incident: occasion === "new" ? await this.#incident(fresh, status) : null, drill },
     };
     const identity = JSON.stringify([status.cluster?.id, name, occasion, version, due.told.open]);
     const id = toHex(sha256(encodeText(identity)).subarray(0, 12));
@@ -205,14 +207,15 @@ export class Notifier {
     return isSent;
   }
 
-  async #incident(fresh: Due["fresh"]): Promise<Incident | null> {
+  async #incident(fresh: Due["fresh"], status: StatusDocument): Promise<Incident | null> {
     const ask = { from: 0, to: Date.now(), below: Number.MAX_SAFE_INTEGER, limit: INCIDENT_EVENTS };
     const { events } = await this.#node.pastEvents(ask);
     const incident = incidentBehind(fresh, incidentsIn(events));
     // Find the affected resource: a warning about a resource begins with its ID, such as
     // `exec:web`.
     const [resource] = /^\w+:[\w.-]+/.exec(fresh[0]?.what ?? "") ?? [];
-    return incident === null || resource === undefined ? incident : focusedOn(incident, resource);
+    return incident &&
+      foldIncident(resource === undefined ? incident : focusedOn(incident, resource), status);
   }
 
   /**

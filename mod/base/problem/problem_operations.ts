@@ -45,6 +45,12 @@ export const OPERATION_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.proof-failed": {
+    title: "Cannot prove the takeover: the service is not the same on the standby",
+    remedy: "find the cause in the standby's journal, and repeat the command",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.task-failed": {
     title: "Cannot complete the change to the service",
     remedy: "remove the cause, and run the command again; the service is as it was before",

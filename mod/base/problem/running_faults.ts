@@ -28,3 +28,9 @@ export const UNREADY = "it has not passed its first check";
 export const UNREADY_LONG = `${UNREADY} for over a minute`;
 /** Reports a start that lasted until its time limit, because the check needs a later resource. */
 export const LATE_CHECK = "its check passed only once its dependents ran, which delays every start";
+/** Prefix of a report that a protected unit is down because its administrator has asked for that. */
+export const HELD = "it has been down since a systemctl stop or restart";
+/** Prefix of a report that clients are waiting in vain; the port follows. */
+export const UNANSWERING = "it has stopped accepting connections on port";
+/** Prefix of a report that one of the units behind a wrapper is down. */
+export const PARTIAL = "only a part of it runs";

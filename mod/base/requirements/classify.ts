@@ -134,11 +134,31 @@ function reportSharing([path, other]: readonly [string, string], subject: Subjec
 
 /** Only a service that has a disk can be changed in place. */
 export function adviseProtect(
-  { name, root }: Pick<Outline, "name" | "root">,
+  { name, root, partners, address }: Outline,
   words: readonly string[],
 ): string {
   const more = words.map((word) => ` ${shellWord(word)}`).join("");
-  return root === null
-    ? `run pentad unprotect ${name}, and protect it again${more && ` with${more}`}`
-    : `run pentad protect ${name}${more}`;
+  if (root !== null) return `run pentad protect ${name}${more}`;
+  const units = partners.toReversed().map(shellWord).join(" ");
+  const options = `--name ${name}${address === null ? "" : ` --address ${address}`}`;
+  return `on its host, run pentad unprotect ${name} && pentad protect ${units}${more} ${options}`;
+}
+
+/** A server that files its data under its host's name, as in `queue@nodeA`, starts empty on another host. */
+export function judgeHostName(
+  open: Iterable<string>,
+  host: string,
+  { directories }: Outline,
+): Requirement[] {
+  const isNamed = (name: string) => name.split(".")[0]?.split(/[@_]/).slice(1).includes(host);
+  for (const path of open) {
+    const top = directories.find((each) => isWithin(path, each.path))?.path;
+    const name = top && path.slice(top.length).split("/").slice(0, -1).find(isNamed);
+    if (!name) continue;
+    const what =
+      `it keeps data in ${top} under its host's name (${name}), so another host would not find that`;
+    const remedy = "configure a fixed name for it, which works on both hosts";
+    return [{ kind: "unreplicated", key: "hostname", what, remedy }];
+  }
+  return [];
 }

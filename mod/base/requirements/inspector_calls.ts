@@ -1,6 +1,6 @@
 /** What a daemon asks its inspector, the process in `host/linux/footprint/`. Pure. @module */
 import type { Shortfall } from "./compare.ts";
-import type { Observed } from "./record.ts";
+import type { HostFinding, Observed } from "./record.ts";
 import type { Requirement } from "./requirement.ts";
 
 export interface MovingDirectory {
@@ -29,6 +29,19 @@ export interface Outline {
   readonly waived: readonly string[];
 }
 
+/** What pentad itself sets on each host that could run a service. */
+export interface StandbySettings {
+  readonly name: string;
+  /** These must not start at boot. */
+  readonly units: readonly string[];
+  /** The mount points of its data. */
+  readonly directories: readonly string[];
+  /** The text of each, by its path. */
+  readonly dropIns: Readonly<Record<string, string>>;
+  readonly packages: readonly string[];
+  readonly address: string | null;
+}
+
 export interface DiskUsage {
   readonly size_bytes: number;
   readonly free_bytes: number;
@@ -53,13 +66,15 @@ export interface InspectorQuestions {
   check(requirements: readonly Requirement[], source: string): readonly Shortfall[];
   /** The other units of the same packages that are enabled and running. */
   listCompanions(units: readonly string[]): readonly string[];
-  /** Returns a file that somebody has put where a service's data would be mounted. */
-  findStrayFile(directories: readonly string[]): string | null;
 }
 
 export interface InspectorCalls extends InspectorQuestions {
   /** Observes these services from now on, and no others. */
   observe(outlines: readonly Outline[]): null;
+  /** Makes these settings, because the node `host` runs the service. `ledger` is a file that lists them. */
+  prepareStandby(settings: StandbySettings, host: string, ledger: string): readonly HostFinding[];
+  /** Takes back whatever else the ledger lists. */
+  releaseStandby(kept: readonly StandbySettings[], ledger: string): null;
 }
 
 export interface InspectorQuestion {

@@ -4,6 +4,9 @@ import { FILES_FOLDER } from "../cluster/disk_place.ts";
 /** Each service's disk is mounted at its name in this directory. */
 export const MOUNTS_FOLDER = "/var/lib/pentad-services";
 
+/** dpkg has this file for as long as it changes packages. */
+export const DPKG_AT_WORK = "/var/lib/dpkg/updates/tmp.i";
+
 /** The agent `Filesystem` uses a path as a pattern and as a format, and splits it into words. */
 export const UNMOUNTABLE = /[\p{Cc}%\\[\]*?^$]| {2}| $/u;
 
@@ -27,7 +30,7 @@ const HARMLESS_TREES = [
   /\/__pycache__(\/|$)/,
   // A copy from another host would cut this one off.
   /^\/(boot|root\/\.ssh|etc\/(drbd\.d|netplan|network|NetworkManager|ssh|systemd\/network))(\/|$)/,
-  /^\/(etc\/pve|(etc|opt|var\/cache|var\/lib)\/pentad(-\w+)?)(\/|$)/,
+  /^\/(etc\/pve|(etc|opt|var\/(cache|lib|spool))\/pentad(-\w+)?)(\/|$)/,
 ];
 
 const HARMLESS_FILES = [

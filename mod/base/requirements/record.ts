@@ -12,6 +12,8 @@ import type { Finding, Requirement } from "./requirement.ts";
 
 export const REQUIREMENTS_FOLDER = "ha/requirements";
 const VERSION = 1;
+/** Of the finding that a failed test move leaves for its node. */
+export const PROOF_KEY = "proof";
 /** Maximum length of each list in the record. */
 export const ENTRIES_MAX = 250;
 const TEXT_MAX = 400;
@@ -35,6 +37,8 @@ export interface FootprintRecord extends Observed {
   /** See `Survey`. */
   readonly candidates: readonly string[];
   readonly isolable: readonly string[];
+  /** Roughly how full its disk is. */
+  readonly usedPercent?: number;
 }
 
 export const NO_FOOTPRINT: FootprintRecord = {
@@ -123,6 +127,7 @@ function readFootprint(lists: Partial<Record<keyof FootprintRecord, unknown>>): 
     read: read("read"),
     written: read("written"),
     endpoints: read("endpoints"),
+    ...(Number.isInteger(lists.usedPercent) && { usedPercent: Number(lists.usedPercent) }),
   };
 }
 

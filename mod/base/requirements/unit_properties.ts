@@ -29,3 +29,9 @@ export function filesOf(shown: Shown): readonly string[] {
   const all = [...shown("FragmentPath"), ...listed(shown, "DropInPaths"), ...environment];
   return [...all, ...programs].filter((path) => !isWithin(path, "/run"));
 }
+
+/** The instances of templates that do the work of a wrapper unit. */
+export function listInstances(shown: Shown): readonly string[] {
+  if (!shown("SubState").includes("exited")) return [];
+  return listed(shown, "ConsistsOf").filter((name) => /@.+\.service$/.test(name));
+}

@@ -6,7 +6,8 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { formatBytes } from "../../base/size.ts";
 import { locationIn } from "../../base/text/pointer.ts";
 import type { Cli } from "../cli.ts";
-import { runOperation } from "../client/operation.ts";
+import { isProblem } from "../client/config_change.ts";
+import { runOperation, runUnlessInterrupted } from "../client/operation.ts";
 import { tellAllProtection } from "../client/protection.ts";
 import { type Io, unreadable } from "../io.ts";
 import { printDifference, printSummary } from "./difference.ts";
@@ -35,6 +36,9 @@ export async function applyFile(cli: Cli, given: string, options: ApplyOptions):
       `${yaml.name}: the definitions exceed the limit of 1 MiB`,
     );
   }
+  const protections = dryRun ? [] : await protectListed(cli, file).catch((error) => {
+    throw withLines(error, yaml);
+  });
   let shown: ApplyResult | null = null;
   const ended = await runOperation<ApplyResult>(cli, {
     method: "PUT",
@@ -50,10 +54,43 @@ export async function applyFile(cli: Cli, given: string, options: ApplyOptions):
   }).catch((error) => {
     throw withLines(error, yaml);
   });
-  const result = shown ?? ended.result;
-  if (print.format === "json") return print.json({ ...ended, result });
+  const rest = shown ?? ended.result;
+  const result = rest && { ...rest, changes: [...protections, ...rest.changes] };
+  const changed = ended.changed || protections.length > 0;
+  if (print.format === "json") return print.json({ ...ended, changed, result });
   if (result !== null) printSummary(print, result, dryRun);
-  if (!dryRun) await tellAllProtection(cli, ended.changed);
+  if (!dryRun) await tellAllProtection(cli, changed);
+}
+
+/** Comes before the rest of the file, which may refer to the resources of these services. */
+async function protectListed(cli: Cli, file: unknown): Promise<ApplyResult["changes"]> {
+  const { services } = Object(file);
+  if (services === undefined) return [];
+  const json = { file: { services }, dry_run: true };
+  const { result } = await cli.client.change<{ result: ApplyResult }>("PUT", "/v1/cluster-file", {
+    json,
+  });
+  if (result.changes.length === 0) return [];
+  // The daemon checks the form of the whole file before it refuses it for the calls that are due.
+  await cli.client.change("PUT", "/v1/cluster-file", { json: { file } }).catch((error) => {
+    if (!isProblem(error, "apply.unsafe")) throw error;
+  });
+  for (const { name, action, fields } of result.changes) {
+    const { service = name, ...given } = Object(services)[name];
+    // The daemon has turned these into their types.
+    const [size, standby, disk] = ["size", "standby", "disk"]
+      .map((key) => fields.find((field) => field.name === key)?.after ?? undefined);
+    const subject = action === "add" ? { service, name } : { service: name };
+    const input = { ...given, ...subject, size, standby, disk: disk === "true" || undefined };
+    await runUnlessInterrupted(cli, {
+      method: "POST",
+      path: "/v1/protect",
+      input,
+      printsJson: true,
+      checkMs: CHECK_MS,
+    }, {});
+  }
+  return result.changes;
 }
 
 async function bytesOf(io: Io, path: string | null): Promise<Uint8Array> {

@@ -3,6 +3,7 @@ import type { ApplyResult, Change, Effect, SectionName } from "../../api/cluster
 import type { Grade, Printer } from "../output/print.ts";
 
 const NOUNS: Readonly<Record<SectionName, string>> = {
+  services: "service",
   disks: "disk",
   scheduled_copies: "scheduled copy",
   databases: "database",

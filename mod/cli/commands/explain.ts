@@ -7,7 +7,7 @@
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { ProblemError, PROBLEMS } from "../../base/problem/problem.ts";
 import { nearest } from "../../base/text/nearest.ts";
-import { allCodes, type Incident, meaningOf, summaryOf } from "../../explain/mod.ts";
+import { allCodes, foldIncident, type Incident, meaningOf, summaryOf } from "../../explain/mod.ts";
 import {
   type CodeReport,
   codeReport,
@@ -46,7 +46,10 @@ export function explainCommand(cli: Cli): CommandUnknownOpts {
       if (list) return printList(cli, report.incidents);
       const newest = report.incidents.at(-1);
       const status = await cli.client.get<StatusDocument>("/v1/status").catch(() => null);
-      if (newest !== undefined) return printIncident(cli.print, newest, status);
+      if (newest !== undefined) {
+        const isFolded = status !== null && cli.print.format === "table" && !subject?.includes(":");
+        return printIncident(cli.print, isFolded ? foldIncident(newest, status) : newest, status);
+      }
       if (groupNameIn(subject ?? "") === null) mustBeKnown(subject, status);
       const about = subject === REBOOT
         ? " before its last start"

@@ -51,7 +51,7 @@ data_worker set-entries-aside "$data" "\${data%/}.before-pentad.$(date -u +%FT%H
 /** As on the hosts that `protect` has set up, which is what a shared configuration shows. */
 const MASK = `
 [ -z "$unit" ] || [ ! -d /run/systemd/system ] ||
-  { systemctl -q disable --now "$unit"; systemctl -q mask "$unit"; } >&2`;
+  { systemctl -q disable --now "$unit"; systemctl reset-failed "$unit" || :; systemctl -q mask "$unit"; } >&2`;
 
 const POSTGRESQL_CLEAR = `
 if [ -e "$data/PG_VERSION" ]; then ${SET_ASIDE}; fi

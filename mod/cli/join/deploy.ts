@@ -160,7 +160,12 @@ class FarHost {
       does: "wait while its copies are filled",
       run: () => replacement.untilFilled(),
     };
-    return [install, daemon, prepare, replace, ...join, fill];
+    const inspect = {
+      name: "services",
+      does: "report what it lacks for the protected services",
+      run: () => replacement.untilInspected(),
+    };
+    return [install, daemon, prepare, replace, ...join, fill, inspect];
   }
 
   #run(words: readonly string[], input?: Uint8Array): Promise<string> {

@@ -170,6 +170,32 @@ export class Replacement {
     return needs;
   }
 
+  /** The host's daemon prepares and checks it like any standby. This only reports the result. */
+  async untilInspected(): Promise<string> {
+    const node = this.#node;
+    for (const end = performance.now() + REPLACE_MS;; await pause()) {
+      const status = await this.#cli.client.get<StatusDocument>("/v1/status");
+      const services = (status.services ?? []).filter(({ name, inspected_by: [source] }) =>
+        source !== undefined &&
+        (status.disks?.find((disk) => disk.name === name)?.nodes.includes(node) ?? true)
+      );
+      if (services.length === 0) return "there are none";
+      if (!services.every(({ inspected_by }) => inspected_by.includes(node))) {
+        if (performance.now() > end) return "their inspection continues; see pentad status";
+        continue;
+      }
+      const lacks = services.flatMap(({ name, findings }) =>
+        findings.filter((each) => each.node === node && each.kind === "lack" && !each.waived)
+          .map(({ what, remedy }) => `${name} is NOT protected: ${what}; ${remedy}`)
+      );
+      lacks.forEach((line) => this.#cli.print.note(line));
+      const names = services.map(({ name }) => name).join(", ");
+      return lacks.length > 0
+        ? "do what the lines above say"
+        : `"${node}" is prepared for ${names}`;
+    }
+  }
+
   /** Waits until the host's copies are current. That may take hours, so it is no error if they are not. */
   async untilFilled(): Promise<string> {
     const { client, waitMs, waits } = this.#cli;

@@ -1,13 +1,17 @@
 /** One row for each protected service, in place of its resources and its disk. Pure. @module */
+import { HELD } from "../../base/problem/running_faults.ts";
 import { formatBytes } from "../../base/size.ts";
-import { groupStatus } from "../../explain/mod.ts";
-import type { ServiceStatus, StatusDocument } from "../../node/view.ts";
+import { groupStatus, listServices, type ServiceRow } from "../../explain/mod.ts";
+import type { StatusDocument } from "../../node/view.ts";
 import { type Printer, safeText } from "./print.ts";
 import { nodesOf, remarkOn } from "./resources.ts";
 
 export const SERVICE_HEAD: readonly string[] = ["SERVICE", "STATE", "NODE", "DISK", "REASON"];
 
-type Tables = Pick<StatusDocument, "nodes" | "resources" | "groups" | "disks" | "services">;
+type Tables = Pick<
+  StatusDocument,
+  "nodes" | "resources" | "groups" | "disks" | "services" | "databases"
+>;
 
 /**
  * Returns the rows, and what is left for the other tables. A part stays there while it needs attention.
@@ -18,8 +22,8 @@ export function foldServices(
   status: Tables,
 ): Tables & { readonly rows: string[][] } {
   const { resources, groups = [], disks = [] } = status;
-  const services = print.format === "table" ? status.services ?? [] : [];
-  const listMembers = ({ members }: ServiceStatus) =>
+  const services = print.format === "table" ? listServices(status) : [];
+  const listMembers = ({ members }: ServiceRow) =>
     members.flatMap((id) => resources.find((each) => each.id === id) ?? []);
   const calm = services.filter((service) =>
     listMembers(service).every(({ state }) => state === "started")
@@ -32,7 +36,8 @@ export function foldServices(
       const endpoint = listMembers(service).find(({ id }) => id.startsWith("ip:"))?.endpoint;
       const remark = remarkOn(calm.includes(service) ? { ...whole, endpoint, reason: "" } : whole);
       const cells = [nodesOf(whole) ?? "–", formatUsage(service, size), safeText(remark)];
-      return [safeText(service.name), print.state(whole.state), ...cells];
+      const isHeld = listMembers(service).some(({ detail }) => detail.includes(HELD));
+      return [safeText(service.name), print.state(isHeld ? "held" : whole.state), ...cells];
     }),
     nodes: status.nodes.map((node) => ({
       ...node,
@@ -46,8 +51,8 @@ export function foldServices(
   };
 }
 
-function formatUsage({ disk }: ServiceStatus, size: number | null): string {
-  if (disk === undefined) return size === null ? "–" : formatBytes(size);
-  const percent = Math.ceil(100 * (1 - disk.free_bytes / disk.size_bytes));
-  return `${percent} % of ${formatBytes(size ?? disk.size_bytes)}`;
+function formatUsage({ disk, used_percent: percent }: ServiceRow, size: number | null): string {
+  const bytes = size ?? disk?.size_bytes;
+  if (bytes === undefined) return "–";
+  return `${percent === undefined ? "" : `${percent} % of `}${formatBytes(bytes)}`;
 }

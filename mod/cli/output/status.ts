@@ -18,7 +18,15 @@ import { foldServices, SERVICE_HEAD } from "./services.ts";
 import { type Table, withVersions } from "./versions.ts";
 import { formatBytes } from "../../base/size.ts";
 import { formatMillis } from "../../base/time.ts";
-import { currentText, deathText, notesOf, warningsOf, workText } from "../../explain/mod.ts";
+import {
+  currentText,
+  deathText,
+  foldMoves,
+  foldWarnings,
+  notesOf,
+  warningsOf,
+  workText,
+} from "../../explain/mod.ts";
 
 /** The column headers for {@link nodeRow}. */
 const NODE_HEAD: readonly string[] = [
@@ -66,7 +74,8 @@ export function printStatus(print: Printer, status: StatusDocument): void {
       [title, id, status, node, progress].map(safeText)
     ),
   );
-  const warnings = warningsOf(status);
+  const all = warningsOf(status);
+  const warnings = print.format === "table" ? foldWarnings(all, status) : all;
   const notes = notesOf(status);
   if (warnings.length + notes.length > 0) print.line("");
   const hint = (fix: string) => print.hint(`   fix: ${safeText(fix)}`);
@@ -76,7 +85,7 @@ export function printStatus(print: Printer, status: StatusDocument): void {
   for (const { code, what, fix } of notes) {
     print.line(print.paint(`- ${code}  ${safeText(what)}${hint(fix)}`, "warn"));
   }
-  const last = lastIncident(status);
+  const last = lastIncident(status, print.format === "table");
   if (last !== null) print.line(`\n${last}${print.hint("   see pentad explain")}`);
 }
 
@@ -86,7 +95,8 @@ const RECENT_MS = 7 * 86_400_000;
 const LONG_MS = 120_000;
 
 /** Describes the latest incident, so that the user can see whether anything happened overnight. */
-function lastIncident({ at, incident }: StatusDocument): string | null {
+function lastIncident(status: StatusDocument, isFolded: boolean): string | null {
+  const { at, incident } = status;
   if (incident === undefined) return null;
   const { from, to, because, moved } = incident;
   const msSince = (time: string) => Math.max(0, Date.parse(at) - Date.parse(time));
@@ -94,7 +104,7 @@ function lastIncident({ at, incident }: StatusDocument): string | null {
   if (!(lastMs <= RECENT_MS)) return null;
   const what = [
     because,
-    ...(moved === "" ? [] : [`taken over: ${moved}`]),
+    ...(moved === "" ? [] : [`taken over: ${isFolded ? foldMoves(moved, status) : moved}`]),
     ...(firstMs - lastMs < LONG_MS ? [] : [`latest event ${formatMillis(lastMs)} ago`]),
   ].join("; ");
   // The cause belongs to the beginning, and may be long gone when the last event happens.

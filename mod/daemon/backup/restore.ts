@@ -12,6 +12,7 @@ import { WITNESS_FILE } from "../../base/cluster/witness_home.ts";
 import {
   COMMANDS_FILE,
   CONSOLE_FILES,
+  DEFERRED_FILE,
   OPERATIONS_FOLDER,
   PENDING_FILE,
 } from "../../base/tree_paths.ts";
@@ -141,6 +142,7 @@ export function restoreBackup(
 const OUTDATED: readonly string[] = [
   STATUS_FILE,
   COMMANDS_FILE,
+  DEFERRED_FILE,
   WITNESS_FILE,
   KEY_FILE,
   ...CONSOLE_FILES,

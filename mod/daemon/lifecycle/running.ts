@@ -114,7 +114,13 @@ export function surround(parts: RunningParts): Running {
   return {
     folders,
     addresses,
-    services: new ProtectedServices({ runtime, member, settings, recorder }),
+    services: new ProtectedServices({
+      runtime,
+      member,
+      settings,
+      recorder,
+      isReleasingDatabase: () => databases.isReleasing,
+    }),
     control: new ResourceControl({
       runtime,
       member,

@@ -4,7 +4,7 @@ import { decodeText } from "../../base/codec/bytes.ts";
 import type { ResourceId } from "../../base/id.ts";
 import { REQUIREMENTS_FOLDER, type RequirementsRecord } from "../../base/requirements/record.ts";
 import type { Millis } from "../../base/time.ts";
-import { DISKS_FOLDER, PROTECTED_FILE, touches } from "../../base/tree_paths.ts";
+import { DEFERRED_FILE, DISKS_FOLDER, PROTECTED_FILE, touches } from "../../base/tree_paths.ts";
 import type { Watch } from "../../operations/protect/host_calls.ts";
 import type { Plan } from "../../operations/protect/plan.ts";
 import { describeWatch } from "../../operations/protect/watch.ts";
@@ -13,7 +13,7 @@ import { readRequirements } from "./records.ts";
 
 /** The ha core reads the resources of a new plan a moment later. */
 const UNDEFINED_MS: Millis = 30_000;
-const SOURCES = [PROTECTED_FILE, REQUIREMENTS_FOLDER, DISKS_FOLDER];
+const SOURCES = [PROTECTED_FILE, REQUIREMENTS_FOLDER, DISKS_FOLDER, DEFERRED_FILE];
 
 interface Stored {
   readonly plan: Plan;
@@ -61,6 +61,11 @@ export class Catalogue {
     return this.list().find(({ plan }) => plan.service.name === name);
   }
 
+  listDiskNodes(name: string): readonly string[] {
+    return parseDisk(this.#parts.runtime.node.config.read(diskPath(name)) ?? new Uint8Array())
+      ?.nodes ?? [];
+  }
+
   describe({ plan, members, record: { waived } }: Entry): Watch {
     const { ha } = this.#parts.runtime.node;
     return describeWatch(plan, {
@@ -79,7 +84,7 @@ export class Catalogue {
         // Throws now, and not in the status, if a field is missing.
         describeWatch(plan, { plans, members: [], waived: [] });
         const { name, resource } = plan.service;
-        const nodes = plan.disk === null ? null : parseDisk(read(diskPath(name)))?.nodes ?? [];
+        const nodes = plan.disk === null ? null : this.listDiskNodes(name);
         return { plan, nodes, record: readRequirements(this.#parts, resource) };
       });
     } catch {

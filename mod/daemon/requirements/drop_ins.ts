@@ -1,5 +1,5 @@
 /** Keeps pentad's drop-ins for the protected units of this host, in /run. @module */
-import { stripFileName } from "../../base/requirements/places.ts";
+import { DPKG_AT_WORK, stripFileName } from "../../base/requirements/places.ts";
 import { locateDropIn } from "../../base/requirements/unit_properties.ts";
 import { readUnitName } from "../../ha/agents/systemd/unit_name.ts";
 import { isAbsence } from "../../host/linux/fs/files.ts";
@@ -7,18 +7,22 @@ import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { resultOf } from "../../host/linux/system/command.ts";
 
 const BOUNDS = { limitMs: 120_000, bytesMax: 64 * 1024 } as const;
-/** dpkg has this file for as long as it changes packages. */
-const DPKG_AT_WORK = "/var/lib/dpkg/updates/tmp.i";
 
 /**
  * `root` is the mount point of the service's disk. Without it, a start fails. But some packages restart
  * even a disabled unit, and their update must not fail on the standby, so theirs is only skipped.
+ * systemd explains such a failure with nothing but the description, so that names the `other` node.
  */
-export function formatDropIn(root: string | null, isIsolated: boolean): string {
+export function formatDropIn(
+  root: string | null,
+  isIsolated: boolean,
+  other = "another host",
+): string {
   return [
     "# pentad starts this unit on one host at a time. pentad status says on which.",
     ...root === null ? [] : [
       "[Unit]",
+      `Description=%N (pentad runs it either here or on ${other}; see pentad status)`,
       `ConditionPathIsMountPoint=|${root}`,
       `ConditionPathExists=|!${DPKG_AT_WORK}`,
       `AssertPathIsMountPoint=${root}`,

@@ -11,6 +11,7 @@ import type { DiskUsage, Outline } from "../../base/requirements/inspector_calls
 import {
   type HostFinding,
   NO_FOOTPRINT,
+  PROOF_KEY,
   type RequirementsRecord,
 } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
@@ -25,9 +26,14 @@ const REST = { factor: 10, msMax: 300_000 } as const;
 const FAILURES_TOLD = 2;
 /** A server may need this many inspections to open its ports. */
 const SILENT_ROUNDS_MAX = 2;
+/** A smaller change of the used room is not worth a commit. */
+const USE_STEP_PERCENT = 5;
 
 /** `changing`: some of the service's resources are on this node, but not all of them run. */
 export type Role = "active" | "standby" | "changing";
+
+/** Makes pentad's own settings on a standby, and returns what it cannot put right. */
+type Prepare = () => Promise<readonly HostFinding[]>;
 
 export interface ServiceParts {
   readonly node: string;
@@ -51,8 +57,8 @@ export class ServiceInspector {
     this.#parts = parts;
   }
 
-  /** Inspects if that is due. Must be called frequently. */
-  async tend(outline: Outline): Promise<void> {
+  /** Inspects if that is due. Must be called frequently, with `prepare` while another node runs the service. */
+  async tend(outline: Outline, prepare?: Prepare): Promise<void> {
     const { findRole, read, update } = this.#parts;
     const [role, record, began] = [findRole(), read(), performance.now()];
     const [source] = record.footprint?.inspectors ?? [];
@@ -60,14 +66,14 @@ export class ServiceInspector {
     const state = JSON.stringify([
       role,
       outline,
-      role === "standby" && [source, record.requirements],
+      role === "standby" && [source, record.requirements, prepare === undefined],
     ]);
     if (state === this.#inspected && began < this.#dueAt) return;
     this.#inspected = state;
     if (role === "changing" || (role === "standby" && source === undefined)) return;
     const inspection = role === "active"
       ? this.#survey(outline, record)
-      : this.#check(outline, record);
+      : this.#check(outline, record, prepare);
     const edit = await inspection.catch((error) => this.#doubt(messageOf(error)));
     const restMs = Math.min(REST.msMax, REST.factor * (performance.now() - began));
     this.#dueAt = performance.now() + Math.max(INSPECT_MS, this.#failures > 0 ? 0 : restMs);
@@ -94,12 +100,13 @@ export class ServiceInspector {
     return (record) => ({
       ...record,
       requirements,
-      hosts: { ...record.hosts, [node]: [] },
+      hosts: { ...record.hosts, [node]: keepProof(record, node) },
       footprint: {
         ...survey.observed,
         inspectors: [...new Set([node, ...record.footprint?.inspectors ?? []])],
         candidates: survey.candidates.map(({ path }) => path),
         isolable: survey.isolable,
+        ...(survey.disk && { usedPercent: dampUse(survey.disk, record.footprint?.usedPercent) }),
       },
     });
   }
@@ -116,28 +123,32 @@ export class ServiceInspector {
     if (this.#silentRounds <= SILENT_ROUNDS_MAX) return isSilent ? ports : lasting;
     const what = `it no longer listens on any port, such as ${ports[0]?.name}`;
     return [...ports, {
-      kind: "advice",
+      kind: "unreplicated",
       key: "ports",
       what,
       remedy: "see its log, and restart it",
     }];
   }
 
-  async #check(outline: Outline, known: RequirementsRecord): Promise<RecordEdit> {
+  async #check(
+    outline: Outline,
+    known: RequirementsRecord,
+    prepare?: Prepare,
+  ): Promise<RecordEdit> {
     const { node, process } = this.#parts;
     const [source = ""] = known.footprint?.inspectors ?? [];
+    const own = await prepare?.() ?? [];
     const shortfalls = source === node
       ? []
       : await process.call("check", known.requirements, source);
-    const findings = shortfalls.map((each) => reportShortfall(each, node, outline));
-    const data = outline.directories.filter(({ role }) => role === "data").map(({ path }) => path);
-    const stray = await process.call("findStrayFile", data);
-    if (stray !== null) {
-      const what =
-        `${stray} was written on ${node}, where the service does not run and never sees it`;
-      const remedy = `move it to the host of the service, and do such work there`;
-      findings.push({ kind: "advice", key: `stray:${stray}`, what, remedy });
-    }
+    const findings = [
+      ...shortfalls.map((each) => reportShortfall(each, node, outline)),
+      ...own.map((each) => ({
+        ...each,
+        what: `on ${node}, ${each.what}`,
+        remedy: `on ${node}, ${each.remedy}`,
+      })),
+    ];
     this.#failures = 0;
     return (record) => {
       const { hosts, footprint = NO_FOOTPRINT } = record;
@@ -145,7 +156,7 @@ export class ServiceInspector {
       const inspectors = [...new Set([...footprint.inspectors, node])];
       return {
         ...record,
-        hosts: { ...hosts, [node]: findings },
+        hosts: { ...hosts, [node]: [...findings, ...keepProof(record, node)] },
         footprint: { ...footprint, inspectors },
       };
     };
@@ -174,4 +185,17 @@ function reportShortfall(shortfall: Shortfall, node: string, outline: Outline): 
     what: `on ${node}, ${what}`,
     remedy: home === "" ? `on ${node}, ${remedy}` : adviseProtect(outline, ["--config", home]),
   };
+}
+
+export function measureUse({ free_bytes, size_bytes }: DiskUsage): number {
+  return Math.ceil(100 * (1 - free_bytes / size_bytes));
+}
+
+function dampUse(disk: DiskUsage, recorded = -Infinity): number {
+  return Math.abs(measureUse(disk) - recorded) < USE_STEP_PERCENT ? recorded : measureUse(disk);
+}
+
+/** No inspection can tell whether the cause of a failed proof is gone. */
+function keepProof({ hosts }: RequirementsRecord, node: string): readonly HostFinding[] {
+  return hosts[node]?.filter(({ key }) => key === PROOF_KEY) ?? [];
 }

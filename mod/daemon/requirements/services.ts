@@ -16,13 +16,13 @@ import type { ServiceStatus } from "../../node/view.ts";
 import type { Watch } from "../../operations/protect/host_calls.ts";
 import type { Fact } from "../../streams.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
-import type { TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import { Catalogue, type Entry } from "./catalogue.ts";
 import { convergeDropIns, formatDropIn } from "./drop_ins.ts";
 import { InspectorProcess } from "./inspector_process.ts";
 import { updateRequirements } from "./records.ts";
-import { type Role, ServiceInspector } from "./service_inspector.ts";
+import { measureUse, type Role, ServiceInspector } from "./service_inspector.ts";
+import { Upkeep, type UpkeepParts } from "./upkeep.ts";
 
 const TICK_MS: Millis = 2000;
 /** How long the inspector stays after an operation has used it, and an expected service counts. */
@@ -30,8 +30,8 @@ const LINGER_MS: Millis = 120_000;
 /** An inspector that fails at its start is not started more often. */
 const RETRY_MS: Millis = 20_000;
 
-export interface ServicesParts extends TreeParts {
-  readonly settings: Pick<Settings, "run">;
+export interface ServicesParts extends UpkeepParts {
+  readonly settings: Pick<Settings, "run" | "state">;
   readonly recorder: Pick<Recorder, "write">;
 }
 
@@ -41,6 +41,7 @@ export class ProtectedServices {
   readonly #faults: RepeatedFaults;
   readonly #inspectors = new Map<string, ServiceInspector>();
   readonly #catalogue: Catalogue;
+  readonly #upkeep: Upkeep;
   #expected: Watch | null = null;
   #watched = "";
   #usedAt = -Infinity;
@@ -56,6 +57,7 @@ export class ProtectedServices {
     this.#process = new InspectorProcess(() =>
       deriveKey(parts.runtime.node.join.keys.clusterKey, "pentad requirements 1")
     );
+    this.#upkeep = new Upkeep(parts, this.#process);
   }
 
   onFact(fact: Fact): void {
@@ -93,6 +95,8 @@ export class ProtectedServices {
           record,
           nodes ?? this.#parts.runtime.spec.members.map(({ name }) => name),
         ),
+        ports: record.requirements.flatMap((need) => need.kind === "port" ? [need.name] : []),
+        used_percent: disk ? measureUse(disk) : record.footprint?.usedPercent,
         ...(disk && { disk }),
       }];
     });
@@ -121,7 +125,8 @@ export class ProtectedServices {
       await this.#tick().catch((error) => this.#faults.report(error));
       this.#isBusy = false;
       if (this.#isClosed) return;
-      const isNeeded = this.#watched !== "" || performance.now() < this.#usedAt + LINGER_MS;
+      const isNeeded = this.#watched !== "" || this.#upkeep.isPending ||
+        performance.now() < this.#usedAt + LINGER_MS;
       if (!isNeeded && this.#inspectors.size === 0) this.#process.release();
       if (isNeeded || !this.#catalogue.isEmpty) this.#schedule(TICK_MS);
     }, delayMs);
@@ -139,8 +144,11 @@ export class ProtectedServices {
       if (service === undefined || this.#isClosed) continue;
       const inspector = this.#inspectors.get(name) ?? this.#createInspector(name);
       this.#inspectors.set(name, inspector);
-      await inspector.tend(this.#catalogue.describe(service).outline);
+      const host = this.#upkeep.findHost(this.#self, service);
+      const prepare = host === null ? undefined : () => this.#upkeep.prepareStandby(service, host);
+      await inspector.tend(this.#catalogue.describe(service).outline, prepare);
     }
+    if (!this.#isClosed) await this.#upkeep.tend(this.#self, this.#listOwn());
   }
 
   /** A standby observes too, because the start of a service shows most of its configuration. */
@@ -150,9 +158,12 @@ export class ProtectedServices {
     const outlines = watches.map(({ outline }) => outline);
     const describe = () =>
       outlines.length === 0 ? "" : JSON.stringify([this.#process.pid, outlines]);
-    const dropIns = watches.flatMap(({ outline: { units, root }, isolated }) =>
-      units.map((unit) => [unit, formatDropIn(root, isolated.includes(unit))] as const)
-    );
+    const dropIns = watches.flatMap(({ outline: { name, units, root }, isolated }) => {
+      const other = this.#catalogue.listDiskNodes(name).find((node) => node !== this.#self);
+      return units.map((unit) =>
+        [unit, formatDropIn(root, isolated.includes(unit), other)] as const
+      );
+    });
     try {
       await convergeDropIns(new Map(dropIns), `${this.#parts.settings.run}/drop-ins`);
       if (describe() !== this.#watched) await this.#process.call("observe", outlines);

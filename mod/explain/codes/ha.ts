@@ -618,6 +618,17 @@ export const HA: Explanations = {
     "its host runs Proxmox VE, which keeps the guest's definition where pentad cannot move it",
     "return it to Proxmox VE: run pentad ha remove RESOURCE, then /usr/sbin/ha-manager add RESOURCE",
   ],
+  "ha.held": [
+    "pentad neither restarts nor moves the service, and its directories stay mounted; a takeover " +
+    "or a move would start it",
+    "somebody has run systemctl stop, or a systemctl restart has failed",
+    "correct its configuration if need be, and start it with systemctl or pentad ha restart",
+  ],
+  "ha.unanswering": [
+    "some clients get no answer, but pentad does not restart the service for that",
+    "it hangs or is overloaded, or one of its instances does not start",
+    "see pentad ha logs; to have it restarted in such a case, see pentad ha check add",
+  ],
   "ha.unchecked": [
     "the resource is running, but pentad may not notice if it stops working",
     "the resource's check program is missing on that node, or returns no result",

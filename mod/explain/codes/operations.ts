@@ -18,6 +18,10 @@ export const OPERATIONS: Explanations = {
     "pentad protect has looked at all hosts, and changed nothing",
     "a host lacks a package, a user, a file or room, has another version, or the address is in use",
   ],
+  "ha.proof-failed": [
+    "the service started on the standby, but was not the same there, and has moved back",
+    "the hosts differ in something that the inspection does not see, such as a firewall",
+  ],
   "ha.task-failed": [
     "a step of pentad protect or unprotect failed, and the steps before it were taken back",
     "a disk is full, another program writes to the data, or the service does not start",

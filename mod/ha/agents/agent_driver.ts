@@ -42,6 +42,8 @@ export interface StartSpec<Of extends Action = Action> {
   readonly former?: FormerManager;
   /** The checksum of the definition that the resource is started with; see `startSum`. */
   readonly sum?: string;
+  /** Present if the resource belongs to a service that `pentad protect` has set up. */
+  readonly service?: MonitoredService;
 }
 
 /** A start that was requested, and may still be cancelled. */
@@ -57,6 +59,13 @@ export interface Starting<Of extends Action = Action> extends StartSpec<Of> {
 export interface StopSpec<Of extends Action = Action> extends StartSpec<Of> {
   /** How the resource would be run according to its current definition. */
   readonly defined?: Action;
+}
+
+export interface MonitoredService {
+  /** The units that do the work of its wrapper units. */
+  readonly children?: readonly string[];
+  /** True if its owner has waived the check of its ports. */
+  readonly mayBeSilent?: boolean;
 }
 
 export interface MonitorSpec<Of extends Action = Action> extends StopSpec<Of> {

@@ -1,9 +1,10 @@
 /** Which resources belong to the services that `pentad protect` has set up. @module */
 import { isResourceId, type ResourceId } from "../../base/id.ts";
+import type { MonitoredService } from "../agents/agent_driver.ts";
 import { groupId } from "../rules/resource_groups.ts";
 import type { SectionFiles } from "./section_files.ts";
 
-export interface ProtectedService {
+export interface ProtectedService extends MonitoredService {
   /** The resource or group that stands for the service. */
   readonly resource: string;
   /** The name of the node that ran it before it was protected. */
@@ -20,7 +21,17 @@ export function parseProtectedServices(text: string): readonly ProtectedService[
   }
   return (Array.isArray(plans) ? plans : []).flatMap((plan) => {
     const [resource, source]: unknown[] = [plan?.service?.resource, plan?.source];
-    return typeof resource === "string" && typeof source === "string" ? [{ resource, source }] : [];
+    if (typeof resource !== "string" || typeof source !== "string") return [];
+    const children = [plan.service.layout?.children].flat().filter((each) =>
+      typeof each === "string"
+    );
+    const mayBeSilent = [plan.request?.waive].flat().includes("ports");
+    return [{
+      resource,
+      source,
+      ...(children.length > 0 && { children }),
+      ...(mayBeSilent && { mayBeSilent }),
+    }];
   });
 }
 

@@ -14,6 +14,7 @@ import { pausing } from "../../base/slices.ts";
 import { after, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import { addressesExpire } from "../../base/timing.ts";
 import type { FailureScope, ProcessHealth, Stage } from "../../host/ports.ts";
+import type { ProtectedService } from "../files/protected_services.ts";
 import { kindOf, kindOfAction, startSum } from "../kinds.ts";
 import type { StartSpec } from "../agents/agent_driver.ts";
 import type { Arrival } from "../agents/migration.ts";
@@ -106,6 +107,7 @@ export interface Permit {
   readonly definitions: Definitions;
   readonly machines: Machines;
   readonly rules: RuleBook;
+  readonly protectedResources?: ReadonlyMap<ResourceId, ProtectedService>;
   /** Another node's latest report since it came online; null if the node is silent. */
   readonly recent: (node: NodeId) => Report | null;
   /** Maximum number of resources that may be starting on this node at a time. */
@@ -146,6 +148,7 @@ export class Agent {
   readonly #stages: Stages;
   readonly #early: EarlyDependents;
   readonly #restarts: Restarts;
+  #services: Permit["protectedResources"];
   /** The state of all resources when {@link Agent.tend} was last called. */
   #view: OrderView | null = null;
   #listed = false;
@@ -442,6 +445,9 @@ export class Agent {
       if (this.#context.now - local.since >= STEADY_MS) local.tries = 0;
       return;
     }
+    if (health.state === "stopped" && health.held && local.isUp) {
+      return this.#hold(local, health.held);
+    }
     const failure = health.state === "failed" ? health : { why: "it is no longer running" };
     if (this.#mayStillPass(local, resource, health)) return;
     if (this.#isLeft(local.id, definitions)) return this.#leave(local, failure.why);
@@ -543,6 +549,7 @@ export class Agent {
     if (this.#holds && !permit.hold) this.#lookAtAll();
     this.#holds = permit.hold;
     this.#isAlone = permit.alone;
+    this.#services = permit.protectedResources;
     this.#hooks.tend(permit.definitions, permit.stop);
     const { services } = permit.status;
     this.#migrations.review(permit.drain ? null : (id) => services.get(id));
@@ -762,9 +769,11 @@ export class Agent {
   ): StartSpec {
     const node = this.#context.name(this.#context.self);
     const sum = startSum(action);
+    const service = action.kind === "systemd" ? this.#services?.get(id) : undefined;
     return {
       ...{ id, action: machines.complete(action), timeoutMs, node },
       ...(former && { former }),
+      ...(service && { service }),
       ...(sum !== null && { sum }),
     };
   }
@@ -902,6 +911,12 @@ export class Agent {
     if (local.why === why) return;
     local.why = why;
     this.#sayFailed(local.id, why);
+  }
+
+  #hold(local: Local, why: string): void {
+    if (local.why !== why) this.#context.say(`${spoken(local.id)} is held in place: ${why}`, null);
+    local.why = why;
+    local.misses = 0;
   }
 
   #sayLoop({ id, crashes: { length: count } }: Local): void {

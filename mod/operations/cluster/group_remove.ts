@@ -98,6 +98,9 @@ function remove(cluster: Cluster, name: string): Finish<Removed> {
   editGroup(cluster, { edit: "dissolve", name });
   for (const id of members) dropResource(cluster, id);
   cluster.note(`"${groupId(name)}" and its members were removed`);
+  if (cluster.status.services?.some((each) => each.name === name && each.directories.length > 0)) {
+    cluster.note(`its data is still on the disk ${name}; pentad unprotect ${name} brings it back`);
+  }
   return { result: { members }, did: "removed" };
 }
 

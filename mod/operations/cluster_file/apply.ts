@@ -14,6 +14,7 @@ import {
   UNDONE,
   type UndoStep,
 } from "../operation.ts";
+import { planServices } from "../protect/cluster_file.ts";
 import { compare } from "./compare.ts";
 import { isPairs, SECTIONS } from "./entries.ts";
 import { readGiven } from "./given.ts";
@@ -89,6 +90,8 @@ function* begin(
 ): Asking<FirstStep<Preparing, ApplyResult>> {
   const file = yield* readGiven(input.file);
   const records = new Plan(cluster, NOTHING);
+  planServices(file, records);
+  records.complaints.settle();
   const created = yield* beginStorage(file, records);
   records.complaints.settle();
   records.commit();

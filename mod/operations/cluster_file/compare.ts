@@ -6,6 +6,7 @@ import { isPadded, setPadding } from "../cluster/padding.ts";
 import type { Draft } from "../draft.ts";
 import { type ScheduleChange, scheduleIn, setSchedule } from "../drills/schedule.ts";
 import type { Cluster } from "../operation.ts";
+import { planServices } from "../protect/cluster_file.ts";
 import { planChecks } from "./checks.ts";
 import { readCurrent } from "./current.ts";
 import { planPrivate, PRIVATE_KINDS } from "./devices.ts";
@@ -27,6 +28,7 @@ export function* compare(file: GivenFile, cluster: Cluster, options: PlanOptions
   const plan = new Plan(cluster, options);
   const { files, note } = plan.cluster;
   const current = yield* readCurrent(plan.cluster);
+  planServices(file, plan);
   planStorage(file, plan);
   for (const kind of PRIVATE_KINDS) yield* planPrivate(file, kind, plan);
   planSchedule(file, plan);

@@ -4,6 +4,7 @@ import { splitWords } from "../../base/text/words.ts";
 
 /** In the order in which they are exported, and their changes are listed. */
 export const SECTIONS = [
+  "services",
   "disks",
   "scheduled_copies",
   "databases",

@@ -1,6 +1,7 @@
 /** Describes a cluster as a file: what an administrator decided, without state or secrets. Pure. @module */
 import { inSlices, type Sliced } from "../../base/slices.ts";
 import { DATACENTER_FILE, GROUPS_FILE } from "../../ha/mod.ts";
+import { listServiceEntries } from "../protect/cluster_file.ts";
 import { checkEntries } from "./checks.ts";
 import { scheduleEntry, timingEntry } from "./compare.ts";
 import { type Current, readCurrent } from "./current.ts";
@@ -12,7 +13,6 @@ import { VERSION } from "./schema.ts";
 import { Secrets } from "./secrets.ts";
 import { STORAGE_KINDS, storedIn } from "./storage.ts";
 import type { Ground } from "../operation.ts";
-import { PROTECTED_FILE } from "../protect/record.ts";
 
 export interface Exported {
   readonly file: Readonly<Record<string, unknown>>;
@@ -32,6 +32,7 @@ export function* exportCluster(ground: Ground): Sliced<Exported> {
     sections.get(section)?.set(name, entry && secrets.conceal({ section, name }, entry));
   };
   const warnings = warningsOf(ground, current);
+  for (const [name, entry] of listServiceEntries(files)) put("services", name, entry);
   for (const kind of STORAGE_KINDS) {
     for (const [name, entry] of storedIn(ground, kind)) {
       if (typeof entry !== "string") put(kind.section, name, entry);
@@ -104,11 +105,6 @@ function warningsOf({ files }: Ground, { resources, rules }: Current): string[] 
   if (/^[ \t\ufeff]*\w/m.test(files.text(DATACENTER_FILE))) {
     warnings.push(
       `the settings in ${DATACENTER_FILE}, such as shutdown_policy, are left out; copy that file`,
-    );
-  }
-  if (files.text(PROTECTED_FILE) !== "") {
-    warnings.push(
-      "what pentad protect has done on the hosts is left out; in a new cluster, run it again",
     );
   }
   return warnings;

@@ -30,6 +30,8 @@ export class Plan {
   readonly changes: Change[] = [];
   readonly effects: Effect[] = [];
   readonly unlisted: Item[] = [];
+  /** The keys of the entries that the file's protected services stand for. */
+  readonly implied = new Set<string>();
   /** The keys of the entries that are removed. */
   readonly removed = new Set<string>();
   /** What only the node can check. That is slow, so it waits until the rest is valid. */
@@ -87,6 +89,7 @@ export class Plan {
 
   /** Decides about an entry that the file lacks. If it stays, it is reported as unlisted. */
   mayRemove(item: Item): boolean {
+    if (this.implied.has(keyOf(item))) return false;
     const { removable } = this.options;
     const isPruned = removable === "all" || removable.has(keyOf(item));
     if (isPruned) this.removed.add(keyOf(item));

@@ -241,6 +241,26 @@ function heartbeat(): SectionSchema {
   return { description: "How long a takeover waits", name, entry: mapping({ padding }) };
 }
 
+function services(): SectionSchema {
+  const { name, size } = diskShape();
+  const paths = z.array(z.string().startsWith("/").max(1024)).max(64).optional();
+  const entry = mapping({
+    service: LINE.optional().meta({
+      description: "A unit, or the path of a compose file; default: the name",
+    }),
+    with: names("Further units").optional(),
+    address: LINE.optional(),
+    data: paths,
+    config: paths,
+    waive: z.array(LINE).optional(),
+    disk: onOff(),
+    size: asText(size),
+    place: LINE.optional(),
+    standby: asText(LINE).optional(),
+  });
+  return { description: "Protected services, with the options of pentad protect", name, entry };
+}
+
 function disks(): SectionSchema {
   const { name, size, from, places, network, addresses, resource } = diskShape();
   const entry = mapping({
@@ -283,6 +303,7 @@ function scheduledCopies(): SectionSchema {
 
 /** Functions, so that a daemon builds them only when it needs them. */
 export const SECTION_SCHEMAS: Readonly<Record<SectionName, () => SectionSchema>> = {
+  services,
   disks,
   scheduled_copies: scheduledCopies,
   databases,

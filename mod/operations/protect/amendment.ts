@@ -6,6 +6,7 @@ import {
   matchesWaiver,
   parseRequirements,
   printRequirements,
+  PROOF_KEY,
   requirementsPath,
 } from "../../base/requirements/record.ts";
 import { firstOf } from "../../base/text/first_of.ts";
@@ -69,6 +70,25 @@ export function amend({ plan, waived, lines }: Amendment, { files, note }: Clust
     );
   }
   files.write(path, printRequirements({ ...record, waived }));
-  writeRecord(files, plan);
+  writeRecord(files, { ...plan, request: { ...plan.request, waive: waived } });
   lines.forEach((line) => note(line));
+}
+
+/** `differences` are what a test move to `node` has found. */
+export function recordProof(
+  { service }: Plan,
+  { node, differences }: { readonly node: string; readonly differences: readonly string[] },
+  cluster: Cluster,
+): void {
+  const path = requirementsPath(service.resource);
+  const record = parseRequirements(cluster.files.read(path));
+  if (record === null || !membersOf(cluster).includes(node)) return;
+  const findings = record.hosts[node]?.filter(({ key }) => key !== PROOF_KEY) ?? [];
+  const what = `its last test move has failed: ${differences.join("; ")}`;
+  const remedy = `correct that, and run pentad protect ${service.name} --prove`;
+  if (differences.length > 0) findings.push({ kind: "lack", key: PROOF_KEY, what, remedy });
+  cluster.files.write(
+    path,
+    printRequirements({ ...record, hosts: { ...record.hosts, [node]: findings } }),
+  );
 }

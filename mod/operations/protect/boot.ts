@@ -1,26 +1,10 @@
 /** Takes a service's units out of the boot sequence, and puts them back. Pure. @module */
 import { locateDropIn } from "../../base/requirements/unit_properties.ts";
+import { DISABLE_UNITS } from "../../base/shell/disable_units.ts";
 import type { Plan, UnitFacts } from "./plan.ts";
 import { hostTask, type Task } from "./task.ts";
 
-/**
- * `disable` would also remove the link by which systemd knows a unit whose file is elsewhere. Such a
- * unit only loses the links that start it, and its aliases, with which it would count as enabled.
- * `sync` makes that durable: after a power cut, the unit must not start next to pentad's.
- */
-const LEAVE = `[ $# -gt 0 ] || exit 0
-cd /etc/systemd/system
-for unit; do
-  if [ -L "$unit" ] || [ -L "\${unit%@*}@.\${unit##*.}" ]; then
-    for link in * *.wants/* *.requires/* *.upholds/*; do
-      [ -L "$link" ] && [ "$link" != "$unit" ] || continue
-      if [ "\${link#*/}" = "$unit" ] || [ "$link" -ef "$unit" ]; then rm -- "$link"; fi
-    done
-  else systemctl --quiet --no-reload disable -- "$unit"; fi
-done
-systemctl daemon-reload
-sync -f /etc/systemd
-systemctl stop -- "$@"`;
+const LEAVE = `${DISABLE_UNITS}\nsystemctl stop -- "$@"`;
 
 /** Takes pairs of a command and a unit. A failure is explained by what the unit has said since. */
 const ENTER = `while [ $# -gt 0 ]; do

@@ -36,7 +36,7 @@ export function findPlan(
     plans.find((plan) => hasUnit(plan, given));
 }
 
-function hasUnit({ service, request }: Plan, unit: string): boolean {
+export function hasUnit({ service, request }: Plan, unit: string): boolean {
   return [...service.units, ...request.with ?? []].some((each) =>
     [unit, `${unit}.service`].includes(each)
   );

@@ -8,6 +8,7 @@ import { placeOf } from "../disks/new_disk.ts";
 import { usage } from "../disks/stored.ts";
 import type { Lack } from "./host_calls.ts";
 import { type Directory, type DiskPlan, originalOf, type Plan, type Service } from "./plan.ts";
+import type { Direction } from "./preflight.ts";
 import { cannotProtect } from "./recipe.ts";
 import { look, lookForLines } from "./task.ts";
 
@@ -36,6 +37,9 @@ const STATE = String
   .raw`[ ! -d "$1" ] || { echo "exists"; find "$1" -maxdepth 0 -empty -printf 'empty\n'; }
 if [ "$(realpath -m -- "$1")" != "$1" ] || { [ -e "$1" ] && [ ! -d "$1" ]; }; then echo "other"; fi
 if [ -e "$2" ] || [ -L "$2" ]; then echo "original"; fi
+case $(findmnt --fstab -n -o FSTYPE,OPTIONS -M "$1" 2> /dev/null) in
+  *bind* | *noauto* | *automount*) ;; ext[234]\ * | xfs\ * | btrfs\ * | f2fs\ * | auto\ *) echo "volume" ;;
+esac
 LC_ALL=C.UTF-8 findmnt --list --noheadings --output TARGET | while IFS= read -r target; do
   case $target/ in "$1"/*) printf 'mount %s\n' "$target" ;; esac
 done`;
@@ -154,11 +158,16 @@ export function* inspectDirectory(
 > {
   const original = originalOf(path);
   const found = yield* lookForLines(STATE, path, original);
+  const isVolume = role === "data" && found.includes("volume") && found.includes(`mount ${path}`);
   const lacks = found.flatMap((line): Lack[] => {
     const mount = /^mount (.*)/.exec(line)?.[1];
+    if (mount === path && isVolume) return [];
     if (mount === path) {
       const remedy = "name the directories inside it instead, or unmount it if it holds no data";
-      return [{ what: `${path} is a mount point`, remedy }];
+      return [{
+        what: `${path} is a mount point, but not of a local volume with data in /etc/fstab`,
+        remedy,
+      }];
     }
     if (mount !== undefined) {
       const remedy = `run umount ${shellWord(mount)}, and remove it from /etc/fstab`;
@@ -170,5 +179,20 @@ export function* inspectDirectory(
     if (line !== "original" || role !== "data") return [];
     return [{ what: `${original} is left from an earlier time`, remedy: "delete or rename it" }];
   });
-  return { exists: found.includes("exists"), isEmpty: found.includes("empty"), lacks };
+  return { exists: found.includes("exists"), isEmpty: found.includes("empty") && !isVolume, lacks };
+}
+
+/** Returns the lines of a plan about the directories that have, or had, a volume of their own. */
+export function* describeVolumes({ directories }: Service, direction: Direction): Asking<string[]> {
+  const paths = directories.map(({ path }) => direction === "protect" ? path : originalOf(path));
+  if (paths.length === 0) return [];
+  const volumes = yield* lookForLines(
+    'for path; do ! mountpoint -q -- "$path" || echo "$path"; done',
+    ...paths,
+  );
+  return volumes.map((path) =>
+    direction === "protect"
+      ? `in /etc/fstab, the volume at ${path} gets the mount point ${originalOf(path)}`
+      : `the volume at ${path} gets the data and its mount point back only if you have emptied it`
+  );
 }

@@ -7,7 +7,13 @@ import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { membersOf, mustBeMembers, usage } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
-import { measure, mustBeApart, mustStay, resolveDirectories } from "./directories.ts";
+import {
+  describeVolumes,
+  measure,
+  mustBeApart,
+  mustStay,
+  resolveDirectories,
+} from "./directories.ts";
 import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
 import { type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
@@ -48,7 +54,11 @@ export function* addNeeds(
   { files, status }: Cluster,
 ): Asking<{ readonly plan: Plan; readonly needs: Needs }> {
   const needs = yield* findNeeds(plan, owners, files);
-  const notes = [...plan.service.notes ?? [], ...describeGaps(needs, plan)];
+  const notes = [
+    ...plan.service.notes ?? [],
+    ...yield* describeVolumes(plan.service, "protect"),
+    ...describeGaps(needs, plan),
+  ];
   const accounts = needs.requirements?.filter(({ kind }) => kind === "account") ?? [];
   const { version } = status.nodes.find(({ name }) => name === plan.standby) ?? {};
   const service = predates(version, SEVERAL_UNITS)

@@ -14,6 +14,7 @@ import type { Draft } from "../draft.ts";
 import type { Lack } from "./host_calls.ts";
 import { askInspector, planWatch, readRequirements } from "./outline.ts";
 import { applyChange, isWaived, type Plan, readChecksums, type Service } from "./plan.ts";
+import { findOwnSettings } from "./units/settings_files.ts";
 
 const OWNERS_MAX = 100;
 
@@ -80,8 +81,11 @@ export function describeGaps({ requirements = [] }: Needs, plan: Plan): readonly
   );
 }
 
-/** Runs on the standby. */
-export function* checkNeeds(needs: Needs, plan: Plan): Asking<readonly Lack[]> {
+/** Runs on the standby. `settings` are the differences that `protect` removes by itself. */
+export function* checkNeeds(
+  needs: Needs,
+  plan: Plan,
+): Asking<{ readonly lacks: readonly Lack[]; readonly settings: readonly string[] }> {
   const requirements = needs.requirements ?? [
     ...needs.accounts.map(({ kind, name, id }) => needAccount(kind, name, id)),
     ...Object.entries(needs.versions).map(([name, version]) => needPackage(name, version)),
@@ -96,7 +100,9 @@ export function* checkNeeds(needs: Needs, plan: Plan): Asking<readonly Lack[]> {
   const isAbsent = ({ requirement, isMinor }: Shortfall) =>
     requirement.kind === "package" && !isMinor;
   const absent = open.filter(isAbsent).map(({ key }) => key.slice("package:".length));
-  return [...open.filter((each) => !isAbsent(each)).map(addChoices), ...reportAbsent(absent)];
+  const settings = yield* findOwnSettings(open, plan);
+  const others = open.filter((each) => !isAbsent(each) && !settings.includes(each.key));
+  return { lacks: [...others.map(addChoices), ...reportAbsent(absent)], settings };
 }
 
 export function reportAbsent(packages: readonly string[]): readonly Lack[] {

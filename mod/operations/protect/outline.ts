@@ -33,8 +33,8 @@ export function listLivePlans(files: Draft): readonly Plan[] {
   });
 }
 
-function canBeOrphaned({ disk, service }: Plan): boolean {
-  return disk !== null && service.units.length > 0;
+function canBeOrphaned({ disk }: Plan): boolean {
+  return disk !== null;
 }
 
 /** Those of them whose disks still hold their data, and that have not been protected again. */

@@ -5,6 +5,9 @@ import type { Requirement } from "../../base/requirements/requirement.ts";
 /** The first version that understands a service of several units, and a change. */
 export const SEVERAL_UNITS = "0.3.0";
 
+/** A host runs one job at a time, and two plans must not count on the same room. */
+export const PROTECT_LOCK = "protect";
+
 export interface ProtectRequest {
   /** A unit, or the absolute path of a file. */
   readonly service: string;
@@ -88,6 +91,8 @@ export interface HostFacts {
   readonly directories: readonly string[];
   /** The file or logical volume that the host will create for the disk; null if none. */
   readonly volume: string | null;
+  /** On the standby: the service's own files in /etc that it gets from the source. */
+  readonly settings?: readonly string[];
 }
 
 export interface DiskPlan {
@@ -100,6 +105,8 @@ export interface DiskPlan {
 }
 
 export interface Plan<Details = unknown> {
+  /** Of the recorded form; see {@link migratePlan}. */
+  readonly version?: number;
   readonly recipe: string;
   readonly request: ProtectRequest;
   readonly service: Service<Details>;
@@ -146,6 +153,23 @@ export function applyChange({ before, owners: _, ...plan }: Plan): Plan {
   };
 }
 
+/**
+ * Returns a plan in version 2 of the record, which 0.2.0 can still read. Version 1 has plain checksums,
+ * from which any reader could guess a password in an environment file.
+ */
+export function migratePlan(plan: Plan): Plan {
+  if (plan.version !== undefined) return plan;
+  const { service } = plan;
+  const files = Object.keys(readChecksums(service));
+  if (files.length === 0) return { version: 2, ...plan };
+  const details = { ...Object(service.details), files: {} };
+  return { version: 2, ...plan, service: { files, ...service, details } };
+}
+
+export function printPlans(plans: readonly Plan[]): string {
+  return `${JSON.stringify(plans.map(migratePlan), null, 1)}\n`;
+}
+
 export function isWaived(key: string, { waive = [] }: ProtectRequest): boolean {
   return waive.some((waiver) => matchesWaiver(key, waiver));
 }
@@ -167,7 +191,7 @@ export function readUnitLayout({ recipe, service }: Pick<Plan, "recipe" | "servi
 
 export function readChecksums({ details }: Service): Checksums {
   const { files } = Object(details);
-  return typeof files === "object" ? { ...files } : {};
+  return typeof files === "object" && !Array.isArray(files) ? { ...files } : {};
 }
 
 export function listFiles(service: Service): readonly string[] {

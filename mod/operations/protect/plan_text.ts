@@ -64,6 +64,9 @@ export function protectLines(plan: Plan, own: readonly string[]): string[] {
       : `${service.resource} is changed on ${source}, where it runs`,
     ...diskLines(plan),
     ...own,
+    ...(hosts[standby]?.settings ?? []).map((path) =>
+      `${standby} gets a copy of ${path}, and keeps its own as ${originalOf(path)}`
+    ),
     ...(withUnits ? [`systemd no longer starts ${service.units.join(", ")} on ${withUnits}`] : []),
     ...(running ? [`it also runs on ${running} now, and is stopped there`] : []),
     ...(before === undefined ? [reach] : []),

@@ -16,13 +16,13 @@ import {
   type Wait,
   waitOrFail,
 } from "../operation.ts";
-import { amend, planAmendment } from "./amendment.ts";
+import { amend, planAmendment, recordProof } from "./amendment.ts";
 import { findActiveNode, findPlan, lookAgain, wantsChange } from "./change.ts";
 import { firstLook } from "./first_look.ts";
 import { growDisk } from "./group/extend.ts";
 import type { Needs } from "./needs.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
-import { isGrowing, isRestarting, type Plan, type ProtectRequest } from "./plan.ts";
+import { isGrowing, isRestarting, type Plan, PROTECT_LOCK, type ProtectRequest } from "./plan.ts";
 import { type Outcome, outcomeOf, outcomeSchema, protectLines } from "./plan_text.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
@@ -40,8 +40,6 @@ import {
   undoTasks,
 } from "./task_list.ts";
 
-/** A host runs one job at a time, and two plans must not count on the same room. */
-export const PROTECT_LOCK = "protect";
 const PATH_MAX = 1024;
 const LACKS_MAX = 40;
 
@@ -89,6 +87,11 @@ export const PROTECT = operation({
       }),
       waive: keys.meta({ description: "The paths or keys of findings that no longer count" }),
       revoke: keys.meta({ description: "Waivers that end" }),
+      proof: z.strictObject({
+        node: nodeName(),
+        differences: z.array(z.string().max(1024)).max(64),
+      })
+        .optional().meta({ description: "Only record what a test move has found" }),
       name: diskName().optional().meta({ description: "Of the group and the disk" }),
       data: paths.meta({ description: "Directories with the service's data" }),
       config: paths.meta({ description: "Directories with more of its configuration" }),
@@ -130,10 +133,16 @@ export const PROTECT = operation({
       plan_only: isPlanOnly = false,
       plan_id: agreed = null,
       revoke: revoked = [],
+      proof,
       ...request
     } = input;
     const others = listLivePlans(cluster.files);
     const same = findPlan(others, request);
+    if (proof !== undefined) {
+      if (same === undefined) throw cannotProtect(`${request.service} is not protected`);
+      if (!isPlanOnly) recordProof(same, proof, cluster);
+      return keep(same, cluster, true);
+    }
     if (same !== undefined) {
       return beginChange(same, { request, revoked, isPlanOnly, agreed }, cluster);
     }

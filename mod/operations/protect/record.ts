@@ -9,7 +9,7 @@ import {
 } from "../../base/requirements/record.ts";
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import type { Draft } from "../draft.ts";
-import { applyChange, type Plan } from "./plan.ts";
+import { applyChange, type Plan, printPlans } from "./plan.ts";
 
 export { PROTECTED_FILE };
 
@@ -80,5 +80,5 @@ function othersThan({ service }: Plan, files: Draft): readonly Plan[] {
 
 function writePlans(files: Draft, plans: readonly Plan[]): void {
   if (plans.length === 0) files.remove(PROTECTED_FILE);
-  else files.write(PROTECTED_FILE, `${JSON.stringify(plans, null, 1)}\n`);
+  else files.write(PROTECTED_FILE, printPlans(plans));
 }

@@ -8,7 +8,7 @@ import { inspectDirectory } from "./directories.ts";
 import type { Lack } from "./host_calls.ts";
 import { checkNeeds, type Needs, reportAbsent } from "./needs.ts";
 import { judgeUsers, listUsers } from "./other_users.ts";
-import { type HostFacts, type Plan, type UnitFacts } from "./plan.ts";
+import type { HostFacts, Plan, UnitFacts } from "./plan.ts";
 import { lookForLines } from "./task.ts";
 
 /** The programs that a host with a copy of the disk needs, each with its package in Debian. */
@@ -21,6 +21,13 @@ const TOOLS: Readonly<Record<string, string>> = {
 };
 
 const MISSING = `for program; do command -v "$program" > /dev/null || echo "$program"; done`;
+
+const NO_MODULE =
+  "[ -e /proc/drbd ] || [ -d /sys/module/drbd ] || modprobe -qn drbd || echo missing";
+const LACK_OF_MODULE = {
+  what: "the kernel has no module drbd",
+  remedy: "install the kernel's other modules, such as linux-modules-extra-$(uname -r) on Ubuntu",
+};
 
 const UNITS = String.raw`for unit; do
   state=$(systemctl show --property=LoadState,UnitFileState,ActiveState -- "$unit")
@@ -38,8 +45,12 @@ export function* survey(
     return { facts: { units, directories: [], volume: null }, lacks: [] };
   }
   const tools = plan.disk === null ? [] : yield* lookForLines(MISSING, ...Object.keys(TOOLS));
+  const { lacks: unmet = [], settings = [] } = node === plan.standby
+    ? yield* checkNeeds(needs, plan)
+    : {};
   const lacks = [
-    ...node === plan.standby ? yield* checkNeeds(needs, plan) : [],
+    ...unmet,
+    ...plan.disk !== null && (yield* lookForLines(NO_MODULE)).length > 0 ? [LACK_OF_MODULE] : [],
     ...reportAbsent(tools.flatMap((program) => TOOLS[program] ?? [])),
   ];
   const directories: string[] = [];
@@ -58,13 +69,15 @@ export function* survey(
       ...judgeUsers(yield* listUsers(data, { units: plan.service.units }), "protect").lacks,
     );
   }
-  if (plan.before !== undefined) return { facts: { units, directories, volume: null }, lacks };
+  if (plan.before !== undefined) {
+    return { facts: { units, directories, settings, volume: null }, lacks };
+  }
   const volume = yield* volumeOf(plan);
   if (volume !== null && typeof volume !== "string") lacks.push(volume);
   const obstacle = plan.address === null ? null : yield* ask("checkAddress", plan.address);
   if (obstacle !== null) lacks.push(obstacle);
   return {
-    facts: { units, directories, volume: typeof volume === "string" ? volume : null },
+    facts: { units, directories, settings, volume: typeof volume === "string" ? volume : null },
     lacks,
   };
 }

@@ -30,6 +30,8 @@ export interface Task {
   /** Throws if the task would be refused. Called before anything changes; its writes are dropped. */
   check?(cluster: Cluster): void;
   run(cluster: Cluster): Stepping<TaskStep>;
+  /** Takes the place of `run` if the task's node is away, or has left the cluster. */
+  defer?(cluster: Cluster): void;
   /** `mayHaveServed` is true if the point of no return had begun. */
   undo?(cluster: Cluster, undoing: { readonly mayHaveServed: boolean }): Stepping<TaskStep>;
   /** A cancellation lets this task end. If it fails, all is undone; once it succeeds, nothing is. */

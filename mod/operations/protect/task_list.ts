@@ -57,6 +57,13 @@ export function* runTasks(
 ): Asking<ListStep> {
   const at = indexOf(tasks, position);
   const [task, next] = [tasks[at] as Task, tasks[at + 1]];
+  if (
+    task.defer &&
+    !cluster.status.nodes.some(({ name, state }) => name === task.node && isThere(state))
+  ) {
+    task.defer(cluster);
+    return next === undefined ? DONE : moveTo(next);
+  }
   const away = handOver(task.node ?? task.runsOn, cluster);
   if (away !== null) {
     if ("node" in away) return { ...moveTo(task), ...away };

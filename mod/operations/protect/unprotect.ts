@@ -6,13 +6,12 @@ import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { diskIn } from "../disks/stored.ts";
 import { type Cluster, type FirstStep, operation, type Step, type Wait } from "../operation.ts";
-import { measureTree } from "./directories.ts";
+import { describeVolumes, measureTree } from "./directories.ts";
 import { isWanted, partsOfService, rootOf } from "./group/members.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
-import type { Plan } from "./plan.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
 import { mustPass } from "./preflight.ts";
-import { PROTECT_LOCK } from "./protect.ts";
+import { type Plan, PROTECT_LOCK } from "./plan.ts";
 import { recipeOf } from "./recipes.ts";
 import { removeRecord } from "./record.ts";
 import type { DONE, Task } from "./task.ts";
@@ -123,7 +122,10 @@ function planRescue(plan: Plan, { files, status }: Cluster): Plan {
 
 function* inspect(plan: Plan): Asking<Plan> {
   if (plan.isOrphaned) return plan;
-  const notes = mustPass(yield* recipeOf(plan).inspectWayBack(plan), "unprotect");
+  const notes = [
+    ...mustPass(yield* recipeOf(plan).inspectWayBack(plan), "unprotect"),
+    ...yield* describeVolumes(plan.service, "unprotect"),
+  ];
   const disk = plan.disk && { ...plan.disk, ...(yield* measureTree(rootOf(plan))).sums };
   return { ...plan, service: { ...plan.service, notes }, disk };
 }

@@ -5,10 +5,11 @@
  * @module
  */
 import { needAccount, needContent, needPackage } from "../../base/requirements/compare.ts";
-import type { Outline } from "../../base/requirements/inspector_calls.ts";
+import type { Outline, StandbySettings } from "../../base/requirements/inspector_calls.ts";
 import { MOUNTS_FOLDER } from "../../base/requirements/places.ts";
 import type { Resource } from "../../ha/mod.ts";
 import type { Watch } from "./host_calls.ts";
+import { DROP_IN, formatNameDropIn } from "./nfs/server_name.ts";
 import { listFiles, type Plan, readUnitLayout } from "./plan.ts";
 
 /** The waiver with which a service's units keep the host's mounts, and are not observed. */
@@ -58,4 +59,13 @@ export function describeWatch(
     waived,
   };
   return { outline, isolated: waived.includes(OBSERVATION) ? [] : layout.isolated };
+}
+
+export function describeStandby({ recipe, service, address }: Plan): StandbySettings {
+  const { name, units, packages } = service;
+  const directories = service.directories.filter(({ role }) => role === "data").map(({ path }) =>
+    path
+  );
+  const dropIns = recipe === "nfs" ? { [DROP_IN]: formatNameDropIn(name) } : {};
+  return { name, units, directories, dropIns, packages, address };
 }

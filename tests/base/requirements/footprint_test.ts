@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
   classifyPath,
+  judgeHostName,
   type Subject,
   type UsedPath,
 } from "../../../mod/base/requirements/classify.ts";
@@ -210,4 +211,10 @@ Deno.test("a host meets its own requirements, and each difference has a remedy",
       remedy,
     );
   }
+});
+
+Deno.test("data under the host's name would not be found by another host", () => {
+  const outline = { ...SUBJECT, directories: [{ path: "/srv/q", role: "data" } as const] };
+  const paths = ["/srv/q/queue@db/log", "/srv/q/db/log", "/srv/q/new/17_db", "/run/queue@db/log"];
+  assert.deepEqual(paths.map((path) => judgeHostName([path], "db", outline).length), [1, 0, 0, 0]);
 });

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { Browser, Route } from "playwright-core";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
+import { withProtected } from "../../operations/interrupted/protect.ts";
 import { CHROMIUM_MISSING, openBrowser } from "../../support/browser.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { withDaemon, type World } from "../world.ts";
@@ -114,6 +115,26 @@ async function lostAnswer(browser: Browser, node: FakeNode, link: string): Promi
   await page.close();
 }
 
+async function oneService(browser: Browser, node: FakeNode, link: string): Promise<void> {
+  node.document = healthy();
+  withProtected(node);
+  const members = node.document.resources.map(({ id }) => id);
+  const service = { name: "nginx", resource: "group:nginx", members, directories: ["/var/www"] };
+  node.document = {
+    ...node.document,
+    groups: [{ id: service.resource, members }],
+    services: [{ ...service, inspected_by: [], findings: [] }],
+  };
+  const visitor = await Visitor.of(browser);
+  await visitor.page.goto(link);
+  assert.doesNotMatch(await visitor.row("nginx").innerText(), /ocf:/);
+  await visitor.follow("nginx");
+  await visitor.press("Unprotect");
+  await visitor.sees("nodeA gets the present content of /etc/nginx, /var/www", visitor.dialog);
+  await visitor.inspect();
+  await visitor.page.close();
+}
+
 /** The API would refuse some of these names, but a member or a file could still bring them. */
 function withMarkup(node: FakeNode): void {
   protect(node);
@@ -173,6 +194,10 @@ Deno.test({
       await withLink(world, [], async (link) => {
         await test.step("markup stays text, and a viewer gets no control that cannot work", () =>
           viewerWithMarkup(browser, world.node, link));
+      });
+      await withLink(world, ["--changes"], async (link) => {
+        await test.step("a protected service is one row, and has a way back", () =>
+          oneService(browser, world.node, link));
       });
     });
   },

@@ -69,6 +69,8 @@ function usesOf(status: StatusDocument, api: OpenApi): Record<string, readonly U
     ],
     GROUP_TASK: [[TASKS.GROUP_TASK, { name: "new", members: "exec:a\n exec:b \n" }]],
     protectTask: [filled(TASKS.protectTask("nodeA"), api, { service: "nginx" })],
+    changeServiceTask: [filled(TASKS.changeServiceTask("nginx"), api, {})],
+    unprotectTask: [[TASKS.unprotectTask("nginx")]],
     startTask: both.map((each) => [TASKS.startTask(each)]),
     stopTask: both.map((each) => [TASKS.stopTask(each)]),
     restartTask: both.map((each) => [TASKS.restartTask(each)]),

@@ -8,7 +8,7 @@ const MEMBERS = ["disk:web", "systemd:web"];
 function fold(format: Format, state: string) {
   const rest = { wanted: "started", node: "a", reason: "", detail: "" };
   const disk = { size_bytes: 4096, free_bytes: 1024, inodes: 1, free_inodes: 1 };
-  const service = { name: "web", resource: "group:web", members: MEMBERS, disk };
+  const service = { name: "web", resource: "group:web", members: MEMBERS, disk, used_percent: 75 };
   const { rows, resources } = foldServices(new Printer(Object({ env: () => undefined }), format), {
     nodes: [],
     resources: [...MEMBERS, "exec:other"].map((id) => ({ ...rest, id, state })),

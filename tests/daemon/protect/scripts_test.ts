@@ -239,7 +239,9 @@ test("directories are resolved, measured, and refused if they cannot move", asyn
     `${DATA}.before-pentad is left from an earlier time`,
     `another file system is mounted at ${DATA}/sub, inside ${DATA}`,
   ]);
-  assert.deepEqual(await found(DISK), [`${DISK} is a mount point`]);
+  assert.deepEqual(await found(DISK), [
+    `${DISK} is a mount point, but not of a local volume with data in /etc/fstab`,
+  ]);
   assert.deepEqual(await found("/mnt/link"), ["/mnt/link is a file, or leads through a link"]);
 });
 
@@ -386,4 +388,63 @@ test("a standby's copy on a volume of its own leaves it only if there is room", 
     await host.must("cd /mnt/host; ls -d my*/*"),
     "my site.unprotected.now/mysql\nmy site.unprotected.now/shop\n",
   );
+});
+
+const [KEPT, STAGED] = [`${DATA}.before-pentad`, `${DATA}.from-pentad`];
+/** The namespace gets an /etc of its own, and no systemd. */
+const VOLUME = `cd /mnt; mkdir upper work; mount -t tmpfs tmpfs /run
+mount -t overlay -o lowerdir=/etc,upperdir=upper,workdir=work overlay /etc
+truncate -s 8M own.img; mkfs.ext4 -q own.img
+printf '%s\\n' '# mine' '/mnt/own.img\t/mnt/host/my\\040site/ ext4 loop,nofail 0 2' > /etc/fstab
+mount -a; echo old > "${DATA}/file"`;
+
+async function expectVolumeAt(host: Host, path: string): Promise<void> {
+  const script = "findmnt -sno TARGET | sed 's,/$,,'; findmnt -lno TARGET | grep 'my site'";
+  assert.equal((await host.must(script)).trim(), `${path}\n${path}`);
+}
+
+test("a volume is set aside and put back, also after an interruption", async (host) => {
+  await host.must(VOLUME);
+  assert.deepEqual((await host.answer(inspectDirectory({ path: DATA, role: "data" }))).lacks, []);
+  const steps = [
+    'mkdir "$2"',
+    'mount --bind "$1" "$2"',
+    "sed -i 's,site/*,site.before-pentad,' /etc/fstab",
+  ];
+  for (const done of [1, 2, 3]) {
+    for (const isFinished of [true, false]) {
+      await host.must(steps.slice(0, done).join("\n"), DATA, KEPT);
+      if (isFinished) {
+        await host.must(SCRIPTS.SET_ASIDE, DATA, KEPT);
+        await expectVolumeAt(host, KEPT);
+      }
+      await host.must(SCRIPTS.PUT_BACK, DATA, KEPT);
+      await expectVolumeAt(host, DATA);
+    }
+  }
+  assert.match(await host.must(`cat "${DATA}/file" /etc/fstab`), /^old\n# mine\n/);
+});
+
+test("a volume that a boot has not mounted is not taken for an empty directory", async (host) => {
+  await host.must(VOLUME);
+  assert.equal((await host.toDisk("live")).code, 0);
+  await host.must(`umount "${DATA}"`);
+  assert.equal((await host.toDisk("last")).code, TRY_AGAIN);
+  await host.must(`grep old ${COPY}/file`);
+});
+
+test("the data returns to its volume only if that has been emptied", async (host) => {
+  await host.must(`${VOLUME}; mkdir ${COPY}; echo new > ${COPY}/file`);
+  await host.must(SCRIPTS.SET_ASIDE, DATA, KEPT);
+  for (const place of [KEPT, STAGED]) {
+    await host.must(SCRIPTS.COPY_FROM_DISK, "live", DISK, DATA, "site");
+    await expectVolumeAt(host, place);
+    await host.must(SCRIPTS.DROP_STAGED, DATA);
+    await expectVolumeAt(host, KEPT);
+    if (place === KEPT) await host.must(`rm "${KEPT}/file"`);
+  }
+  await host.must(SCRIPTS.COPY_FROM_DISK, "last", DISK, DATA, "site");
+  await host.must(SCRIPTS.USE_STAGED, DATA);
+  await expectVolumeAt(host, DATA);
+  await host.must(`grep new "${DATA}/file"`);
 });

@@ -26,6 +26,8 @@ export interface Case {
   readonly unit: string;
   /** Leaves both hosts as the package does, and gives the service on h1 its data. */
   install(site: Site): Promise<void>;
+  /** A script that leaves a new host as the package does. With it, the dead host is replaced. */
+  readonly equipment?: string;
   /** True if the client also writes to h1's own address while `protect` runs. */
   readonly writesDuringProtect: boolean;
   /** Returns true if the service has confirmed the write. */

@@ -36,6 +36,7 @@ export const NFS: Case = {
   missing: programsMissing("exportfs", "mount.nfs4"),
   unit: "nfs-server",
   writesDuringProtect: false,
+  equipment: `${PREPARE}\n${START}`,
   async install(site) {
     const [first, second] = site.nodes;
     await Promise.all([

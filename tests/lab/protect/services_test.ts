@@ -11,6 +11,7 @@ import { labMissing } from "../../../scripts/lab/missing.ts";
 import { shellBlocks } from "../../support/manual.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
+import type { LabNode } from "../lab_node.ts";
 import { type Case, Client } from "./case.ts";
 import { NFS } from "./nfs.ts";
 import { NGINX } from "./nginx.ts";
@@ -42,10 +43,14 @@ async function play(site: Site): Promise<void> {
   const all = CASES.map((served) => ({ served, client: new Client(site, served) }));
   const step = (what: string, take: () => Promise<void>) => take().then(() => site.tell(what));
   for (const each of all) await step(`${each.served.name} is protected`, () => protect(site, each));
+  const standby = await describeStandby(site, site.nodes[1]);
   await step("their host loses power, and the clients go on", () => takeOver(site, all));
-  await step("the host returns", async () => {
-    await site.whole();
+  await step("the host returns, or is replaced", async () => {
+    const scripts = CASES.flatMap(({ equipment }) => equipment ?? []);
+    if (scripts.length < CASES.length) await site.whole();
+    else await site.replaceFirst(() => site.run(site.nodes[0], scripts.join("\n")));
     await site.untilProtected(site.nodes[0]);
+    assert.equal(await describeStandby(site, site.nodes[0]), standby);
     for (const { served, client } of all) await client.goOn(served.address);
   });
   for (const each of all) await step(`${each.served.name} has more room`, () => grow(site, each));
@@ -53,6 +58,13 @@ async function play(site: Site): Promise<void> {
   await site.nodes[1].until("nothing is left", ({ resources, disks = [] }) => {
     return resources.length + disks.length === 0;
   }, BEGIN_SECONDS);
+}
+
+async function describeStandby(site: Site, node: LabNode): Promise<string> {
+  const units = CASES.map(({ unit }) => unit).join(" ");
+  const script =
+    `systemctl show -p UnitFileState,ActiveState ${units}; cat /etc/systemd/system/*.d/pentad.conf || :`;
+  return (await site.run(node, script)).out;
 }
 
 async function protect(site: Site, { served, client }: Served): Promise<void> {

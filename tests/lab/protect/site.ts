@@ -90,6 +90,22 @@ export class Site {
     }
   }
 
+  /** Makes the calls of `deploy --replace` for h1, which is off. `equip` installs the new machine. */
+  async replaceFirst(equip: () => Promise<unknown>): Promise<void> {
+    const [first, second] = this.nodes;
+    await first.host.erase();
+    await first.boot();
+    await equip();
+    await first.install({ local: true });
+    await first.start();
+    await first.until("the daemon answers", () => true, BEGIN_SECONDS);
+    await this.run(second, `pentad node confirm-dead ${first.name} --yes`);
+    await second.ask("POST", `/v1/config-members/${first.name}/replace`, {}, BEGIN_SECONDS);
+    const { ticket } = await second.ask("POST", "/v1/join/tickets", {});
+    await first.ask("POST", "/v1/join", { ticket }, BEGIN_SECONDS);
+    await this.whole();
+  }
+
   /** Runs a script on a host, until one of its commands fails. */
   try({ host }: LabNode, script: string): Promise<Ran> {
     return host.run(`${PREAMBLE}\n${script}`);

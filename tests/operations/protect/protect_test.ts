@@ -190,8 +190,28 @@ Deno.test("protect does what it has planned, and the same request again changes 
     "ha.exists",
   );
   assert.deepEqual(pictureOf(node, world), after);
-  const { warnings } = await (await pair.nodeA.request("GET", "/v1/cluster-file")).json();
-  assert.match(warnings.join(), /pentad protect/);
+});
+
+Deno.test("a cluster file has the service, and is refused while a call of protect is due", async () => {
+  using pair = new Pair();
+  withProtected(pair.node);
+  const { file } = await (await pair.nodeA.request("GET", "/v1/cluster-file")).json();
+  const { nginx } = file.services;
+  assert.deepEqual([nginx.address, nginx.data], [REQUEST.address, REQUEST.data]);
+  const apply = async (services: object, isDry: boolean) =>
+    await (await pair.nodeA.request("PUT", "/v1/cluster-file", {
+      file: { services },
+      dry_run: isDry,
+    })).json();
+  for (const same of [nginx, {}, { data: ["/var/www/html"], size: "1M" }]) {
+    assert.deepEqual((await apply({ nginx: same }, false)).result.changes, []);
+  }
+  for (
+    const due of [{ nginx: { data: ["/srv/uploads"] } }, { nginx: { size: "9G" } }, { smbd: {} }]
+  ) {
+    assert.equal((await apply(due, true)).result.changes.length, 1);
+    assert.equal((await apply(due, false)).code, "apply.unsafe");
+  }
 });
 
 Deno.test("a service that does not start on the disk runs as before, and the volumes stay", async () => {

@@ -134,7 +134,6 @@ function playInspector({ versions, users }: FakeHost): InspectorQuestions {
     },
     check: (requirements, source) => listShortfalls(requirements, view, source),
     listCompanions: () => [],
-    findStrayFile: () => null,
   };
 }
 

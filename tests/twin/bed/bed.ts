@@ -104,6 +104,13 @@ export class Bed {
     await this.#disk.release(node);
   }
 
+  /** Puts a new machine in the place of a node that is off. It has the packages, but is no member. */
+  async renew(node: Node): Promise<void> {
+    await this.rack.wipe(node);
+    await this.boot(node);
+    await this.#installNode(node);
+  }
+
   /** The first half of a reboot. Returns false if it hung, and the power had to be cut. */
   async shutDown(node: Node): Promise<boolean> {
     const late = Promise.withResolvers<boolean>();

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Plays drbdadm, drbdsetup, losetup, blockdev and modprobe. Both hosts have the same loop device for a disk,
+# Plays drbdadm, drbdsetup, losetup, blockdev, modprobe and modinfo. Both hosts have the same loop device for a disk,
 # so its two "copies" are always equal. The link `DISK/primary` names the only host that may use it.
 cd /given/drbd || exit 20
 read -r self < /etc/hostname

@@ -16,7 +16,7 @@ int statx(int at, char *path, int flags, int mask, void *to) {
 
 /** Run once on each host, before pentad is installed. */
 export const INSTALL_DRBD = `
-for name in drbdadm drbdsetup losetup blockdev modprobe; do install /given/drbd/drbd.sh /usr/sbin/$name; done
+for name in drbdadm drbdsetup losetup blockdev modprobe modinfo; do install /given/drbd/drbd.sh /usr/sbin/$name; done
 mkdir -p /etc/drbd.d /etc/systemd/system/pentad.service.d
 tcc -shared -nostdlib -o /usr/lib/proc_drbd.so /given/drbd/proc_drbd.c
 printf '[Service]\\nEnvironment=LD_PRELOAD=/usr/lib/proc_drbd.so\\n' \\

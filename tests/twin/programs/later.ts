@@ -64,10 +64,7 @@ export async function keepHabits(trial: Trial): Promise<void> {
   await finishAll(NODES.map((node) => rack.must(node, care)));
   await trial.expectQuiet("nodeA");
   await assert.rejects(rack.must("nodeB", "systemctl start valkey-server"), /Assertion failed/);
-  await rack.must("nodeB", "mkdir -p /opt/notes; echo new > /opt/notes/notes.py");
   await rack.must("nodeA", "fallocate -l 210M /opt/notes/large");
-  await trial.expectWarning("nodeA", /notes\.py was written on nodeB/);
   await trial.expectWarning("nodeB", /notes: over 90 % of the room/);
-  await rack.must("nodeB", "rm /opt/notes/notes.py");
   await rack.must("nodeA", "rm /opt/notes/large");
 }

@@ -84,7 +84,8 @@ export const PROGRAMS: readonly Program[] = [
     words: "postfix dovecot --name mail",
     units: "postfix dovecot",
     everywhere: "newaliases",
-    setUp: `postconf mydestination=shop.test myhostname=mail.shop.test smtpd_peername_lookup=no
+    setUp: `postconf mydestination=shop.test myorigin=shop.test
+      postconf myhostname=mail.shop.test smtpd_peername_lookup=no
       install -d -o alice -g alice /home/alice/mail`,
     write: `printf 'Subject: order\\r\\n\\r\\nseven pens\\r\\n' |
       curl -sS smtp://$SERVER --mail-from bob@example.org --mail-rcpt alice@shop.test -T -`,
@@ -140,6 +141,18 @@ export const PROGRAMS: readonly Program[] = [
     shows: /full/,
   },
   {
+    // A generator reads the list of clusters from /etc, and the standby has only the package's own.
+    name: "ledger",
+    packages: "",
+    words: "postgresql --disk --name ledger",
+    units: "postgresql",
+    setUp: `pg_dropcluster 17 main; pg_createcluster -o 'listen_addresses=*' 17 ledger
+      echo 'host all all samenet trust' >> /etc/postgresql/17/ledger/pg_hba.conf`,
+    write: "psql -h $SERVER -U postgres -c 'create table sums as select 77'",
+    read: "psql -h $SERVER -U postgres -Atc 'table sums'",
+    shows: /77/,
+  },
+  {
     name: "notes",
     packages: "",
     words: "notes",
@@ -153,3 +166,6 @@ export const PROGRAMS: readonly Program[] = [
     shows: /milk/,
   },
 ];
+
+/** All tests use the same list, and so the same root. */
+export const PACKAGES = [...PROGRAMS.map((each) => each.packages), "openssh-server"].join(" ");

@@ -1,19 +1,17 @@
 /** Programs are protected without a word about their files, and lose their host. */
 import assert from "node:assert/strict";
-import { until } from "../../../scripts/lab/shell.ts";
 import { isSkipped } from "../../support/skip.ts";
-import { Bed, COMMAND_LIMIT_S, findMissing } from "../bed/bed.ts";
+import { Bed, findMissing } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
 import { addLater, keepHabits } from "./later.ts";
-import { PROGRAMS } from "./programs.ts";
+import { PACKAGES, PROGRAMS } from "./programs.ts";
 import { Trial } from "./trial.ts";
 
 const NAME = "what a service is seen to use is there after a power cut";
 
 Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-twin-" });
-  const packages = PROGRAMS.map((each) => each.packages).join(" ");
-  const bed = await Bed.make({ packages, disks: PROGRAMS.length });
+  const bed = await Bed.make({ packages: PACKAGES, disks: PROGRAMS.length });
   try {
     await bed.open(await buildPackage(folder), []);
     await play(new Trial(bed, PROGRAMS));
@@ -39,10 +37,7 @@ async function play(trial: Trial): Promise<void> {
   // Not all of them flush what they confirm, and one server would lose that too.
   await bed.rack.must("nodeA", "sync -f /var/lib/pentad-services/*");
   await bed.cutPower("nodeA");
-  await until("nodeB runs everything", COMMAND_LIMIT_S, async () => {
-    const resources = (await bed.readStatus("nodeB"))?.resources;
-    return resources?.every(({ state, node }) => state === "started" && node === "nodeB") ?? false;
-  });
+  await trial.expectAllOn("nodeB");
   for (const program of PROGRAMS) await trial.expectSame(program);
   await expectAdditions();
   await bed.boot("nodeA");

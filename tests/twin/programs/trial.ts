@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { until } from "../../../scripts/lab/shell.ts";
 import { type Bed, COMMAND_LIMIT_S, finishAll, type Node, NODES } from "../bed/bed.ts";
 import { DISK_MIB } from "../bed/shared_disk.ts";
+import { SERVICES } from "../services.ts";
 import { ALICE, type Program } from "./programs.ts";
 
 const SIDES = ["plain", "pair"] as const;
@@ -90,8 +91,24 @@ export class Trial {
     return fix ?? "";
   }
 
+  /** Waits until a script succeeds. */
+  async expectTrue(host: string, script: string): Promise<void> {
+    await until(`${host}# ${script}`, COMMAND_LIMIT_S / 2, async () => {
+      return (await this.bed.rack.run(host, `sleep 0.5; ${script}`, 30)).code === 0;
+    });
+  }
+
+  async expectAllOn(host: Node): Promise<void> {
+    await until(`${host} runs everything`, COMMAND_LIMIT_S, async () => {
+      const resources = (await this.bed.readStatus(host))?.resources;
+      return resources?.every(({ state, node }) => state === "started" && node === host) ?? false;
+    });
+  }
+
   findAddress(name: string): string {
-    return this.bed.rack.spareAddress(this.programs.findIndex((each) => each.name === name));
+    return this.bed.rack.spareAddress(
+      SERVICES.length + this.programs.findIndex((each) => each.name === name),
+    );
   }
 
   #address(script: string, { name }: Program, side: typeof SIDES[number]): string {

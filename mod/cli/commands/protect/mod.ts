@@ -12,7 +12,7 @@ import {
 } from "../../client/operation.ts";
 import { ask } from "../../join/ask.ts";
 import { safeText } from "../../output/print.ts";
-import { prove, tellVerdict } from "./proof.ts";
+import { awaitsProof, prove, tellVerdict } from "./proof.ts";
 
 /** Before it answers, the daemon counts the service's files. */
 const CHECK_MS = 30 * 60_000;
@@ -41,7 +41,10 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--address <ip/prefix>", "an unused address that moves with the service")
     .option("--name <name>", "of the group and the disk; default: that of the service")
     .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
-    .option("--place <place>", "the volume group or directory in which each host creates that disk")
+    .option(
+      "--place <place>",
+      "the volume group or directory for that disk on each host",
+    )
     .option("--standby <node>", "the node that takes over, if there are more than two")
     .option("--disk", "keep even a database on a replicated disk")
     .option("--waive <key>", "accept a finding, or leave a path behind; may be repeated", addKey)
@@ -56,7 +59,8 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
       const ended = await agreeAndRun(cli, { call, planning }, { yes, dryRun });
       if (dryRun || ended.result === null) return printJson(cli, ended);
       const { resource } = ended.result;
-      const isProtected = await tellVerdict(cli, resource);
+      const isProtected = (mustProve && await awaitsProof(cli, resource)) ||
+        await tellVerdict(cli, resource);
       if (isProtected && (mustProve ?? (!yes && await wantsProof(cli)))) await prove(cli, resource);
       else if (isProtected) {
         cli.print.note("to test a move there and back, repeat the command with --prove");

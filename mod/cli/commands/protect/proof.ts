@@ -1,14 +1,21 @@
 /** What follows `pentad protect`: the verdict, and a move there and back. @module */
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
+import { PROOF_KEY } from "../../../base/requirements/record.ts";
 import { protectionSummary } from "../../../explain/protection.ts";
-import type { ResourceStatus, StatusDocument } from "../../../node/view.ts";
+import { awaitsInspection } from "../../../node/findings.ts";
+import type { ResourceStatus, ServiceStatus, StatusDocument } from "../../../node/view.ts";
 import type { Cli } from "../../cli.ts";
+import { runOperation } from "../../client/operation.ts";
 import { untilDone } from "../../client/outcome.ts";
 import { answerLine } from "../../output/protection.ts";
 import { addressOf, lookAtMove, type ResourceOrGroup, resourcesIn } from "../ha/orders.ts";
 import { resourceId } from "../../../base/id.ts";
+import { ACCEPTS, collectAnswers, REFUSES } from "./answers.ts";
 
 const LOOK_MS = 250;
+const RECORDED_MAX = 5;
+/** Some servers lock out a host after many connections without a login. */
+const PROBE_MS = 3000;
 /** Time for the standby to notice that its units are disabled, and to report that. */
 const VERDICT_MS = 70_000;
 const MOVE_MS = 10 * 60_000;
@@ -52,15 +59,95 @@ async function settled({ client, io }: Cli, id: string): Promise<ResourceOrGroup
   }
 }
 
+/** True if nothing has been found against the service but the failure of an earlier proof. */
+export async function awaitsProof({ client }: Cli, id: string): Promise<boolean> {
+  const { services } = await client.get<StatusDocument>("/v1/status");
+  const open = services?.find(({ resource }) => resource === id)?.findings
+    .filter(({ kind, waived }) => !waived && kind !== "note" && kind !== "advice") ?? [];
+  return open.length > 0 && open.every(({ key }) => key === PROOF_KEY);
+}
+
 export async function prove(cli: Cli, id: string): Promise<void> {
   const { node: home, protection } = await cli.client.get<ResourceStatus>(addressOf(id));
   const standby = protection?.takeover_node ?? null;
   if (home === null || standby === null) {
     throw new ProblemError("ha.cannot-move", `no other node is ready for ${id} now`);
   }
+  const usual = await lookAtService(cli, id);
   await move(cli, id, standby);
+  const differences = usual === null ? [] : await compareOn(cli, standby, usual);
   await move(cli, id, home);
+  if (differences.length > 0 || usual?.service.findings.some(({ key }) => key === PROOF_KEY)) {
+    const input = {
+      service: id,
+      proof: { node: standby, differences: differences.slice(0, RECORDED_MAX) },
+    };
+    await runOperation(cli, { method: "POST", path: "/v1/protect", input, printsJson: true });
+  }
+  if (differences.length > 0) {
+    const why = `${differences.join("\n")}\nit is back on ${home}`;
+    throw new ProblemError("ha.proof-failed", why);
+  }
   await tellVerdict(cli, id);
+}
+
+interface Sighting {
+  readonly service: ServiceStatus;
+  readonly answers: ReadonlyMap<number, string>;
+}
+
+/** Null for a database, whose driver asks the server itself. */
+async function lookAtService({ client }: Cli, id: string): Promise<Sighting | null> {
+  const { services = [], resources } = await client.get<StatusDocument>("/v1/status");
+  const service = services.find(({ resource }) => resource === id);
+  if (service === undefined) return null;
+  const address = resources.find((each) => each.id === `ip:${service.name}`)?.endpoint?.split(
+    "/",
+  )[0];
+  return {
+    service,
+    answers: address ? await collectAnswers(address, service.ports ?? []) : new Map(),
+  };
+}
+
+/** Returns the differences that last, because a server may need time to open its ports. */
+async function compareOn(cli: Cli, node: string, usual: Sighting): Promise<readonly string[]> {
+  const { nodes } = await cli.client.get<StatusDocument>("/v1/status");
+  if (!awaitsInspection({ nodes })) return [];
+  for (const end = performance.now() + Math.max(VERDICT_MS, cli.waits ? cli.waitMs : 0);;) {
+    const now = await lookAtService(cli, usual.service.resource);
+    const lines = now?.service.inspected_by[0] === node
+      ? listDifferences(usual, now)
+      : ["it has not been inspected"];
+    if (lines.length === 0) {
+      const answers = [...usual.answers].filter(([, how]) => how !== REFUSES).map(([port, how]) =>
+        `; port ${port} ${how}`
+      );
+      cli.print.note(`on ${node}, it has the same ports and needs nothing more${answers.join("")}`);
+    }
+    if (lines.length === 0 || performance.now() > end || cli.io.signal.aborted) {
+      return lines.map((line) => `on ${node}, ${line}`);
+    }
+    await new Promise((resolve) => setTimeout(resolve, PROBE_MS));
+  }
+}
+
+function listDifferences(usual: Sighting, { service, answers }: Sighting): string[] {
+  const closed = usual.service.ports?.filter((port) => !service.ports?.includes(port)) ?? [];
+  const changed = [...usual.answers].flatMap(([port, expected]) => {
+    const found = answers.get(port) ?? expected;
+    const isAsGood = found === expected || expected === REFUSES ||
+      (expected === ACCEPTS && found !== REFUSES);
+    return isAsGood ? [] : [`port ${port} ${found}, where it usually ${expected}`];
+  });
+  const findings = service.findings.filter(({ kind, key, waived }) =>
+    !waived && kind === "unreplicated" && !usual.service.findings.some((each) => each.key === key)
+  );
+  return [
+    ...closed.map((port) => `it does not listen on ${port}`),
+    ...changed,
+    ...findings.map(({ what }) => what),
+  ];
 }
 
 async function move(cli: Cli, id: string, node: string): Promise<void> {

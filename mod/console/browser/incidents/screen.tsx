@@ -13,7 +13,7 @@ import { Instruction } from "../ui/text.tsx";
 import { spanOf } from "./lanes.ts";
 import { Timeline } from "./timeline.tsx";
 
-const INCIDENTS = get("/v1/explain?list=true&summary=true");
+const INCIDENTS = get("/v1/explain?list=true&summary=true&services=true");
 /** A host that returns adds its own account, which the status does not announce. */
 const RELOAD_MS = 15_000;
 const LISTED_MAX = 50;

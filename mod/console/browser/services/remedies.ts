@@ -7,6 +7,7 @@
 import type { StatusDocument } from "../../../node/view.ts";
 import type { Task } from "../changes/task.ts";
 import { addHostTask, ARM_TASK, replaceCopyTask, WITNESS_TASK } from "../changes/tasks/cluster.ts";
+import { changeServiceTask } from "../changes/tasks/definitions.ts";
 import { confirmDeadTask, endMaintenanceTask } from "../changes/tasks/hosts.ts";
 import { moveTask, restartTask, startTask, stopTask } from "../changes/tasks/services.ts";
 import { nameOf, serviceNamed } from "./service.ts";
@@ -31,6 +32,8 @@ function ofService(
   [noun, verb, id = "", node]: readonly string[],
   status: StatusDocument,
 ): Remedy | null {
+  const { name } = status.services?.find((each) => noun === "protect" && each.name === verb) ?? {};
+  if (name !== undefined) return { label: `Change ${name}`, task: changeServiceTask(name) };
   const service = noun === "ha" ? serviceNamed(status, id) : undefined;
   if (service === undefined) return null;
   switch (verb) {

@@ -1,18 +1,31 @@
 /** A service is a group, or a resource that is in none. This file finds what is shown about one. @module */
+import { formatBytes } from "../../../base/size.ts";
 import { groupStatus } from "../../../explain/group_status.ts";
 import { whenTaken } from "../../../explain/outlook.ts";
+import { listServices, type ServiceRow } from "../../../explain/services/folding.ts";
 import type { ResourceStatus, StatusDocument } from "../../../node/view.ts";
 import { durationText } from "../ui/format.ts";
-import type { Shown } from "../ui/states.ts";
+import { type Shown, shownState } from "../ui/states.ts";
 
 const GROUP = "group:";
 
 export interface Service extends ResourceStatus {
   /** A group's members in start order. For a single resource, the list holds only that resource. */
   readonly members: readonly ResourceStatus[];
+  /** Present for a database, and for whatever else `pentad protect` has set up. */
+  readonly row?: ServiceRow;
 }
 
-export function servicesOf({ resources, groups = [] }: StatusDocument): Service[] {
+export function servicesOf(status: StatusDocument): Service[] {
+  const { resources } = status;
+  const rows = new Map(listServices(status).map((each) => [each.resource, each]));
+  const databases = [...rows.values()].filter(({ resource, members }) =>
+    !isGroup(resource) && members.length > 1
+  );
+  const groups = [
+    ...status.groups ?? [],
+    ...databases.map(({ resource: id, members }) => ({ id, members })),
+  ];
   const byId = new Map(resources.map((each) => [each.id, each]));
   const grouped = new Set(groups.flatMap(({ members }) => members));
   return [
@@ -24,14 +37,18 @@ export function servicesOf({ resources, groups = [] }: StatusDocument): Service[
       return { ...whole, node: whole.node ?? lost, members };
     }),
     ...resources.filter(({ id }) => !grouped.has(id)).map(single),
-  ];
+  ].map((service) => {
+    const row = rows.get(service.id);
+    return row === undefined ? service : { ...service, row };
+  });
 }
 
 /** Also finds a member of a group. */
 export function serviceNamed(status: StatusDocument, id: string): Service | undefined {
   if (isGroup(id)) return servicesOf(status).find((each) => each.id === id);
   const found = status.resources.find((each) => each.id === id);
-  return found && single(found);
+  const row = listServices(status).find(({ resource }) => resource === id);
+  return found && { ...single(found), ...(row && { row }) };
 }
 
 function single(resource: ResourceStatus): Service {
@@ -64,6 +81,17 @@ export function endpointsOf({ members }: Service): string[] {
   return addresses.length > 0 ? addresses : all;
 }
 
+export function showState({ state, protection }: Service): Shown {
+  return protection?.cause === "held" ? { tone: "warn", text: "Held" } : shownState(state);
+}
+
+export function formatDiskUse({ row }: Service, { disks = [] }: StatusDocument): string | null {
+  const bytes = disks.find(({ name }) => name === row?.name)?.size_bytes;
+  return bytes && row?.used_percent !== undefined
+    ? `${row.used_percent} % of ${formatBytes(bytes)}`
+    : null;
+}
+
 export function uptimeOf({ state, running_s: seconds = null }: ResourceStatus): string | null {
   return state === "started" && seconds !== null ? durationText(seconds) : null;
 }
@@ -92,7 +120,7 @@ export function verdictOf(
       return {
         tone: "bad",
         text: "Not running",
-        detail: lost ? `takeover ${whenTaken(lost)}` : "",
+        detail: lost ? `takeover ${whenTaken(lost)}` : protection.cause === "held" ? reason : "",
       };
     }
     default:

@@ -3,7 +3,7 @@ import type { Definition, Story } from "../api/documents.ts";
 import { get } from "../api/request.ts";
 import { useAnswer } from "../api/use_answer.ts";
 import { TaskButton } from "../changes/task_button.tsx";
-import { editTask } from "../changes/tasks/definitions.ts";
+import { changeServiceTask, editTask, unprotectTask } from "../changes/tasks/definitions.ts";
 import * as tasks from "../changes/tasks/services.ts";
 import { useOpenApi } from "../changes/use_open_api.ts";
 import { useConsole } from "../shell/context.ts";
@@ -20,12 +20,14 @@ import { copiesOf } from "./copies.ts";
 import { CopiesCard } from "./copies_card.tsx";
 import {
   endpointsOf,
+  formatDiskUse,
   hostsOf,
   isGroup,
   nameOf,
   pathOf,
   type Service,
   serviceNamed,
+  showState,
   uptimeOf,
   verdictOf,
 } from "./service.ts";
@@ -76,8 +78,9 @@ export function ServiceScreen({ id }: { readonly id: string }) {
 
 function Actions({ service }: { readonly service: Service }) {
   const { status } = useConsole();
-  const { state, wanted } = service;
+  const { state, wanted, row } = service;
   const isWanted = wanted === "started";
+  const isDatabase = service.id.startsWith("ocf:");
   const canMove = state === "started" && tasks.targetsOf(service, status).length > 0;
   return (
     <>
@@ -87,21 +90,26 @@ function Actions({ service }: { readonly service: Service }) {
       {state === "started" && <TaskButton label="Restart" task={tasks.restartTask(service)} />}
       {canMove && <TaskButton label="Move" task={tasks.moveTask(service, status)} />}
       {isWanted && <TaskButton label="Stop" task={tasks.stopTask(service)} />}
-      <TaskButton label="Remove" task={tasks.removeTask(service)} />
+      {row && !isDatabase && <TaskButton label="Change" task={changeServiceTask(row.name)} />}
+      {row && <TaskButton label="Unprotect" task={unprotectTask(row.name)} />}
+      {(!row || isDatabase) && <TaskButton label="Remove" task={tasks.removeTask(service)} />}
     </>
   );
 }
 
 function StateCard({ service }: { readonly service: Service }) {
-  const { id, state, reason, detail, protection, restarts, standby } = service;
-  const verdict = verdictOf(service, useConsole().status);
+  const { id, reason, detail, protection, restarts, standby } = service;
+  const { status } = useConsole();
+  const verdict = verdictOf(service, status);
   const isProtected = protection?.code === "ha.protected";
   const remedy = verdict === null ? "" : protection?.remedy ?? "";
   const facts = {
-    "State": <State {...shownState(state)} />,
+    "State": <State {...showState(service)} />,
     "Host": hostsOf(service).join(", "),
     "Address": endpointsOf(service).join(", "),
     "Uptime": uptimeOf(service),
+    "Disk": formatDiskUse(service, status),
+    "Directories": status.services?.find(({ resource }) => resource === id)?.directories.join(", "),
     "If its host dies": verdict && (
       <>
         <State {...verdict} />

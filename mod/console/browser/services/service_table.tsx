@@ -7,15 +7,16 @@ import { useConsole } from "../shell/context.ts";
 import { hrefOf } from "../shell/route.ts";
 import { Card, Table, type TableRow } from "../ui/card.tsx";
 import { State } from "../ui/icon.tsx";
-import { shownState } from "../ui/states.ts";
 import { type Copies, copiesOf } from "./copies.ts";
 import {
   endpointsOf,
+  formatDiskUse,
   hostsOf,
   isGroup,
   nameOf,
   type Service,
   servicesOf,
+  showState,
   uptimeOf,
   verdictOf,
 } from "./service.ts";
@@ -85,7 +86,7 @@ function compare(a: Service, b: Service): number {
 }
 
 function rowOf(service: Service, copies: readonly Copies[], status: StatusDocument): TableRow {
-  const { id, members, state } = service;
+  const { id, members, row } = service;
   const own = copies.filter((each) => members.some((member) => member.id === each.id));
   const summary = (own.find((each) => each.summary.tone !== "good") ?? own[0])?.summary;
   const verdict = verdictOf(service, status);
@@ -93,14 +94,21 @@ function rowOf(service: Service, copies: readonly Copies[], status: StatusDocume
     key: id,
     cells: [
       <div key="text">
-        <a href={hrefOf("services", id)}>{nameOf(id)}</a>
-        {isGroup(id) && <p class="detail">{members.map((each) => each.id).join(", ")}</p>}
+        <a href={hrefOf("services", id)}>{row?.name ?? nameOf(id)}</a>
+        {isGroup(id) && !row && <p class="detail">{members.map((each) => each.id).join(", ")}</p>}
       </div>,
-      <State key="state" {...shownState(state)} />,
+      <State key="state" {...showState(service)} />,
       endpointsOf(service).join(", ") || null,
       hostsOf(service).join(", ") || null,
       uptimeOf(service),
-      summary ? <State key="copies" {...summary} /> : null,
+      summary
+        ? (
+          <div key="copies">
+            <State {...summary} />
+            <p class="detail indented">{formatDiskUse(service, status)}</p>
+          </div>
+        )
+        : null,
       verdict && (
         <>
           <State {...verdict} />

@@ -8,8 +8,12 @@ import type { Millis } from "../../../base/time.ts";
 import type { Held, OperationResult, ProcessHealth, ProcessPort } from "../../../host/ports.ts";
 import type { SystemdAction } from "../action.ts";
 import { askBoot, type ShowUnits } from "./boot.ts";
-import { type Done, endHeld, GRACE_MS, holdFor, type KindDriver } from "../agent_driver.ts";
 import {
+  type Done,
+  endHeld,
+  GRACE_MS,
+  holdFor,
+  type KindDriver,
   type MonitorSpec,
   NOT_FOUND,
   once,
@@ -21,6 +25,7 @@ import {
 } from "../agent_driver.ts";
 import { type Failure, failureOf } from "../ocf/ocf.ts";
 import { RELOAD_MS } from "../reload.ts";
+import { type Look, ProtectedUnit, showWithChildren } from "./protected_unit.ts";
 import { reloadCommand, unitReloadFailure } from "./reload.ts";
 import {
   isDown,
@@ -44,6 +49,7 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
   readonly #processes: ProcessPort;
   /** Running resources whose unit has a problem that has already been reported. */
   readonly #remarked = new Set<ResourceId>();
+  readonly #protected = new Map<ResourceId, ProtectedUnit>();
   #onSuspected: (id: ResourceId) => void = () => {};
 
   constructor(processes: ProcessPort) {
@@ -57,6 +63,7 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
   start(spec: Starting<SystemdAction>, done: Done): void {
     const { unit } = spec.action;
     const timeoutMs = spec.timeoutMs ?? SYSTEMD_TIMEOUTS.start;
+    this.#protected.delete(spec.id);
     this.#run({ spec, command: SYSTEMCTL.show(unit), timeoutMs: LOOK_MS, role: "look" }, (seen) => {
       const state = readUnit(seen);
       if ("why" in state) return done(state);
@@ -64,7 +71,9 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
         if (fault !== null) return done(fault);
         holdFor(this.#processes, { spec, undo: this.#undoOf(spec) }, (refused) => {
           if (refused !== null) return done(once(refused));
-          const command = SYSTEMCTL.start(unit);
+          const command = spec.service?.children
+            ? SYSTEMCTL.startWrapper(unit)
+            : SYSTEMCTL.start(unit);
           this.#run({ spec, command, timeoutMs, role: "start" }, (result) => {
             if (failureOf("start", result) === null) done(null);
             else this.#explainStart(spec, result, done);
@@ -113,14 +122,39 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
 
   monitor(spec: MonitorSpec<SystemdAction>, done: (health: ProcessHealth) => void): void {
     const timeoutMs = spec.timeoutMs ?? LOOK_MS;
-    const command = SYSTEMCTL.show(spec.action.unit);
+    const { service, action: { unit } } = spec;
+    const children = [...service?.children ?? [], ...this.#protected.get(spec.id)?.parts ?? []];
+    const command = service ? showWithChildren(unit, [...new Set(children)]) : SYSTEMCTL.show(unit);
     this.#run({ spec, command, timeoutMs, role: "look" }, (seen) => {
-      const state = readUnit(seen);
+      const [state, states] = [readUnit(seen), readUnits(seen)];
       if ("why" in state) return done(unchecked(`has no result: ${state.why}`));
-      const health = unitHealth(state);
-      if (health.state !== "running") return done(health);
-      this.#watch(spec, Number(state.get("MainPID") ?? 0));
-      this.#judge(spec, state, (fault) => done({ ...health, ...this.#remark(spec.id, fault) }));
+      const conclude = (health: ProcessHealth) => {
+        if (health.state !== "running") return done(health);
+        this.#watch(spec, Number(state.get("MainPID") ?? 0));
+        if (health.why !== undefined) return done(health);
+        this.#judge(spec, state, (fault) => done({ ...health, ...this.#remark(spec.id, fault) }));
+      };
+      if (service === undefined || "why" in states) conclude(unitHealth(state));
+      else this.#monitorProtected(spec, states, conclude);
+    });
+  }
+
+  #monitorProtected(
+    spec: MonitorSpec<SystemdAction>,
+    states: readonly UnitState[],
+    done: (health: ProcessHealth) => void,
+  ): void {
+    const unit = this.#protected.get(spec.id) ?? new ProtectedUnit();
+    this.#protected.set(spec.id, unit);
+    const look: Look = (command, tell) =>
+      this.#run({ spec, command, timeoutMs: LOOK_MS, role: "look" }, ({ status, output }) => {
+        tell(status === 0 ? output : null);
+      });
+    unit.judge(states, { look, mayBeSilent: spec.service?.mayBeSilent === true }, (health) => {
+      if ("held" in health || (health.state === "running" && health.why)) {
+        this.#remarked.add(spec.id);
+      }
+      done(health);
     });
   }
 

@@ -22,6 +22,8 @@ const WORDS_MAX = 240;
 export const SYSTEMCTL = {
   show: (...units: readonly string[]) => ["systemctl", "show", PROPERTIES, "--", ...units],
   start: (unit: string) => ["systemctl", "--no-ask-password", "start", "--", unit],
+  /** A generator derives its instances from a configuration that has only just been mounted. */
+  startWrapper: (unit: string) => ["/bin/sh", "-c", START_WRAPPER, "sh", unit],
   stop: (unit: string) => ["/bin/sh", "-c", STOP, "sh", unit],
   /**
    * Kills a unit. A stop is queued first, so that systemd does not restart a unit with `Restart=`.
@@ -43,12 +45,19 @@ export const NOT_LOADED = 5;
 const JOB_MODE = 'mode=; [ "$(systemctl is-system-running 2>&1)" != stopping ] || ' +
   "mode=--job-mode=ignore-dependencies; ";
 
-const STOP = `${JOB_MODE}exec systemctl --no-ask-password stop $mode -- "$1"`;
+/** systemd stops the units behind a wrapper too, but does not wait for them. */
+const PARTS = 'parts=$(systemctl show --value --property=ConsistsOf -- "$1"); ';
+
+const STOP = `${JOB_MODE}${PARTS}systemctl --no-ask-password stop $mode -- "$1" || exit; ` +
+  '[ -z "$parts" ] || systemctl --no-ask-password stop $mode -- $parts || :';
+
+const START_WRAPPER = 'systemctl daemon-reload; exec systemctl --no-ask-password start -- "$1"';
 
 const QUOTE = 'id=$(systemctl show --value --property=InvocationID -- "$1"); exec 2> /dev/null; ' +
   'journalctl --sync; exec journalctl -q -o cat -n 2 "_SYSTEMD_INVOCATION_ID=$id"';
 
 const END = 'systemctl stop --no-block -- "$1"; systemctl kill --signal=SIGKILL -- "$1"; ' +
+  `${PARTS}[ -z "$parts" ] || systemctl kill --signal=SIGKILL -- $parts; ` +
   `${JOB_MODE}systemctl stop $mode -- "$1" || [ $? = ${NOT_LOADED} ] || exit; ` +
   'case $(systemctl show --property=ActiveState -- "$1") in *=inactive|*=failed) ;; *) exit 1;; esac';
 

@@ -11,15 +11,17 @@ import {
   displace,
   mustBeUnused,
   putInPlace,
+  reuseVolume,
   setAside,
   setEntriesAside,
-  StillMountedError,
 } from "./set_aside.ts";
 import { findUsers } from "./users.ts";
+import { StillMountedError } from "./volumes.ts";
 
 const VERBS: Readonly<Record<string, (...args: string[]) => Promise<void> | void>> = {
   "set-aside": setAside,
   "set-entries-aside": (directory, folder, ...tests) => setEntriesAside(directory, folder, tests),
+  "reuse-volume": reuseVolume,
   "displace": displace,
   "put-in-place": putInPlace,
   "check-room": (place, bytes, what) => mustHaveRoom(place, Number(bytes), what),

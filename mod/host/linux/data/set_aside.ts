@@ -7,16 +7,15 @@
 import { type DataUser, describeUser, isInTheWay } from "../../../base/shell/data_worker.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { folderOf, isThere } from "../fs/files.ts";
-import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
 import { mustFitInto } from "./room.ts";
+import { unsealDirectory } from "./seal.ts";
 import { findUsers } from "./users.ts";
+import { findDevice, isBlank, isInFstab, moveVolume, run, StillMountedError } from "./volumes.ts";
 
 const NAMED_MAX = 3;
 /** Without Debian's flag, an upgrade of MariaDB takes the directory for one of MySQL. */
 const STAYING = ["lost+found", "debian-*.flag"];
-
-export class StillMountedError extends Error {}
 
 /** Throws if one of the paths has a user for which `isObstacle` is true. */
 export async function mustBeUnused(
@@ -38,11 +37,13 @@ interface Move {
   readonly isUrgent: boolean;
 }
 
+/** Whoever comes by way of a directory above sees a rename like any other change. */
+function isLeftBehind(user: DataUser): boolean {
+  return isInTheWay(user) && user.usage !== "mounts-parent";
+}
+
 async function moveData({ paths, folder, newPath, isUrgent }: Move): Promise<void> {
-  // Whoever comes by way of a directory above sees a rename like any other change.
-  if (!isUrgent) {
-    await mustBeUnused(paths, (user) => isInTheWay(user) && user.usage !== "mounts-parent");
-  }
+  if (!isUrgent) await mustBeUnused(paths, isLeftBehind);
   await mustFitInto(folder, paths);
   Deno.mkdirSync(folder, { recursive: true, mode: 0o700 });
   const words = newPath === undefined
@@ -54,7 +55,13 @@ async function moveData({ paths, folder, newPath, isUrgent }: Move): Promise<voi
 
 /** Renames a file or directory that nobody uses. If `kept` exists, an earlier run has done that. */
 export async function setAside(path: string, kept: string): Promise<void> {
-  if (isThere(kept)) await run("sync", "-f", "--", folderOf(kept));
+  await unsealDirectory(path);
+  // After a boot, a volume may be late.
+  if (isInFstab(path) && (findDevice(path) !== null || (isThere(path) && isBlank(path)))) {
+    if (findDevice(kept) === null) await mustBeUnused([path], isLeftBehind);
+    await moveVolume(path, kept);
+  } else if (isInFstab(kept)) await moveVolume(path, kept);
+  else if (isThere(kept)) await run("sync", "-f", "--", folderOf(kept));
   else await moveData({ paths: [path], folder: folderOf(kept), newPath: kept, isUrgent: false });
 }
 
@@ -66,11 +73,22 @@ export function displace(path: string, newPath: string): Promise<void> {
 /** Renames `source`, if it exists, to `path`. What is there becomes `kept`, unless it is empty. */
 export async function putInPlace(source: string, path: string, kept: string): Promise<void> {
   if (!isThere(source)) return void await run("sync", "-f", "--", folderOf(path));
-  if (mountAt(readMounts(), path) !== null) throw new StillMountedError(`${path} is still mounted`);
+  await unsealDirectory(path);
+  const isHalfMoved = isInFstab(path) &&
+    (findDevice(source) !== null || (findDevice(path) !== null && isBlank(source)));
+  if (isInFstab(source) || isHalfMoved) return await moveVolume(source, path);
+  if (findDevice(path) !== null) throw new StillMountedError(`${path} is still mounted`);
   if (isThere(path) && (await outputOf(["rmdir", "--", path])).code !== 0) {
     await displace(path, kept);
   }
   await displace(source, path);
+}
+
+/** Mounts the volume that was set aside as `kept` at `staged`, if its owner has emptied it. */
+export async function reuseVolume(kept: string, staged: string): Promise<void> {
+  const isFree = isInFstab(kept) && findDevice(kept) !== null && isBlank(kept) &&
+    (!isThere(staged) || isBlank(staged));
+  if (isFree || isInFstab(staged)) await moveVolume(kept, staged);
 }
 
 /**
@@ -105,10 +123,4 @@ export async function setEntriesAside(
   if (!isThere(folder)) return;
   await run("chown", "--no-dereference", `--reference=${real}`, "--", folder);
   await outputOf(["rmdir", "--", folder]);
-}
-
-async function run(...command: readonly string[]): Promise<string> {
-  const { code, out, err } = await outputOf(command);
-  if (code === 0) return out;
-  throw new Error(err.trim().split("\n")[0] || `${command[0]} exited with ${code}`);
 }

@@ -77,26 +77,32 @@ export function judgeObservation(
     return note(
       `the accesses of ${nameUnit(hidden)} to files are not observed; ${sampled}`,
       isolable.includes(nameUnit(hidden))
-        ? `run pentad protect ${name}; the observation then begins with its next start`
+        ? `run pentad protect ${name}${
+          hidden("PartOf").length > 0 ? ` ${nameUnit(hidden)}` : ""
+        }; the observation then begins with its next start`
         : accept,
     );
   }
   const wholeMs = performance.now() - Math.max(observer.since, observer.overflowedAt);
-  if (units.every((unit) => measureAgeMs(unit) <= wholeMs + SLACK_MS)) return [];
+  if (
+    units.filter((unit) => unit("ActiveState")[0] === "active").every((unit) =>
+      measureAgeMs(unit) <= wholeMs + SLACK_MS
+    )
+  ) return [];
   return note(
     "its observation has had a gap since it started, so a file that it used only then is unknown",
     "nothing; its next start or move closes the gap",
   );
 }
 
-/** A wrapper unit stays active when the unit that does its work has died. */
-export function judgeUnits(units: readonly Shown[]): Requirement[] {
-  return units.filter((unit) =>
-    unit("PartOf").length > 0 && /^(inactive|failed)$/.test(unit("ActiveState").join())
-  ).map((unit) => ({
-    kind: "advice",
-    key: `stopped:${nameUnit(unit)}`,
-    what: `its unit ${nameUnit(unit)} is not running`,
-    remedy: `see why with systemctl status ${nameUnit(unit)}, and start it`,
+/** The server goes on with what it has in memory, which no other host gets. */
+export function judgeReloads(units: readonly Shown[]): Requirement[] {
+  return units.filter((unit) => unit("ReloadResult").includes("exit-code")).map(nameUnit).map((
+    unit,
+  ) => ({
+    kind: "unreplicated",
+    key: `reload:${unit}`,
+    what: `the last reload of ${unit} has failed, so it would probably not start again`,
+    remedy: `correct its configuration, and run systemctl reload ${unit} on its host`,
   }));
 }

@@ -10,14 +10,13 @@ import { messageOf } from "../../../base/problem/message_of.ts";
 import { listShortfalls } from "../../../base/requirements/compare.ts";
 import type { InspectorCalls, Outline } from "../../../base/requirements/inspector_calls.ts";
 import { readLines } from "../../../base/text/lines.ts";
-import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { hasOwnRoot } from "./condition.ts";
 import { Fanotify } from "./fanotify.ts";
-import { statFile, walkTree } from "./files.ts";
 import { type Tools, viewHost } from "./host_view.ts";
 import { Observer } from "./observer.ts";
 import { listCompanions } from "./own_packages.ts";
-import { DPKG_STATUS, Packages } from "./packages.ts";
+import { Packages } from "./packages.ts";
+import { prepareStandby, releaseStandby } from "./standby.ts";
 import { surveyService } from "./survey.ts";
 import { locateControlGroup, showUnits } from "./units.ts";
 import { listBarriers } from "./used_paths.ts";
@@ -27,7 +26,6 @@ const IDLE_MS = 2000;
 /** Lets the kernel merge events, and bounds this process's share of a processor. */
 const REST_MS = 20;
 const READS_PER_TURN = 8;
-const STRAY_ENTRIES_MAX = 200;
 
 type Answers = {
   readonly [Name in keyof InspectorCalls]: (
@@ -70,7 +68,9 @@ function bindAnswers(observers: Observers, tools: Tools): Answers {
       return listShortfalls(requirements, host, source);
     },
     listCompanions: (units) => listCompanions(units, tools.packages),
-    findStrayFile: (directories) => Promise.resolve(findStrayFile(directories)),
+    prepareStandby: (settings, host, ledger) =>
+      prepareStandby(settings, { ...tools, host, ledger }),
+    releaseStandby: (kept, ledger) => releaseStandby(kept, ledger).then(() => null),
   };
 }
 
@@ -108,13 +108,4 @@ async function keepDraining(observers: Observers): Promise<never> {
     }
     await new Promise((resolve) => setTimeout(resolve, REST_MS));
   }
-}
-
-/** A package's scripts write there too, which does no harm. */
-function findStrayFile(directories: readonly string[]): string | null {
-  const mounts = readMounts();
-  const updatedAt = statFile(DPKG_STATUS)?.mtime?.getTime() ?? 0;
-  return directories.values().filter((path) => mountAt(mounts, path) === null)
-    .flatMap((path) => walkTree(path, STRAY_ENTRIES_MAX))
-    .find(({ info }) => info.isFile && (info.ctime?.getTime() ?? 0) > updatedAt)?.path ?? null;
 }

@@ -63,13 +63,18 @@ export function describePorts(own: readonly Listener[], { address }: Outline): R
     moving !== undefined && protocol === "tcp" && !LOOPBACK.test(host) &&
     !servers.some((other) => other.port === port && isPortable(other))
   );
+  const isLocal = moving !== undefined && servers.length > 0 &&
+    servers.every(({ host }) => LOOPBACK.test(host));
+  const remedy = `let it listen on ${moving}, or on all addresses`;
+  const what = `it listens only on loopback, so no client reaches it at ${moving}`;
   return [
+    ...isLocal ? [{ kind: "advice", key: "loopback", what, remedy } as const] : [],
     ...ports.map((name) => ({ kind: "port", name } as const)),
     ...stuck.map(({ port }) => ({
       kind: "unreplicated" as const,
       key: `port:${port}`,
       what: `it listens on port ${port} of its host's own address, but not of ${moving}`,
-      remedy: `let it listen on ${moving}, or on all addresses`,
+      remedy,
     })),
   ];
 }

@@ -1,5 +1,10 @@
 /** Takes the footprint of a service that runs on this host, and turns it into requirements. @module */
-import { classifyPath, isMoving, type UsedPath } from "../../../base/requirements/classify.ts";
+import {
+  classifyPath,
+  isMoving,
+  judgeHostName,
+  type UsedPath,
+} from "../../../base/requirements/classify.ts";
 import {
   describeNeeds,
   identifyRequirement,
@@ -10,14 +15,14 @@ import { isConfiguration, isWithin } from "../../../base/requirements/places.ts"
 import { NOTHING_OBSERVED, type Observed } from "../../../base/requirements/record.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { Sightings } from "../../../base/requirements/sightings.ts";
-import type { Shown } from "../../../base/requirements/unit_properties.ts";
+import { listInstances, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { findAccountNeeds, listHomeDirectories, needPeople } from "./accounts.ts";
 import {
   hasOwnRoot,
   isIsolable,
   judgeDisk,
   judgeObservation,
-  judgeUnits,
+  judgeReloads,
   measureDisk,
 } from "./condition.ts";
 import { findJobs } from "./configuration.ts";
@@ -50,9 +55,15 @@ export interface Scene extends Tools {
 
 type Footprint = Omit<Survey, "disk">;
 
-export async function surveyService(scene: Scene): Promise<Survey> {
-  const { outline } = scene;
-  const units = await showUnits(outline.units);
+export async function surveyService(given: Scene): Promise<Survey> {
+  const recorded = await showUnits(given.outline.units);
+  // A wrapper may have got further instances since it was protected.
+  const newer = recorded.flatMap(listInstances).filter((name) =>
+    !given.outline.units.includes(name)
+  );
+  const units = [...recorded, ...await showUnits(newer)];
+  const outline = { ...given.outline, units: [...given.outline.units, ...newer] };
+  const scene = { ...given, outline };
   const footprint: Footprint = units.length > 0
     ? await takeFootprint(units, scene)
     : { requirements: [], observed: NOTHING_OBSERVED, candidates: [], isolable: [] };
@@ -100,9 +111,10 @@ async function takeFootprint(units: readonly Shown[], scene: Scene): Promise<Foo
       ...files.needs,
       ...paths.links,
       ...sockets.needs,
+      ...judgeReloads(units),
+      ...judgeHostName(sample.files.keys(), Deno.hostname().replace(/\..*/, ""), outline),
       ...findAccountNeeds(outline, sample),
       ...servesPeople ? needPeople({ withPasswords: own.hasLogins }) : [],
-      ...judgeUnits(units),
       ...observer === null ? [] : judgeObservation(observer, units, { ...outline, isolable }),
     ],
     observed: { read: files.read, written: files.written, endpoints: sockets.endpoints },
@@ -191,6 +203,7 @@ function accountFor(all: readonly UsedPath[], outline: Outline, own: OwnPackages
   return {
     needs: judged.map(({ need }) => need),
     candidates: [...new Map(candidates.map((each) => [each.path, each])).values()]
+      .filter(({ path }) => !candidates.some((outer) => path.startsWith(`${outer.path}/`)))
       .sort((a, b) => a.path < b.path ? -1 : 1),
     read: remember("reads"),
     written: remember("writes"),

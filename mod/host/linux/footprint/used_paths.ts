@@ -179,7 +179,14 @@ export class UsedPaths {
     const info = statFile(path);
     if (info === null || !(info.isFile || info.isDirectory)) return null;
     const isMoved = isMoving(path, this.#outline);
-    const home = isMoved ? null : findHome(info.isFile ? stripFileName(path) : path, this.barriers);
+    const folder = info.isFile ? stripFileName(path) : path;
+    // Of a volume, only the directories in use move, unless the service has its very top.
+    const hasVolume = mount?.target === folder &&
+      (use === "writes" || (use !== "reads" && !info.isFile));
+    const barriers = hasVolume
+      ? this.barriers.filter((each) => each !== `${folder}/`)
+      : this.barriers;
+    const home = isMoved ? null : findHome(folder, barriers);
     const type = info.isFile ? "file" : mountAt(this.#mounts, path) ? "mount point" : "directory";
     return { path, use, type, home, remote };
   }

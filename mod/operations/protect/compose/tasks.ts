@@ -5,14 +5,14 @@ import type { Asking } from "../../calls.ts";
 import { type Member, rootOf } from "../group/members.ts";
 import type { Script } from "../host_calls.ts";
 import type { Plan } from "../plan.ts";
-import { hostTask, runJob, type Task } from "../task.ts";
+import { DONE, hostTask, runJob, type Task } from "../task.ts";
 import { type Details, type Survey, surveyProject } from "./details.ts";
 import { composeWords, projectWords } from "./location.ts";
 import { factOf } from "./mounts.ts";
 import type { Layout } from "./plan.ts";
 import { renderProject } from "./render.ts";
 import * as scripts from "./scripts.ts";
-import { lookAtImages, lookAtProject } from "./survey.ts";
+import { lookAtContainers, lookAtImages, lookAtProject } from "./survey.ts";
 
 type ComposePlan = Plan<Details>;
 
@@ -212,14 +212,31 @@ export function unprotectTasks(
   const drop = { script: scripts.DROP_STAGED, args: projectWords(details.location) };
   return {
     prepare: [
-      fetchTask(plan),
+      ...plan.isOrphaned ? expectProjectDown(plan, "looking") : [fetchTask(plan)],
       onSource(plan, "copying the volumes", stage("live"), drop),
       onSource(plan, "copying what has changed in the volumes", stage("live")),
     ],
-    stopped: [onSource(plan, "copying the last changes in the volumes", stage("last"))],
+    stopped: [
+      onSource(plan, "copying the last changes in the volumes", stage("last")),
+      ...plan.isOrphaned ? expectProjectDown(plan, "looking again") : [],
+    ],
     start: [
       onSource(plan, "putting the volumes in place", withFiles(details, scripts.USE_STAGED)),
       onSource(plan, "starting the project", withFiles(details, scripts.START)),
     ],
   };
+}
+
+/** Without its resources, nothing has kept the administrator from starting the project by hand. */
+function expectProjectDown({ source, standby, service }: ComposePlan, doing: string): Task[] {
+  return [...new Set([standby, source])].map((node) => ({
+    name: `${doing} for its containers on ${node}`,
+    runsOn: node,
+    *run() {
+      if ((yield* lookAtContainers(service.details.location)).every(({ pid }) => !pid)) return DONE;
+      const why =
+        `on ${node}, it runs with other data than its disk has; to use that of the disk, first stop it`;
+      throw new ProblemError("ha.cannot-unprotect", why);
+    },
+  }));
 }

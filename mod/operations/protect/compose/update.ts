@@ -17,8 +17,7 @@ import {
   waitOrFail,
 } from "../../operation.ts";
 import { isDefined, isWanted, mountsOf, stopAll, untilStarted } from "../group/members.ts";
-import type { Plan } from "../plan.ts";
-import { PROTECT_LOCK } from "../protect.ts";
+import { type Plan, PROTECT_LOCK } from "../plan.ts";
 import { plansIn, writeRecord } from "../record.ts";
 import { DONE, look, runJob, type Task } from "../task.ts";
 import {

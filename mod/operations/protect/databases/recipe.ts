@@ -5,6 +5,7 @@
  * @module
  */
 import { databaseResource } from "../../../base/cluster/replicated_database.ts";
+import { DEFERRED_FILE } from "../../../base/tree_paths.ts";
 import { ENGINES } from "../../../ha/mod.ts";
 import { ask, type Asking } from "../../calls.ts";
 import { databaseIn } from "../../databases/stored.ts";
@@ -14,6 +15,7 @@ import type { Plan, ProtectRequest, Service } from "../plan.ts";
 import type { Preflight } from "../preflight.ts";
 import { cannotProtect, nameFor, type Recipe, recipe } from "../recipe.ts";
 import { hostTask, lookForLines, type Task } from "../task.ts";
+import { parseDeferredJobs } from "./deferred.ts";
 import type { DatabaseEngine, Facts } from "./engine.ts";
 import { MARIADB } from "./mariadb.ts";
 import { POSTGRESQL } from "./postgresql.ts";
@@ -152,8 +154,24 @@ function unprotect(engine: DatabaseEngine, plan: Plan<Facts>): readonly Task[] {
   return [
     ...removeTasks(plan, () => inspectWayBack(engine, plan)),
     task("handing the server back to systemd", plan.source, scripts.RELEASE),
-    task(`setting the copy on ${plan.standby} aside`, plan.standby, scripts.RETIRE),
+    {
+      ...task(`setting the copy on ${plan.standby} aside`, plan.standby, scripts.RETIRE),
+      defer: (cluster) => deferRetirement(engine, plan, cluster),
+    },
   ];
+}
+
+function deferRetirement(
+  engine: DatabaseEngine,
+  plan: Plan<Facts>,
+  { files, note }: Cluster,
+): void {
+  const { standby: node, service: { name: database, details: { unit } } } = plan;
+  const name = `${database}: setting the outdated copy aside`;
+  const job = { ...scriptFor(engine, plan, scripts.RETIRE_LATER), name, node, database, unit };
+  const others = parseDeferredJobs(files.text(DEFERRED_FILE)).filter((each) => each.name !== name);
+  files.write(DEFERRED_FILE, JSON.stringify([...others, job]));
+  note(`${node} is away, and sets its outdated copy aside when it returns`);
 }
 
 /** A plan of version 0.2.0 may have an address without a prefix, which no access rule takes. */

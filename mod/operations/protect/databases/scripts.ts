@@ -155,3 +155,6 @@ stop_server
 why=$(data_worker set-entries-aside "$data" "$(readlink -m "$data").unprotected.$stamp" 2>&1) ||
   printf '${NOTE}%s\\n' "the standby's outdated copy stays in $data, to be moved or deleted by you: $why" >&2
 make_plain`;
+
+/** By then, the administrator may have put that server to another use. */
+export const RETIRE_LATER = `[ "$(systemctl is-enabled "$unit")" = masked ] || exit 0\n${RETIRE}`;

@@ -41,7 +41,12 @@ drop_large() (
       if cd -P "$folder" && [ "$PWD" = "$folder" ]; then rm -f -- "$(basename "$file")"; fi
     done' sh
 )
+must_be_mounted() {
+  case $(findmnt --fstab -n -o OPTIONS -M "$1" 2> /dev/null) in "" | *noauto*) return ;; esac
+  mountpoint -q -- "$1" || { echo "$1 is in /etc/fstab, but is not mounted" >&2; exit ${TRY_AGAIN}; }
+}
 copy() {
+  must_be_mounted "$1"; must_be_mounted "$2"
   [ ! -e "$3.next" ] || rm -f -- "$3"
   files "$1" -printf '%i %P\0' | sort -z > "$3.next"
   touch -d '2 seconds ago' -- "$3.next"
@@ -124,9 +129,10 @@ export const COPY_FROM_DISK = `${COPY}
 when=$1; shift
 ${ENTER_DISK}
 while [ $# -gt 0 ]; do
+  [ -e "${STAGED}" ] || rm -f -- "${STAGED}.stamp"
+  ! mountpoint -q -- "$1.before-pentad" || data_worker reuse-volume "$1.before-pentad" "${STAGED}"
   if [ ! -e "${STAGED}" ]; then
     data_worker check-room "${STAGED}" "$(du -sx -B1 "./$2" 2> /dev/null | cut -f1)" "$1"
-    rm -f -- "${STAGED}.stamp"
     mkdir -m 700 -- "${STAGED}"
   fi
   [ "$when" = live ] || data_worker check-writers "$PWD/$2"
@@ -135,7 +141,12 @@ while [ $# -gt 0 ]; do
 done`;
 
 /** Takes directories, and deletes their prepared copies. */
-export const DROP_STAGED = `while [ $# -gt 0 ]; do
+export const DROP_STAGED = `${DATA_WORKER}
+while [ $# -gt 0 ]; do
+  if findmnt --fstab -M "${STAGED}" > /dev/null || mountpoint -q -- "${STAGED}"; then
+    find "${STAGED}" -xdev -mindepth 1 -delete
+    data_worker put-in-place "${STAGED}" "$1.before-pentad" "$1.set-aside"
+  fi
   rm -rf --one-file-system -- "${STAGED}" "${STAGED}.stamp" "${STAGED}.stamp.next" \\
     "${STAGED}.stamp.list"
   shift

@@ -23,6 +23,7 @@ import { hostTask, lookForLines, type Task } from "../task.ts";
 import { preflightUnit } from "../units/preflight.ts";
 import { mustRun, showUnit } from "../units/unit_facts.ts";
 import { parseExports, printExports } from "./exports.ts";
+import { DROP_IN, formatNameDropIn } from "./server_name.ts";
 
 interface Details {
   /** The new table of exports. */
@@ -53,7 +54,6 @@ echo "# This host's own. The exports that move with the service are in ${EXPORTS
 sync -f /etc/exports`;
 const UNWRITE = `rm -f -- "${EXPORTS}/$1.exports" /etc/exports`;
 
-const DROP_IN = `/etc/systemd/system/${SERVER}.d/pentad.conf`;
 const WRITE_DROP_IN = `mkdir -p "\${1%/*}"; printf '%s' "$2" > "$1"; sync -f "$1"
 systemctl daemon-reload`;
 const REMOVE_DROP_IN = `rm -f -- "$1"; systemctl daemon-reload`;
@@ -112,14 +112,8 @@ function membersOf(plan: Plan): readonly Member[] {
   ];
 }
 
-/**
- * A client reclaims its locks only from a server with the same scope, which the kernel takes from
- * the host name of the process that starts it.
- */
 function nameServer(plan: Plan, node: string): Task {
-  const start = `unshare --uts sh -c 'hostname ${plan.service.name} && exec /usr/sbin/rpc.nfsd'`;
-  const text = "# Written by pentad protect: NFS clients see the same server on both hosts.\n" +
-    `[Service]\nExecStart=\nExecStart=/usr/bin/${start}\n`;
+  const text = formatNameDropIn(plan.service.name);
   return hostTask(plan, {
     name: `naming the server on ${node}`,
     node,

@@ -3,7 +3,7 @@ import { predates } from "../../../base/build/build.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { isWithin } from "../../../base/requirements/places.ts";
 import { NO_FOOTPRINT } from "../../../base/requirements/record.ts";
-import { listed, type Shown } from "../../../base/requirements/unit_properties.ts";
+import { listed, listInstances, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
@@ -103,6 +103,10 @@ function* findUnits(
   }
   const named = [...known.length === 0 ? [request.service] : [], ...request.with ?? []];
   yield* add([...known.toReversed(), ...named.map(unitOf)]);
+  // Its wrapper starts it, so it becomes a child, and gets no resource.
+  for (const name of [...units.values()].flatMap(listInstances)) {
+    if (!known.includes(name)) units.delete(name);
+  }
   const findOwner = (unit: string) =>
     listLivePlans(files).find(({ service }) => service.units.includes(unit));
   for (const unit of units.keys().filter((each) => !known.includes(each))) {

@@ -1,5 +1,5 @@
 /** Whether a running unit is alone with its directories, and would start again. Pure. @module */
-import type { Shown } from "../../../base/requirements/unit_properties.ts";
+import { listInstances, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { describeUser } from "../../../base/shell/data_worker.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { ask, type Asking } from "../../calls.ts";
@@ -34,7 +34,11 @@ export function* preflightUnit(
     all.push(yield* showUnit(unit));
   }
   const found = [
-    yield* checkUsers(service, (name) => all.flatMap((shown) => shown(name)), direction),
+    yield* checkUsers(
+      { ...service, units: [...service.units, ...all.flatMap(listInstances)] },
+      (name) => all.flatMap((shown) => shown(name)),
+      direction,
+    ),
   ];
   // A service that is down has nothing to lose.
   const running = all.filter((shown) => shown("ActiveState").includes("active"));

@@ -8,6 +8,7 @@ import { applyChange, type Plan, readUnitLayout } from "../plan.ts";
 import { recipe } from "../recipe.ts";
 import { type Details, discover } from "./discovery.ts";
 import { preflightUnit } from "./preflight.ts";
+import { copySettings } from "./settings_files.ts";
 
 const SLUG_MAX = 24;
 
@@ -39,7 +40,7 @@ function planCutover(plan: Plan): GroupRecipe {
   const whole = applyChange(plan);
   const service = { ...whole.service, directories: plan.service.directories };
   return {
-    prepare: leaveBootElsewhere(plan),
+    prepare: [...leaveBootElsewhere(plan), ...copySettings(plan)],
     preflight: () => preflightUnit({ service, address: plan.address }, "protect"),
     stop: [leaveBoot(plan, plan.source)],
     members: membersOf(whole),

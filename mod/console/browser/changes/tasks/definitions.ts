@@ -15,7 +15,16 @@ import {
   optionsOf,
   type Texts,
 } from "../fields.ts";
-import { type FormFields, post, type Task, textOf, without, withPreview } from "../task.ts";
+import {
+  type Change,
+  type FormFields,
+  post,
+  type Task,
+  textOf,
+  withDryRun,
+  without,
+  withPreview,
+} from "../task.ts";
 import { progressOf } from "./services.ts";
 
 const RESOURCES = "/v1/ha/resources";
@@ -32,21 +41,61 @@ export function protectTask(host: string): Task {
         const all = fieldsOf(api, "post /v1/protect");
         return {
           main: named(all, "service", "address", "data"),
-          more: named(all, "config", "name", "size", "place", "standby"),
+          more: named(all, "with", "config", "name", "size", "place", "standby", "disk", "waive"),
         };
       },
     },
     change(entries) {
-      const body = bodyOf(entries);
-      const options = optionsOf(without(entries, "service"));
       return {
-        command: ["protect", textOf(entries, "service"), ...options, "--yes"],
-        request: post("/v1/protect", body),
-        dryRun: post("/v1/protect", { ...body, plan_only: true }),
+        ...planProtect(textOf(entries, "service"), entries),
         afterwards: "Now test it: open the service, and move it to the other host and back. " +
           "Only a start shows that it has everything there.",
       };
     },
+  };
+}
+
+function planProtect(service: string, entries: readonly Entry[]): Change {
+  const body = { ...bodyOf(entries), service };
+  const options = optionsOf(without(entries, "service", "with"));
+  return {
+    command: ["protect", service, ...itemsOf(textOf(entries, "with")), ...options, "--yes"],
+    request: post("/v1/protect", body),
+    dryRun: post("/v1/protect", { ...body, plan_only: true }),
+  };
+}
+
+export function changeServiceTask(name: string): Task {
+  return {
+    title: `Change ${name}`,
+    verb: "Change",
+    intro:
+      "Adds to the service, or grows its disk. With an empty form, it takes in the directories " +
+      "that it has been seen to use.",
+    form: {
+      fields(api) {
+        const all = fieldsOf(api, "post /v1/protect");
+        return {
+          main: named(all, "data", "config", "size"),
+          more: named(all, "with", "waive", "revoke"),
+        };
+      },
+    },
+    change: (entries) => planProtect(name, entries),
+  };
+}
+
+export function unprotectTask(name: string): Task {
+  return {
+    title: `Unprotect ${name}`,
+    verb: "Unprotect",
+    intro:
+      "The host that runs it keeps it, with its present data. No other host takes over afterwards.",
+    isDangerous: true,
+    change: () => ({
+      command: ["unprotect", name, "--yes"],
+      ...withDryRun(post("/v1/unprotect", { service: name })),
+    }),
   };
 }
 

@@ -1,0 +1,99 @@
+/**
+ * The section `services` of a cluster file. An entry is a call of `protect`, which copies data and
+ * restarts the service, so it cannot be a part of the file's one transaction. `apply` only finds the
+ * calls that are due, and its client makes them first. Pure.
+ *
+ * @module
+ */
+import { isWithin } from "../../base/requirements/places.ts";
+import { parseSize } from "../../base/size.ts";
+import { type Entries, type Entry, entryOf, keyOf, listAt } from "../cluster_file/entries.ts";
+import type { GivenFile } from "../cluster_file/given.ts";
+import type { Plan as Comparison } from "../cluster_file/plan.ts";
+import type { Draft } from "../draft.ts";
+import { hasUnit } from "./change.ts";
+import { partsOfService } from "./group/members.ts";
+import { listLivePlans, readRequirements } from "./outline.ts";
+import { type Plan, readUnitLayout } from "./plan.ts";
+
+const UNITS = [["G", 1024 ** 3], ["M", 1024 ** 2]] as const;
+
+export function listServiceEntries(files: Draft): Entries {
+  return new Map(
+    listLivePlans(files).map((plan) => [plan.service.name, describeService(plan, files)]),
+  );
+}
+
+/** It names what was found later too, which a new cluster would not have seen yet. */
+function describeService(plan: Plan, files: Draft): Entry {
+  const { recipe, request, service, address, disk } = plan;
+  const listPaths = (role: string) =>
+    service.directories.filter((each) => each.role === role).map(({ path }) => path);
+  const [unit, bytes] = UNITS.find(([, each]) => (disk?.size ?? 0) % each === 0) ?? ["", 1];
+  return entryOf({
+    service: request.service === service.name ? undefined : request.service,
+    with: readUnitLayout(plan).members.filter((each) => each !== service.units[0]).reverse(),
+    address: address ?? undefined,
+    data: recipe === "unit" ? listPaths("data") : request.data,
+    config: recipe === "unit" ? listPaths("configuration") : request.config,
+    waive: readRequirements(files, service.resource).waived,
+    disk: request.disk,
+    size: disk === null ? undefined : `${disk.size / bytes}${unit}`,
+    place: request.place,
+    standby: request.standby,
+  });
+}
+
+/** Like `protect`, an entry never takes anything away. */
+export function planServices(file: GivenFile, comparison: Comparison): void {
+  const { cluster: { files, isDryRun }, complaints } = comparison;
+  for (const [name, given] of file.services) {
+    const item = { section: "services", name } as const;
+    const plan = listLivePlans(files).find(({ service }) => service.name === name);
+    const before = plan && describeService(plan, files);
+    for (const key of plan ? listParts(plan, files) : []) comparison.implied.add(key);
+    const wanted = entryOf(Object(given));
+    comparison.record(item, before, plan && before ? extend(plan, before, wanted) : wanted);
+    if (isDryRun || !comparison.isRecorded(item)) continue;
+    const why =
+      "it is not protected with these options yet; first pass them to pentad protect, on the host that runs it";
+    complaints.addRisk([item.section, name], why);
+  }
+}
+
+function listParts({ service: { name, resource }, disk }: Plan, files: Draft): readonly string[] {
+  if (resource.startsWith("ocf:")) return [keyOf({ section: "databases", name })];
+  return [
+    ...disk === null ? [] : [keyOf({ section: "disks", name })],
+    keyOf({ section: "groups", name }),
+    ...partsOfService({ files }, resource).map((id) => keyOf({ section: "resources", name: id })),
+  ];
+}
+
+function extend(plan: Plan, before: Entry, wanted: Entry): Entry {
+  const { request, service, disk, address } = plan;
+  const paths = [
+    ...request.data,
+    ...request.config,
+    ...service.directories.map(({ path }) => path),
+  ];
+  const isMoving = (path: string) => paths.some((each) => isWithin(path, each));
+  const unite = (
+    key: string,
+    isKnown: (item: string) => boolean,
+  ) => [...listAt(before, key), ...listAt(wanted, key).filter((each) => !isKnown(each))];
+  const isLarger = wanted.size !== undefined &&
+    (parseSize(`${wanted.size}`) ?? Infinity) > (disk?.size ?? Infinity);
+  const isSameAddress = [undefined, request.address, address].some((each) =>
+    each === wanted.address
+  );
+  return entryOf({
+    ...before,
+    with: unite("with", (unit) => hasUnit(plan, unit)),
+    data: unite("data", isMoving),
+    config: unite("config", isMoving),
+    waive: unite("waive", (key) => listAt(before, "waive").includes(key)),
+    ...(isLarger && { size: wanted.size }),
+    ...(!isSameAddress && { address: wanted.address }),
+  });
+}
