@@ -36,7 +36,22 @@ export function warningsOfDisks(
     ...disks.flatMap((disk) => ofStandstill(disk, node?.name ?? "")),
     ...disks.flatMap(ofOldCopy),
     ...disks.flatMap(ofFaults),
+    ...warnOfPools(disks),
   ];
+}
+
+function warnOfPools(disks: readonly DiskStatus[]): Warning[] {
+  const filling = disks.flatMap(({ pools = [] }) => pools).filter(({ percent }) => percent > 0);
+  return [...new Map(filling.map((each) => [`${each.node} ${each.name}`, each])).values()]
+    .map(({ node, name, percent }) => ({
+      grade: percent < 90 ? "warn" : "bad",
+      code: "storage.pool-filling",
+      what: `the thin pool ${name} on ${node} is ${
+        percent < 90 ? "filling up" : "running out of room"
+      }: ${percent} % or more is used`,
+      fix:
+        `on ${node}, see lvs ${name}, and extend its data or metadata with lvextend; or free space, and run fstrim`,
+    }));
 }
 
 function ofNoneCurrent(

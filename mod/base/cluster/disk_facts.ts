@@ -20,6 +20,15 @@ export interface CopyIdentity {
   readonly uuid: string;
   /** The device's name in /dev/disk/by-id, if the name that the user gave can change at boot. */
   readonly path: string | null;
+  /** Present for a thin volume that pentad has created. */
+  readonly pool?: PoolUse | undefined;
+}
+
+export interface PoolUse {
+  /** Such as `pve/data`. */
+  readonly name: string;
+  /** The highest of 0, 80, 90 and 100 that its data or its metadata has reached. */
+  readonly percent: number;
 }
 
 export interface CopyFacts {
@@ -113,8 +122,10 @@ export function isStablePath(value: unknown): value is string {
 }
 
 function isIdentity(value: unknown): value is CopyIdentity {
-  const { uuid, path } = Object(value);
-  return isUuid(uuid) && (path === null || isStablePath(path));
+  const { uuid, path, pool } = Object(value);
+  const isPool = pool === undefined ||
+    (typeof pool?.name === "string" && Number.isInteger(pool.percent));
+  return isPool && isUuid(uuid) && (path === null || isStablePath(path));
 }
 
 function isFlaw(value: unknown): value is CopyFlaw {

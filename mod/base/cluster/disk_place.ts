@@ -36,6 +36,19 @@ export function isToBeMade(place: string): boolean {
   return place === ANYWHERE || GROUP.test(place) || (isPath(place) && place.endsWith("/"));
 }
 
+/**
+ * Returns the place for a thin pool such as `pve/data`, and any other text as it is. That place looks
+ * like a volume group, so an older node reports it as missing, and can still read the record.
+ */
+export function encodePool(text: string): string {
+  return text.replace(/^([\w+][\w+.-]*)\/([\w+][\w+.-]*)$/, "$1++$2");
+}
+
+/** The reverse; null if the place is no thin pool. */
+export function decodePool(place: string): string | null {
+  return GROUP.test(place) && /.\+\+./.test(place) ? place.replace("++", "/") : null;
+}
+
 /** Returns the path of the volume that a node creates for a disk in a volume group or directory. */
 export function volumeIn(home: string, name: string): string {
   return home.startsWith("/") ? `${home}${name}.img` : `/dev/${home}/pentad-${name}`;

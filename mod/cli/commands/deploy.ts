@@ -5,7 +5,7 @@
  * @module
  */
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
-import { isPlace } from "../../base/cluster/disk_place.ts";
+import { encodePool, isPlace } from "../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 import { deploy } from "../join/deploy.ts";
@@ -72,7 +72,7 @@ function placesOf(pairs: readonly string[], isReplacing: boolean): Record<string
   return Object.fromEntries(pairs.map((pair) => {
     const [, disk, text = ""] = /^([^=]+)=(.+)$/.exec(pair) ?? [];
     const isFolder = text.startsWith("/") && !text.startsWith("/dev/");
-    const place = isFolder ? `${text.replace(/\/+$/, "")}/` : text;
+    const place = isFolder ? `${text.replace(/\/+$/, "")}/` : encodePool(text);
     if (disk !== undefined && isPlace(place)) return [disk, place];
     const why =
       `"${pair}" is not DISK=PLACE, with a device, a volume group or a directory as PLACE`;

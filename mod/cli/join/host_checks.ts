@@ -5,7 +5,7 @@
  * @module
  */
 import type { DiskNeed, HostNeed } from "../../api/node/membership_node.ts";
-import { isToBeMade, volumeIn } from "../../base/cluster/disk_place.ts";
+import { decodePool, isToBeMade, volumeIn } from "../../base/cluster/disk_place.ts";
 import { isThinPath } from "../../base/cluster/scheduled_copy.ts";
 import { formatBytes } from "../../base/size.ts";
 import { databaseScripts } from "./database_scripts.ts";
@@ -36,6 +36,12 @@ free=$(vgs --noheadings --nosuffix --units b -o vg_free "$place" 2>/dev/null) ||
   refuse "\\"$volume\\" exists, and may hold data: remove or rename it, $elsewhere"
 [ $free -ge "$total" ] ||
   refuse "the volume group \\"$place\\" has no room for $amount: extend it, $elsewhere"`;
+
+const POOL = `
+[ -n "$(lvs --noheadings -S segtype=thin-pool "$pool" 2>/dev/null)" ] ||
+  refuse "there is no thin pool \\"$pool\\": create it, $elsewhere"
+! lvs "$volume" >/dev/null 2>&1 ||
+  refuse "\\"$volume\\" exists, and may hold data: remove or rename it, $elsewhere"`;
 
 /** blkid(8) exits with 2 if it finds no signature. */
 const DEVICE = `
@@ -83,15 +89,17 @@ function diskScript({ name, place, spare, address }: DiskNeed, all: readonly Hos
     (sum, each) => each.kind === "disk" && each.place === place ? sum + each.bytes : sum,
     0,
   );
+  const pool = decodePool(place);
   const values = {
     name,
     place,
-    volume: volumeIn(place, name),
+    volume: volumeIn(pool?.split("/")[0] ?? place, name),
     total: String(total),
     amount: formatBytes(total),
     spare: String(spare),
     address: address ?? "",
   };
+  if (pool !== null) return script({ ...values, pool }, DRBD, POOL);
   return script(values, DRBD, !isToBeMade(place) ? DEVICE : place.startsWith("/") ? FILE : GROUP);
 }
 

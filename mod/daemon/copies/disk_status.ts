@@ -8,7 +8,7 @@ import { diskBytes } from "./setup.ts";
 
 export function diskStatus(
   name: string,
-  { nodes, current, lastCurrent, at, minor, faults, flaws }: ReplicatedDisk,
+  { nodes, current, lastCurrent, at, minor, faults, flaws, identities }: ReplicatedDisk,
   { self, state, work }: {
     readonly self: string;
     readonly state: DrbdState | null;
@@ -16,6 +16,9 @@ export function diskStatus(
   },
 ): DiskStatus {
   const peer = nodes.find((node) => node !== self) ?? null;
+  const pools = Object.entries(identities).flatMap(([node, { pool }]) =>
+    pool ? [{ node, name: pool.name, percent: pool.percent }] : []
+  );
   return {
     ...{ name, device: `/dev/drbd${minor}`, nodes, current, since: new Date(at).toISOString() },
     size_bytes: diskBytes(minor) || null,
@@ -24,6 +27,7 @@ export function diskStatus(
     work: work && { doing: work.doing, percent: work.percent, left_ms: work.leftMs },
     faults: Object.entries(faults).map(([node, why]) => ({ node, why })),
     flaws: Object.entries(flaws).map(([node, flaw]) => ({ node, flaw })),
+    ...(pools.length > 0 && { pools }),
     ...(current.length === 0 && { last_current: lastCurrent }),
   };
 }

@@ -30,11 +30,13 @@ import { pairOf } from "./resource_file.ts";
 import { isSameOrder, settled } from "./settled.ts";
 import { configuredPair, prepareHost, type SetUpCopy, setUpCopy, takeDownCopy } from "./setup.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
+import { findPoolUse, listPools } from "./thin_pools.ts";
 
 /** Retry interval for unanswered queries and failed changes. */
 const AGAIN_MS = 1000;
 /** Retry interval for a copy that could not be set up: its device may appear later. */
 const REPAIR_MS = 10_000;
+const POOLS_MS = 30_000;
 /** How many times the outcome of a setup is stored while the other node changes the record, too. */
 const STORE_TRIES = 4;
 
@@ -72,6 +74,7 @@ export class ReplicatedDisks {
   /** The disks whose metadata is being checked, each with whether it must be checked once more. */
   readonly #checking = new Map<string, boolean>();
   #repairedAt = 0;
+  #poolsDueAt = 0;
   /** Serializes the work on this host's disks. */
   #lane: Promise<void> = Promise.resolve();
   #events: Deno.ChildProcess | null = null;
@@ -331,6 +334,28 @@ export class ReplicatedDisks {
       this.#enqueue(name);
     }
     this.#look();
+    if (performance.now() < this.#poolsDueAt) return;
+    this.#poolsDueAt = Infinity;
+    this.#recordPools().catch((error) => this.#fail(error))
+      .finally(() => this.#poolsDueAt = performance.now() + POOLS_MS);
+  }
+
+  /** Every node warns of a pool that fills up, so its level is in the records. */
+  async #recordPools(): Promise<void> {
+    const { self } = this.#records;
+    const names = [...this.#own.keys()].filter((name) =>
+      this.#records.read(name).disk?.identities[self]?.pool
+    );
+    const pools = names.length === 0 ? [] : await listPools();
+    for (const name of names) {
+      const { disk, version } = this.#records.read(name);
+      const identity = disk?.identities[self];
+      const pool = findPoolUse(pools, disk?.devices[self] ?? "");
+      if (!disk || !identity || !pool || pool.percent === identity.pool?.percent) continue;
+      const identities = { ...disk.identities, [self]: { ...identity, pool } };
+      const reason = `the thin pool on ${self} was measured`;
+      await this.#records.change(name, { version, disk: { ...disk, identities }, reason });
+    }
   }
 
   /**

@@ -30,12 +30,14 @@ import {
   provideMetadata,
 } from "./metadata.ts";
 import { deviceIn, hostsIn, pairIn, pairOf, resourceText, secretIn } from "./resource_file.ts";
+import { limitDiscards, tuneForPool } from "./thin_pools.ts";
 import {
   bytesOf,
   closeVolume,
   deleteVolume,
   growVolume,
   makeVolume,
+  measurePool,
   MissingVolumeError,
   openVolume,
   planVolume,
@@ -148,7 +150,13 @@ export async function setUpCopy(
   }
   const copy = await volumeOf(name, disk, parts);
   const { place, device, shortage } = copy;
-  await attach(name, { disk, copy, old, parts });
+  // A takeover must not wait for LVM, so a known copy's pool is measured only in the background.
+  const pool = copy.identity === null || copy.isOverwritten
+    ? await measurePool(place)
+    : copy.identity.pool;
+  if (pool !== undefined) await limitDiscards(device);
+  const tuning = pool === undefined ? disk.tuning : tuneForPool(disk.tuning);
+  await attach(name, { disk: { ...disk, tuning }, copy, old, parts });
   const named = copy.identity?.path ? device : place;
   const marker = await readMarker(parts.places, name);
   const identity = isKnown(copy.identity, marker) ? copy.identity : await identityOf(named, device);
@@ -161,7 +169,7 @@ export async function setUpCopy(
   const obstacle = asked ?? (isGrowing ? shortage : null);
   return {
     place,
-    identity,
+    identity: identity && { ...identity, pool },
     offered: isOffered ? await bytesOf(device) : null,
     fault: obstacle === null ? null : `${GROWTH_FAULT}${obstacle}`,
     isComplete: obstacle === null && (!isGrowing || diskBytes(disk.minor) >= (disk.size ?? 0)),
@@ -267,11 +275,13 @@ async function volumeOf(
     chosen: isMade ? null : { wish, place },
     replaced,
   });
-  if (!isMade) await makeVolume(place, size ?? 0);
+  if (!isMade) await makeVolume(place, size ?? 0, wish);
   const identity = disk.identities[self] ?? null;
   const located = await locate(place, identity);
   const isOverwritten = disk.overwritten.includes(self);
-  if ((isOverwritten || isNew) && size !== null) await remakeVolume(name, place, size);
+  if ((isOverwritten || isNew) && size !== null) {
+    await remakeVolume(name, place, size, identity?.pool);
+  }
   if (located === null && !isOverwritten) {
     throw new Error(
       `the device ${identity?.path} is missing; if it was replaced, run pentad disk replace ` +
@@ -321,11 +331,14 @@ export function diskBytes(minor: number): number {
 /**
  * Declares this node's copy authoritative, so that DRBD copies it to the other node. Use this only
  * for a new disk with two empty copies, because DRBD does not ask pentad for permission here. If
- * both copies are new files, they contain only zeros, so nothing is copied.
+ * both copies are new files or thin volumes, they contain only zeros, so nothing is copied.
  */
 export async function beginFirstSync(name: string, disk: ReplicatedDisk | null): Promise<void> {
   const areNew = disk !== null && disk.size !== null && disk.unverified.length === 0;
-  if (areNew && Object.values(disk.devices).every(isFilePath)) {
+  if (
+    areNew &&
+    disk.nodes.every((node) => isFilePath(disk.devices[node] ?? "") || disk.identities[node]?.pool)
+  ) {
     return void await must("drbdadm", "new-current-uuid", "--clear-bitmap", name);
   }
   await useOldCopy(name);

@@ -4,8 +4,11 @@
  *
  * @module
  */
+import type { PoolUse } from "../../base/cluster/disk_facts.ts";
 import {
   ANYWHERE,
+  decodePool,
+  encodePool,
   FILES_FOLDER,
   homeOf,
   isDevicePath,
@@ -25,6 +28,7 @@ import {
 } from "../../host/linux/fs/off_thread.ts";
 import { signatureOf } from "./identity.ts";
 import { must, mustLvm, runLvm } from "./programs.ts";
+import { findPoolUse, listPools, type ThinPool, whyPoolUnfit } from "./thin_pools.ts";
 
 const GIB = 1024 ** 3;
 /**
@@ -67,7 +71,10 @@ export async function planVolume(
   if (begun !== "") return begun;
   const bytes = volumeBytes(size);
   const groups = wish.startsWith("/") ? [] : await volumeGroups();
-  const group = groups.find((each) => wish === ANYWHERE || each.name === wish);
+  const pool = await choosePool(wish, groups, bytes);
+  const group = groups.find(({ name }) =>
+    pool ? name === pool.group : wish === ANYWHERE || name === wish
+  );
   if (group === undefined && wish !== ANYWHERE && !wish.startsWith("/")) {
     const known = groups.map((each) => each.name).join(", ") || "none";
     throw new Error(`there is no volume group "${wish}" (${known})`);
@@ -78,9 +85,42 @@ export async function planVolume(
     throw new Error(`"${path}" exists, and may hold the data of a removed disk: delete it first`);
   }
   const room = group === undefined ? await roomFor(folder) : group.free;
-  if (room >= bytes) return path;
+  if (room >= bytes || pool !== undefined) return path;
   const where = group === undefined ? `"${folder}"` : `volume group "${group.name}"`;
   throw new Error(tooFull(where, room, bytes));
+}
+
+/**
+ * Returns the thin pool that `wish` names, or else one that has the room which its volume group lacks,
+ * as on a host of Proxmox VE. Throws if a named pool cannot be used.
+ */
+async function choosePool(
+  wish: string,
+  groups: readonly { readonly name: string; readonly free: number }[],
+  bytes: number,
+): Promise<ThinPool | undefined> {
+  const wanted = groups.filter(({ name }) => wish === ANYWHERE || name === wish);
+  if (wanted.some(({ free }) => free >= bytes)) return undefined;
+  const pools = groups.length === 0 ? [] : await listPools();
+  const named = wanted.length > 0 ? null : decodePool(wish);
+  if (named === null) {
+    return pools.find((each) =>
+      wanted.some(({ name }) => name === each.group) && each.free >= bytes &&
+      whyPoolUnfit(each) === null
+    );
+  }
+  const pool = pools.find(({ name }) => name === named);
+  const known = pools.map(({ name }) => name).join(", ") || "none";
+  const why = pool === undefined
+    ? `there is no thin pool "${named}" (${known})`
+    : whyPoolUnfit(pool);
+  if (why !== null) throw new Error(why);
+  return pool;
+}
+
+/** Returns the pool of a thin volume that pentad has created. */
+export async function measurePool(place: string): Promise<PoolUse | undefined> {
+  return await isOwnVolume(place) ? findPoolUse(await listPools(), place) : undefined;
 }
 
 /**
@@ -101,6 +141,8 @@ export async function whyNoRoom(
     return room >= more ? null : tooFull(`"${folder}"`, room, more);
   }
   if (!await isOwnVolume(place)) return tooSmall(place, bytes, size);
+  const pool = (await listPools()).find(({ volumes }) => volumes.includes(place));
+  if (pool !== undefined) return whyPoolUnfit(pool);
   const [, , group = ""] = place.split("/");
   const { free = 0 } = (await volumeGroups()).find(({ name }) => name === group) ?? {};
   return free >= more ? null : tooFull(`volume group "${group}"`, free, more);
@@ -151,7 +193,7 @@ async function volumeGroups(): Promise<
 }
 
 /** Creates the volume at a path from {@link planVolume}, unless it already exists. */
-export async function makeVolume(path: string, size: number): Promise<void> {
+export async function makeVolume(path: string, size: number, wish = ANYWHERE): Promise<void> {
   const bytes = volumeBytes(size);
   if (isFilePath(path)) {
     await makeFolder(path.slice(0, path.lastIndexOf("/")));
@@ -160,15 +202,24 @@ export async function makeVolume(path: string, size: number): Promise<void> {
   } else if (!await isOwnVolume(path)) {
     const [, , group = "", volume = ""] = path.split("/");
     const wiped = ["--yes", "--wipesignatures", "y", "--addtag", TAG];
-    await mustLvm("lvcreate", ...wiped, "--size", `${bytes}b`, "--name", volume, group);
+    const pool = await choosePool(wish === ANYWHERE ? group : wish, await volumeGroups(), bytes);
+    const where = pool
+      ? ["--virtualsize", `${bytes}b`, "--thin", pool.name]
+      : ["--size", `${bytes}b`, group];
+    await mustLvm("lvcreate", ...wiped, "--name", volume, ...where);
   }
 }
 
 /** Creates the volume at `place` again if pentad created it, and it is gone. */
-export async function remakeVolume(name: string, place: string, size: number): Promise<void> {
-  const home = homeOf(place, name);
+export async function remakeVolume(
+  name: string,
+  place: string,
+  size: number,
+  pool?: PoolUse,
+): Promise<void> {
+  const home = pool ? encodePool(pool.name) : homeOf(place, name);
   if (home === null || await pathExists(place) || await isOwnVolume(place)) return;
-  await makeVolume(await planVolume(name, home, { size, begun: "" }), size);
+  await makeVolume(await planVolume(name, home, { size, begun: "" }), size, home);
 }
 
 /** Enlarges a volume that pentad has created; any other volume is left alone. */

@@ -43,6 +43,11 @@ export const STORAGE: Explanations = {
     "drbdadm connect NAME. If that discards the only current copy, pentad status shows how to " +
     "continue with the other one",
   ],
+  "storage.pool-filling": [
+    "once the pool is full, writes stall, and then the copies in it fail",
+    "its volumes together are larger than the pool, or deleted files have not been trimmed",
+    "extend the pool with lvextend, on both nodes",
+  ],
   "storage.copy-old": [
     "the disk continues with one copy; the other copy will miss all further writes, so it " +
     "will not be used until it has been brought up to date",

@@ -117,7 +117,7 @@ function placeRefusal(name: string, disk: ReplicatedDisk, given: DiskEntry): Ref
   }
   for (const [node, device] of Object.entries(disk.devices)) {
     const place = places?.[node] ?? from;
-    if (place === undefined || isAt(name, device, place)) continue;
+    if (place === undefined || isAt(name, { disk, node }, place)) continue;
     const why = `the copy on ${node} is in ${originOf(name, device)}; to replace it by one that ` +
       `is filled from the other node, run pentad disk replace ${name} --on ${node}=${place}`;
     return { key: places === undefined ? "from" : "places", why };

@@ -85,7 +85,10 @@ function replicatedFields(name: string, disk: ReplicatedDisk): Omit<DiskDefiniti
   const { nodes, size, addresses, tuning } = disk;
   const places = nodes.map((node) => {
     const device = disk.devices[node] ?? "";
-    return [node, size === null ? device : originOf(name, device)] as const;
+    return [
+      node,
+      size === null ? device : disk.identities[node]?.pool?.name ?? originOf(name, device),
+    ] as const;
   });
   const [from, other] = places.map(([, place]) => place);
   return {

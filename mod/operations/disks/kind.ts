@@ -1,6 +1,12 @@
 /** The records of replicated disks. Pure. @module */
 import { factsWithout, without } from "../../base/cluster/disk_facts.ts";
-import { ANYWHERE, FILES_FOLDER, homeOf, isToBeMade } from "../../base/cluster/disk_place.ts";
+import {
+  ANYWHERE,
+  encodePool,
+  FILES_FOLDER,
+  homeOf,
+  isToBeMade,
+} from "../../base/cluster/disk_place.ts";
 import {
   diskAt,
   parseDisk,
@@ -122,8 +128,9 @@ function placeOfSuccessor(
   { node, places, bytesOf }: Succession,
 ): Pick<ReplicatedDisk, "devices" | "size"> {
   const former = disk.devices[node] ?? ANYWHERE;
-  const wanted = places.get(name) ?? homeOf(former, name) ?? former;
-  const place = wanted === ANYWHERE ? FILES_FOLDER : wanted;
+  const wanted = places.get(name) ?? disk.identities[node]?.pool?.name ?? homeOf(former, name) ??
+    former;
+  const place = wanted === ANYWHERE ? FILES_FOLDER : encodePool(wanted);
   const devices = { ...disk.devices, [node]: place };
   if (!isToBeMade(place) || disk.size !== null) return { devices, size: disk.size };
   const size = bytesOf(disk.minor);

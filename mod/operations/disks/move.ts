@@ -128,7 +128,7 @@ function isRepeated(
   cluster: Ground,
 ): boolean {
   const { from, node, place = ANYWHERE } = move;
-  if (!disk.nodes.includes(node) || !isAt(name, disk.devices[node] ?? "", place)) return false;
+  if (!disk.nodes.includes(node) || !isAt(name, { disk, node }, place)) return false;
   const isFilling = disk.replacedAt === disk.at && !disk.current.includes(node);
   if (from !== node) {
     return !disk.nodes.includes(from) && (isFilling || membersOf(cluster).includes(from));

@@ -1,5 +1,12 @@
 /** Builds the record of a new replicated disk, and says where its copies go. Pure. @module */
-import { ANYWHERE, isFilePath, isPlace, isToBeMade } from "../../base/cluster/disk_place.ts";
+import {
+  ANYWHERE,
+  decodePool,
+  encodePool,
+  isFilePath,
+  isPlace,
+  isToBeMade,
+} from "../../base/cluster/disk_place.ts";
 import { hostIn, migrationNetworkIn, parseNetwork } from "../../base/cluster/own_network.ts";
 import {
   FIRST_PORT,
@@ -109,18 +116,24 @@ function placesOf(
 /** Validates the place for a copy. If the size is known, a path outside /dev is a directory. */
 export function placeOf(text: string, hasSize: boolean): string {
   const isFolder = hasSize && text.startsWith("/") && !text.startsWith("/dev/");
-  const place = isFolder ? `${text.replace(/\/+$/, "")}/` : text;
+  const place = isFolder ? `${text.replace(/\/+$/, "")}/` : encodePool(text);
   if (!isPlace(place)) {
     throw usage(
-      `"${text}" is not a device (/dev/…), a volume group, or an absolute directory path`,
+      `"${text}" is not a device (/dev/…), a volume group, a thin pool (GROUP/POOL), or an absolute directory path`,
     );
   }
   if (isToBeMade(place) && !hasSize) throw usage("specify the disk size, such as --size 100G");
   return place;
 }
 
-/** True if the copy that a disk has on `device` is what a user asks for with `place`. */
-export function isAt(name: string, device: string, place: string): boolean {
+/** True if the copy that a disk has on `node` is what a user asks for with `place`. */
+export function isAt(
+  name: string,
+  { disk, node }: { readonly disk: ReplicatedDisk; readonly node: string },
+  place: string,
+): boolean {
+  const device = disk.devices[node] ?? "";
+  if ([decodePool(device), disk.identities[node]?.pool?.name].includes(place)) return true;
   const asked = [place, `${place.replace(/\/+$/, "")}/`];
   return place === ANYWHERE || asked.includes(device) || asked.includes(originOf(name, device));
 }
@@ -171,13 +184,16 @@ function* plannedPlace(
   if (!isToBeMade(from)) return `on ${from}`;
   const size = disk.size ?? 0;
   const bytes = formatBytes(size);
+  const pool = decodePool(from) && `thin pool ${decodePool(from)}`;
   if (isDryRun && node === status.node?.name) {
     const path = yield* ask("planVolume", { name, from, size });
-    const where = isFilePath(path) ? "a file" : `volume group ${path.split("/")[2]}`;
+    const where = isFilePath(path) ? "a file" : pool ?? `volume group ${path.split("/")[2]}`;
     return `of ${bytes} in ${where}: ${path}`;
   }
   if (from !== ANYWHERE) {
-    return `of ${bytes} in ${from.startsWith("/") ? `a file in ${from}` : `volume group ${from}`}`;
+    return `of ${bytes} in ${
+      from.startsWith("/") ? `a file in ${from}` : pool ?? `volume group ${from}`
+    }`;
   }
   const hint = isDryRun ? `; run this command on ${node} to see which` : "";
   return `of ${bytes} in a volume group, or in a file if the node has no volume group${hint}`;

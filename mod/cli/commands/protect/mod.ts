@@ -43,7 +43,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
     .option(
       "--place <place>",
-      "the volume group or directory for that disk on each host",
+      "the volume group, thin pool or directory for that disk on each host",
     )
     .option("--standby <node>", "the node that takes over, if there are more than two")
     .option("--disk", "keep even a database on a replicated disk")
