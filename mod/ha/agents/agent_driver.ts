@@ -62,6 +62,8 @@ export interface StopSpec<Of extends Action = Action> extends StartSpec<Of> {
 }
 
 export interface MonitoredService {
+  /** Its own, without those that an administrator has tied to it. */
+  readonly units?: readonly string[];
   /** The units that do the work of its wrapper units. */
   readonly children?: readonly string[];
   /** True if its owner has waived the check of its ports. */

@@ -22,13 +22,13 @@ export function parseProtectedServices(text: string): readonly ProtectedService[
   return (Array.isArray(plans) ? plans : []).flatMap((plan) => {
     const [resource, source]: unknown[] = [plan?.service?.resource, plan?.source];
     if (typeof resource !== "string" || typeof source !== "string") return [];
-    const children = [plan.service.layout?.children].flat().filter((each) =>
-      typeof each === "string"
-    );
+    const [units = [], children = []] = [plan.service.units, plan.service.layout?.children]
+      .map((list) => [list].flat().filter((each) => typeof each === "string"));
     const mayBeSilent = [plan.request?.waive].flat().includes("ports");
     return [{
       resource,
       source,
+      ...(units.length > 0 && { units }),
       ...(children.length > 0 && { children }),
       ...(mayBeSilent && { mayBeSilent }),
     }];

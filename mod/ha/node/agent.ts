@@ -769,11 +769,11 @@ export class Agent {
   ): StartSpec {
     const node = this.#context.name(this.#context.self);
     const sum = startSum(action);
-    const service = action.kind === "systemd" ? this.#services?.get(id) : undefined;
+    const service = this.#services?.get(id);
     return {
       ...{ id, action: machines.complete(action), timeoutMs, node },
       ...(former && { former }),
-      ...(service && { service }),
+      ...(action.kind === "systemd" && service?.units?.includes(action.unit) && { service }),
       ...(sum !== null && { sum }),
     };
   }

@@ -51,3 +51,21 @@ for (const [what, checks, outcome] of SERIES) {
 
 Deno.test("with a waiver, it may close its ports", () =>
   assert.equal(judge(SERIES[0][1], true), "running"));
+
+Deno.test("an instance that never ran is only reported, and hides the failure of no other", () => {
+  const unit = new ProtectedUnit();
+  const outcomes: string[] = [];
+  for (const second of ["active", "active", "active", "failed"]) {
+    const states = Object.entries({ vpn: "active", a: "failed", b: second, c: "active" })
+      .map(([id, state]) => new Map([["Id", id], ["ActiveState", state], ["PartOf", "vpn"]]));
+    unit.judge(
+      states,
+      { look: (_, done) => done(""), mayBeSilent: true },
+      (health) => outcomes.push(Object.values(health).join()),
+    );
+  }
+  assert.deepEqual([...new Set(outcomes)], [
+    "running,only a part of it runs: its unit a is failed",
+    "failed,its unit b is failed",
+  ]);
+});

@@ -24,7 +24,6 @@ case " $* " in
     "$load" "$active" "$([ $active = active ] && echo running || echo dead)" "$file"
   echo "MainPID=$(cat "$here/pid" 2>/dev/null || echo 0)"
   case $* in *web.service) cat "$here/wanted" 2>/dev/null; echo Id=web.service ;; esac ;;
-*" show "*ConsistsOf*) echo ;;
 *" show "*) echo "ActiveState=$active" ;;
 *" start "*)
   [ ! -f "$here/fails" ] || {

@@ -1,10 +1,12 @@
 /** What follows `pentad protect`: the verdict, and a move there and back. @module */
+import { messageOf } from "../../../base/problem/message_of.ts";
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
 import { PROOF_KEY } from "../../../base/requirements/record.ts";
 import { protectionSummary } from "../../../explain/protection.ts";
 import { awaitsInspection } from "../../../node/findings.ts";
 import type { ResourceStatus, ServiceStatus, StatusDocument } from "../../../node/view.ts";
 import type { Cli } from "../../cli.ts";
+import { isProblem } from "../../client/config_change.ts";
 import { runOperation } from "../../client/operation.ts";
 import { untilDone } from "../../client/outcome.ts";
 import { answerLine } from "../../output/protection.ts";
@@ -74,16 +76,22 @@ export async function prove(cli: Cli, id: string): Promise<void> {
     throw new ProblemError("ha.cannot-move", `no other node is ready for ${id} now`);
   }
   const usual = await lookAtService(cli, id);
-  await move(cli, id, standby);
-  const differences = usual === null ? [] : await compareOn(cli, standby, usual);
-  await move(cli, id, home);
-  if (differences.length > 0 || usual?.service.findings.some(({ key }) => key === PROOF_KEY)) {
+  const record = async (found: readonly string[]) => {
+    const isNews = found.length > 0 || usual?.service.findings.some(({ key }) => key === PROOF_KEY);
+    if (usual === null || !isNews || cli.io.signal.aborted) return;
     const input = {
       service: id,
-      proof: { node: standby, differences: differences.slice(0, RECORDED_MAX) },
+      proof: { node: standby, differences: found.slice(0, RECORDED_MAX) },
     };
-    await runOperation(cli, { method: "POST", path: "/v1/protect", input, printsJson: true });
-  }
+    await runOperation(cli, { method: "POST", path: "/v1/protect", input, printsJson: true })
+      .catch((error) => cli.print.note(`the result was not recorded: ${messageOf(error)}`));
+  };
+  await move(cli, id, standby).catch(async (error) => {
+    if (isProblem(error, "ha.not-reached")) await record([`it has not started on ${standby}`]);
+    throw error;
+  });
+  const differences = usual === null ? [] : await compareOn(cli, standby, usual);
+  await move(cli, id, home).finally(() => record(differences));
   if (differences.length > 0) {
     const why = `${differences.join("\n")}\nit is back on ${home}`;
     throw new ProblemError("ha.proof-failed", why);

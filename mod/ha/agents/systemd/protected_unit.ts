@@ -59,6 +59,11 @@ export class ProtectedUnit {
   #ports = new Ports();
   #isHeld = false;
 
+  noteParts(main: UnitState): readonly string[] {
+    const parts = main.get("SubState") === "exited" ? main.get("ConsistsOf") ?? "" : "";
+    return this.parts = parts.split(" ").filter((each) => /@[\w.:-]+\.service$/.test(each));
+  }
+
   /** `states` are those of the unit, and of all children of its service. */
   judge(
     states: readonly UnitState[],
@@ -66,12 +71,11 @@ export class ProtectedUnit {
     done: (health: ProcessHealth) => void,
   ): void {
     const [main] = states;
-    const parts = main?.get("SubState") === "exited" ? main.get("ConsistsOf") ?? "" : "";
-    this.parts = parts.split(" ").filter((each) => /@[\w.:-]+\.service$/.test(each));
     const own = states.filter((each) => each === main || this.#isChild(each, main));
     const isUp = (each: UnitState) => unitHealth(each).state === "running";
     own.filter(isUp).forEach((each) => this.#noteRun(each));
-    const down = own.find((each) => !isUp(each));
+    const stopped = own.filter((each) => !isUp(each));
+    const down = stopped.find((each) => each === main || this.#hasLasted(each)) ?? stopped[0];
     if (down !== undefined) {
       const hasSiblings = down !== main && own.slice(1).some(isUp);
       return this.#findHold(down, look, (held) => {
@@ -98,10 +102,14 @@ export class ProtectedUnit {
       this.#ports = new Ports();
       if (down.get("ActiveState") !== "failed") return { state: "running" };
     }
-    if ((this.#runs.get(unit)?.checks ?? 0) >= LASTING) {
+    if (this.#hasLasted(down)) {
       return { state: "failed", why: describeDown(down) };
     }
     return { state: "running", why: `${PARTIAL}: ${describeDown(down)}` };
+  }
+
+  #hasLasted(state: UnitState): boolean {
+    return (this.#runs.get(state.get("Id") ?? "")?.checks ?? 0) >= LASTING;
   }
 
   /** The administrator may have retired an instance, which then never starts. */

@@ -106,7 +106,7 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
 
   stop(spec: StartSpec<SystemdAction>, graceMs: Millis | null, done: Done): void {
     const timeoutMs = graceMs ?? SYSTEMD_TIMEOUTS.stop;
-    const command = SYSTEMCTL.stop(spec.action.unit);
+    const command = SYSTEMCTL.stop(spec.action.unit, spec.service !== undefined);
     this.#run({ spec, command, timeoutMs, role: "undo" }, (result) => {
       const { status } = result;
       if (status !== 0 && status !== NOT_LOADED) return done(once(wordsOf("stop", result)));
@@ -123,7 +123,9 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
   monitor(spec: MonitorSpec<SystemdAction>, done: (health: ProcessHealth) => void): void {
     const timeoutMs = spec.timeoutMs ?? LOOK_MS;
     const { service, action: { unit } } = spec;
-    const children = [...service?.children ?? [], ...this.#protected.get(spec.id)?.parts ?? []];
+    const watched = service && (this.#protected.get(spec.id) ?? new ProtectedUnit());
+    if (watched) this.#protected.set(spec.id, watched);
+    const children = [...service?.children ?? [], ...watched?.parts ?? []];
     const command = service ? showWithChildren(unit, [...new Set(children)]) : SYSTEMCTL.show(unit);
     this.#run({ spec, command, timeoutMs, role: "look" }, (seen) => {
       const [state, states] = [readUnit(seen), readUnits(seen)];
@@ -134,18 +136,18 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
         if (health.why !== undefined) return done(health);
         this.#judge(spec, state, (fault) => done({ ...health, ...this.#remark(spec.id, fault) }));
       };
-      if (service === undefined || "why" in states) conclude(unitHealth(state));
-      else this.#monitorProtected(spec, states, conclude);
+      if (watched === undefined || "why" in states) conclude(unitHealth(state));
+      else if (watched.noteParts(state).some((each) => !children.includes(each))) {
+        this.monitor(spec, done);
+      } else this.#monitorProtected(spec, { unit: watched, states }, conclude);
     });
   }
 
   #monitorProtected(
     spec: MonitorSpec<SystemdAction>,
-    states: readonly UnitState[],
+    { unit, states }: { readonly unit: ProtectedUnit; readonly states: readonly UnitState[] },
     done: (health: ProcessHealth) => void,
   ): void {
-    const unit = this.#protected.get(spec.id) ?? new ProtectedUnit();
-    this.#protected.set(spec.id, unit);
     const look: Look = (command, tell) =>
       this.#run({ spec, command, timeoutMs: LOOK_MS, role: "look" }, ({ status, output }) => {
         tell(status === 0 ? output : null);
@@ -195,10 +197,10 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
     return { why: fault.why };
   }
 
-  #undoOf({ action }: StartSpec<SystemdAction>): Held["undo"] {
+  #undoOf({ action, service }: StartSpec<SystemdAction>): Held["undo"] {
     return [{
       undo: "command",
-      command: SYSTEMCTL.end(action.unit),
+      command: SYSTEMCTL.end(action.unit, service !== undefined),
       environment: this.#environment,
       timeoutMs: GRACE_MS,
     }];

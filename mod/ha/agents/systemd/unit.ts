@@ -24,11 +24,17 @@ export const SYSTEMCTL = {
   start: (unit: string) => ["systemctl", "--no-ask-password", "start", "--", unit],
   /** A generator derives its instances from a configuration that has only just been mounted. */
   startWrapper: (unit: string) => ["/bin/sh", "-c", START_WRAPPER, "sh", unit],
-  stop: (unit: string) => ["/bin/sh", "-c", STOP, "sh", unit],
+  stop: (
+    unit: string,
+    withParts = false,
+  ) => ["/bin/sh", "-c", STOP, "sh", unit, ...withParts ? ["parts"] : []],
   /**
    * Kills a unit. A stop is queued first, so that systemd does not restart a unit with `Restart=`.
    */
-  end: (unit: string) => ["/bin/sh", "-c", END, "sh", unit],
+  end: (
+    unit: string,
+    withParts = false,
+  ) => ["/bin/sh", "-c", END, "sh", unit, ...withParts ? ["parts"] : []],
   /** Prints the last lines that the unit's programs have logged since its latest start. */
   quote: (unit: string) => ["/bin/sh", "-c", QUOTE, "sh", unit],
 };
@@ -46,7 +52,8 @@ const JOB_MODE = 'mode=; [ "$(systemctl is-system-running 2>&1)" != stopping ] |
   "mode=--job-mode=ignore-dependencies; ";
 
 /** systemd stops the units behind a wrapper too, but does not wait for them. */
-const PARTS = 'parts=$(systemctl show --value --property=ConsistsOf -- "$1"); ';
+const PARTS =
+  'parts=; [ -z "$2" ] || parts=$(systemctl show --value --property=ConsistsOf -- "$1"); ';
 
 const STOP = `${JOB_MODE}${PARTS}systemctl --no-ask-password stop $mode -- "$1" || exit; ` +
   '[ -z "$parts" ] || systemctl --no-ask-password stop $mode -- $parts || :';

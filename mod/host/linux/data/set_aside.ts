@@ -76,7 +76,10 @@ export async function putInPlace(source: string, path: string, kept: string): Pr
   await unsealDirectory(path);
   const isHalfMoved = isInFstab(path) &&
     (findDevice(source) !== null || (findDevice(path) !== null && isBlank(source)));
-  if (isInFstab(source) || isHalfMoved) return await moveVolume(source, path);
+  if (isInFstab(source) || isHalfMoved) {
+    if (findDevice(path) === null && isThere(path) && !isBlank(path)) await displace(path, kept);
+    return await moveVolume(source, path);
+  }
   if (findDevice(path) !== null) throw new StillMountedError(`${path} is still mounted`);
   if (isThere(path) && (await outputOf(["rmdir", "--", path])).code !== 0) {
     await displace(path, kept);
