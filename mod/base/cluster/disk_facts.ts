@@ -22,6 +22,8 @@ export interface CopyIdentity {
   readonly path: string | null;
   /** Present for a thin volume that pentad has created. */
   readonly pool?: PoolUse | undefined;
+  /** Set while a disk is new, if its thin volume was created for it, and so has only zeros. */
+  readonly isZeroed?: true | undefined;
 }
 
 export interface PoolUse {

@@ -169,7 +169,8 @@ export async function setUpCopy(
   const obstacle = asked ?? (isGrowing ? shortage : null);
   return {
     place,
-    identity: identity && { ...identity, pool },
+    identity: identity &&
+      { ...identity, pool, isZeroed: pool && marker.goes === place ? true : undefined },
     offered: isOffered ? await bytesOf(device) : null,
     fault: obstacle === null ? null : `${GROWTH_FAULT}${obstacle}`,
     isComplete: obstacle === null && (!isGrowing || diskBytes(disk.minor) >= (disk.size ?? 0)),
@@ -337,7 +338,9 @@ export async function beginFirstSync(name: string, disk: ReplicatedDisk | null):
   const areNew = disk !== null && disk.size !== null && disk.unverified.length === 0;
   if (
     areNew &&
-    disk.nodes.every((node) => isFilePath(disk.devices[node] ?? "") || disk.identities[node]?.pool)
+    disk.nodes.every((node) =>
+      isFilePath(disk.devices[node] ?? "") || disk.identities[node]?.isZeroed
+    )
   ) {
     return void await must("drbdadm", "new-current-uuid", "--clear-bitmap", name);
   }

@@ -6,7 +6,13 @@
  */
 import * as z from "zod";
 import { factsWithout, without } from "../../base/cluster/disk_facts.ts";
-import { ANYWHERE, isFilePath, isToBeMade } from "../../base/cluster/disk_place.ts";
+import {
+  ANYWHERE,
+  decodePool,
+  isFilePath,
+  isToBeMade,
+  volumeIn,
+} from "../../base/cluster/disk_place.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { DiskStatus } from "../../node/view.ts";
@@ -197,7 +203,14 @@ export function withCopyAt(
     (from === node ? old : isFilePath(old) || known !== null ? ANYWHERE : old);
   // Reuse the old location without parsing it: it may be a file, but `placeOf` would treat any path
   // outside /dev as a directory.
-  const to = from === node && wanted === old ? old : placeOf(wanted, known !== null);
+  const isAsBefore = from === node && [old, disk.identities[node]?.pool?.name].includes(wanted);
+  const to = isAsBefore ? old : placeOf(wanted, known !== null);
+  const [group] = decodePool(to)?.split("/") ?? [];
+  if (from === node && group !== undefined && old.startsWith(volumeIn(group, ""))) {
+    const why =
+      `the new volume would have the name of ${old}: first move the copy to another place, and delete that volume`;
+    throw new ProblemError("storage.copy-unready", why);
+  }
   const isSameDevice = from === node && to === old;
   if (from === node && disk.disputed.includes(from) && !acceptLoss) {
     const why = `the copies differed, and the one on ${current.join()} may have been restored ` +

@@ -62,7 +62,7 @@ async function replaceCopy(site: Site): Promise<void> {
     first,
     "dd if=/dev/urandom of=/dev/drbd201 bs=1M count=20 conv=fsync; blkdiscard -l 10M /dev/drbd201",
   );
-  await site.run(first, "pentad disk replace web --on h2");
+  await site.run(first, "pentad disk replace web --on h2=pve/data");
   await expectEqual(site);
   for (const node of [first, second]) assert.ok(await measureMiB(site, node) < 20);
 }
