@@ -191,7 +191,8 @@ export class Notifier {
       ...{ occasion, fresh, others },
       ...{ cluster: status.cluster?.name ?? "", node: status.node?.name ?? "", at: status.at },
       clusterId: status.cluster?.id ?? "",
-      ...{ incident: occasion === "new" ? await this.#incident(fresh, status) : null, drill },
+      incident: occasion === "new" ? await this.#incident(fresh, status) : null,
+      drill,
     };
     const identity = JSON.stringify([status.cluster?.id, name, occasion, version, due.told.open]);
     const id = toHex(sha256(encodeText(identity)).subarray(0, 12));

@@ -114,7 +114,9 @@ export class Upkeep {
   #edit(path: string, reason: string, change: (text: string) => string): Promise<void> {
     const edit = (bytes: Uint8Array) => {
       const text = decodeText(bytes) ?? "";
-      return text === "" || change(text) === text ? null : encodeText(change(text));
+      if (text === "") return null;
+      const changed = change(text);
+      return changed === text ? null : encodeText(changed);
     };
     return editFile(this.#parts, { path, reason, edit });
   }

@@ -65,14 +65,13 @@ function canExtend(plan: Plan): boolean {
   return plan.disk !== null && recipeOf(plan).extend !== undefined;
 }
 
+export function hasPath({ request, service }: Plan, path: string): boolean {
+  return [...request.data, ...request.config, ...service.directories.map((each) => each.path)]
+    .some((each) => isWithin(path, each));
+}
+
 function namesMore(plan: Plan, { data, config, with: units = [] }: ProtectRequest): boolean {
-  const { request, service } = plan;
-  const known = [
-    ...request.data,
-    ...request.config,
-    ...service.directories.map(({ path }) => path),
-  ];
-  return [...data, ...config].some((path) => !known.some((each) => isWithin(path, each))) ||
+  return [...data, ...config].some((path) => !hasPath(plan, path)) ||
     units.some((unit) => !hasUnit(plan, unit));
 }
 

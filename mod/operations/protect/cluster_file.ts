@@ -5,13 +5,12 @@
  *
  * @module
  */
-import { isWithin } from "../../base/requirements/places.ts";
 import { parseSize } from "../../base/size.ts";
 import { type Entries, type Entry, entryOf, keyOf, listAt } from "../cluster_file/entries.ts";
 import type { GivenFile } from "../cluster_file/given.ts";
 import type { Plan as Comparison } from "../cluster_file/plan.ts";
 import type { Draft } from "../draft.ts";
-import { hasUnit } from "./change.ts";
+import { hasPath, hasUnit } from "./change.ts";
 import { partsOfService } from "./group/members.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import { type Plan, readUnitLayout } from "./plan.ts";
@@ -71,13 +70,8 @@ function listParts({ service: { name, resource }, disk }: Plan, files: Draft): r
 }
 
 function extend(plan: Plan, before: Entry, wanted: Entry): Entry {
-  const { request, service, disk, address } = plan;
-  const paths = [
-    ...request.data,
-    ...request.config,
-    ...service.directories.map(({ path }) => path),
-  ];
-  const isMoving = (path: string) => paths.some((each) => isWithin(path, each));
+  const { request, disk, address } = plan;
+  const isMoving = (path: string) => hasPath(plan, path);
   const unite = (
     key: string,
     isKnown: (item: string) => boolean,

@@ -157,7 +157,7 @@ export function applyChange({ before, owners: _, ...plan }: Plan): Plan {
  * Returns a plan in version 2 of the record, which 0.2.0 can still read. Version 1 has plain checksums,
  * from which any reader could guess a password in an environment file.
  */
-export function migratePlan(plan: Plan): Plan {
+function migratePlan(plan: Plan): Plan {
   if (plan.version !== undefined) return plan;
   const { service } = plan;
   const files = Object.keys(readChecksums(service));

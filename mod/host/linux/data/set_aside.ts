@@ -37,7 +37,7 @@ interface Move {
   readonly isUrgent: boolean;
 }
 
-/** Whoever comes by way of a directory above sees a rename like any other change. */
+/** A process that mounts only a parent directory sees the rename, so it does not block the move. */
 function isLeftBehind(user: DataUser): boolean {
   return isInTheWay(user) && user.usage !== "mounts-parent";
 }

@@ -9,7 +9,7 @@ const FSTAB = "/etc/fstab";
 export class StillMountedError extends Error {}
 
 /** Returns the table with `to` in the place of the mount point `from`. */
-export function retarget(table: string, from: string, to: string): string {
+function retarget(table: string, from: string, to: string): string {
   const escape = (path: string) => path.replaceAll(" ", "\\040");
   return table.replace(
     /^([ \t]*[^#\s]\S*[ \t]+)(\S+)/gm,
