@@ -180,6 +180,19 @@ Deno.test("a waiting QEMU has empty, read-only disks until the guest runs", () =
   });
   assert.deepEqual(commands[2]?.arguments, {
     ...{ driver: "host_device", "node-name": "scsi0-device", filename: "/dev/drbd200" },
-    ...{ cache: { direct: true, "no-flush": false }, discard: "unmap" },
+    ...{ cache: { direct: false, "no-flush": false }, discard: "unmap" },
   });
+});
+
+Deno.test("a guest never writes to a replicated disk straight from its own memory", () => {
+  const modes = {
+    "disk:data": "writethrough",
+    "disk:data,cache=none": "writethrough",
+    "disk:data,cache=directsync": "writethrough",
+    "disk:data,cache=writeback": "writeback",
+    "/dev/vg/own": "none",
+  };
+  for (const [drive, mode] of Object.entries(modes)) {
+    assert.equal(readVmConfig(`scsi0: ${drive}`).config.disks[0]?.cache, mode, drive);
+  }
 });

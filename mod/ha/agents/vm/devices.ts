@@ -135,11 +135,21 @@ export function readDisk(
     ...place,
     ...volume,
     media: media.value,
-    cache: cache.value,
+    cache: volume.path?.startsWith(REPLICATED) ? avoidDirectWrites(cache.value) : cache.value,
     discard: properties.get("discard") === "on",
     readonly: read.value || isCdrom,
     serial,
   };
+}
+
+/**
+ * Returns the cache mode for a replicated disk. With direct I/O, the device and the network each read
+ * the guest's page, so the copies differ if the guest changes it meanwhile. `writethrough` copies the
+ * page first, and still completes a write only once both nodes have it. No cached page outlives a
+ * migration: DRBD demotes only a closed device, whose cache the kernel has dropped.
+ */
+function avoidDirectWrites(cache: string): string {
+  return cache === "none" || cache === "directsync" ? "writethrough" : cache;
 }
 
 /** Reads `efidisk0`, the disk on which the firmware keeps its variables. */

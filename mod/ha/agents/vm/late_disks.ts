@@ -62,7 +62,7 @@ export function connectDisks(
   const { bios, firmware, disks } = config;
   const isLate = (path: string | null) => places.some(({ device }) => device === path);
   const variables = bios === "ovmf" && firmware !== null && isLate(firmware.path)
-    ? connect("efidisk0", firmware.path, { cache: "writeback" }, { size: firmwareBytes })
+    ? connect("efidisk0", firmware.path, {}, { size: firmwareBytes })
     : [];
   return [
     ...variables,
@@ -77,12 +77,12 @@ export function connectDisks(
 function connect(
   node: string,
   filename: string,
-  { cache, discard = false }: { readonly cache: string; readonly discard?: boolean },
+  { discard = false }: { readonly discard?: boolean },
   more: Readonly<Record<string, unknown>>,
 ): readonly QmpCommand[] {
   const device = `${node}-device`;
   const common = {
-    cache: { direct: cache === "none" || cache === "directsync", "no-flush": false },
+    cache: { direct: false, "no-flush": false },
     ...(discard && { discard: "unmap" }),
   };
   const opened = { driver: "host_device", "node-name": device, filename, ...common };
