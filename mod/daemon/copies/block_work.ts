@@ -6,6 +6,8 @@
  */
 import type { DiskComparison, ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { formatBytes } from "../../base/size.ts";
+import { isThere } from "../../host/linux/fs/files.ts";
+import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import {
   type ComparisonCounts,
   comparisonOutcome,
@@ -110,7 +112,11 @@ export class BlockWorks {
   }
 
   #measure(name: string, status: string): void {
-    const progress = parseProgress(status);
+    const overview = inMemory(
+      "/proc/drbd",
+      (path) => isThere(path) ? Deno.readTextFileSync(path) : "",
+    );
+    const progress = parseProgress(status, overview);
     if (progress === null) return void this.#now.delete(name);
     const now = { ...progress, at: performance.now() };
     const before = this.#begun.get(name);

@@ -15,10 +15,19 @@ export interface DrbdProgress {
   readonly differing: number;
 }
 
-/** Returns what DRBD is doing; null if both copies are equal, or not connected. */
-export function parseProgress(text: string): DrbdProgress | null {
-  const percent = Number(/ done:([\d.]+)/.exec(text)?.[1]);
+/**
+ * Returns what DRBD is doing; null if both copies are equal, or not connected. The `done` in `text` is
+ * the share of blocks that are not known to differ, so a comparison's progress is taken from
+ * `overview`, the content of /proc/drbd.
+ */
+export function parseProgress(text: string, overview: string): DrbdProgress | null {
   const [, doing] = / replication:(Sync|PausedSync|Verify)/.exec(text) ?? [];
+  const [, minor] = / minor:(\d+)/.exec(text) ?? [];
+  const section = overview.split(/\n *(?=\d+: )/).find((each) => each.startsWith(`${minor}: `));
+  const done = doing === "Verify"
+    ? /verified: *([\d.]+)%/.exec(section ?? "")
+    : / done:([\d.]+)/.exec(text);
+  const percent = Number(done?.[1]);
   if (doing === undefined || !(percent >= 0 && percent <= 100)) return null;
   return {
     doing: doing === "Verify" ? "comparing" : "copying",

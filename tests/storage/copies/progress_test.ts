@@ -18,13 +18,19 @@ function status(replication: string, done: string, outOfSync: number): string {
 
 Deno.test("parseProgress() reads DRBD's progress", () => {
   assert.deepEqual(
-    parseProgress(status("SyncSource", " done:27.05", 47780)),
+    parseProgress(status("SyncSource", " done:27.05", 47780), ""),
     { doing: "copying", percent: 27.05, differing: 47780 * 1024 },
   );
-  assert.equal(parseProgress(status("VerifyS", " done:99.98", 12))?.doing, "comparing");
-  assert.equal(parseProgress(status("Established", "", 12)), null);
+  const overview = [[20, "55.0"], [200, " 7.1"], [2000, "90.0"]].map(([minor, percent]) =>
+    `\n${minor}: cs:VerifyS ro:Primary/Secondary\n    ns:0 oos:12\n\t[>...] verified: ${percent}% (1/2)K`
+  ).join("");
+  assert.deepEqual(
+    parseProgress(status("VerifyS", " done:99.98", 12), overview),
+    { doing: "comparing", percent: 7.1, differing: 12 * 1024 },
+  );
+  assert.equal(parseProgress(status("Established", "", 12), ""), null);
   assert.equal(differing(status("Established", "", 12)), 12 * 1024);
-  assert.equal(parseProgress("no such resource"), null);
+  assert.equal(parseProgress("no such resource", ""), null);
 });
 
 Deno.test("timeLeft() extrapolates from the progress since the start", () => {
