@@ -628,6 +628,7 @@ export class Daemon implements RunningNode {
       // be running, though, if HA is disarmed.
       if (this.#failed !== null) stays = this.#running.runtime.mayRun;
       else stays = await goInOrder(this.#running, how);
+      if (how === "reboot" || how === "poweroff") await this.#running?.copies.seal();
       await this.#halt();
     }
     this.#pool.close();

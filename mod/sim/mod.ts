@@ -50,11 +50,13 @@ export { playHealth } from "./health/run.ts";
 export { type AddressPlan, drawAddresses } from "./addresses/plan.ts";
 export { playAddresses } from "./addresses/run.ts";
 export { printAccident } from "./copies/accidents.ts";
+export { printReboot } from "./copies/reboots.ts";
 export {
   type CopyFault,
   type CopyPlan,
   drawAccidents,
   drawCopies,
+  drawReboots,
   drawRecovery,
   printCopyFault,
 } from "./runs/copies_plan.ts";

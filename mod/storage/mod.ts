@@ -32,12 +32,14 @@ export {
 export {
   type ComparisonCounts,
   comparisonOutcome,
+  describeDispute,
   mayOverwriteDifferences,
   needsComparison,
   withComparison,
 } from "./copies/comparison.ts";
 export { differing, type DrbdProgress, parseProgress, timeLeft } from "./copies/drbd_progress.ts";
 export { type DrbdState, DrbdStates, showsPeerCurrent } from "./copies/drbd_states.ts";
+export type { CopySeals } from "./copies/seals.ts";
 export { ANSWERS } from "./copies/judge.ts";
 export {
   type CopyScene,

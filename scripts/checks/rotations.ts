@@ -24,7 +24,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
       ...nameTests("cli", "install_cut"),
     ],
     [
-      ...nameTests("lab", "protect/compose"),
+      ...nameTests("lab", "protect/compose", "protect/reboot"),
       ...nameTests("daemon", "databases/accidents", "readiness/truth"),
     ],
     [

@@ -15,6 +15,7 @@ const FURTHER_SERIES: readonly Series[] = [
   { name: "the witness is no disk", command: "sim/disks.ts --remote", count: 30 },
   { name: "replicated disks", command: "sim/copies.ts", count: 60 },
   { name: "accidents with replicated disks", command: "sim/copies.ts --accidents", count: 15 },
+  { name: "reboots with replicated disks", command: "sim/copies.ts --reboots", count: 10 },
   { name: "early takeovers of replicated disks", command: "sim/copies.ts --recovery", count: 10 },
   { name: "databases", command: "sim/databases.ts", count: 15 },
   { name: "health checks", command: "sim/checks.ts", count: 10 },

@@ -8,6 +8,7 @@ const decisions = "storage/copies/decisions.ts";
 const JUDGE = "tests/storage/copies/judge_test.ts";
 const file = "storage/copies/judge.ts";
 const proofs = "storage/copies/disk_proofs.ts";
+const seals = "storage/copies/seals.ts";
 const PROOFS = "tests/storage/copies/disk_proofs_test.ts";
 
 export const COPIES_MUTANTS: readonly Mutant[] = [
@@ -208,12 +209,71 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     put: "true",
   },
   {
-    name: "a copy that was detached is not compared",
+    name: "a copy without a seal is not compared",
+    file: seals,
+    simulator: SEEDS.simulator,
+    shape: ["--reboots"],
+    seeds: 20,
+    find: "return { ...entered, unverified, comparison };",
+    put: "return entered;",
+  },
+  {
+    name: "a sealed copy is compared",
+    file: seals,
+    simulator: SEEDS.simulator,
+    shape: ["--reboots"],
+    seeds: 20,
+    find: "return found.hasMatched;",
+    put: "return false;",
+  },
+  {
+    name: "the seal of any boot is valid",
+    file: seals,
+    simulator: SEEDS.simulator,
+    shape: ["--reboots"],
+    seeds: 20,
+    find: "found.boot === recorded ||",
+    put: "found.boot !== null ||",
+  },
+  {
+    name: "a seal is valid once it has matched a restored host's own record",
+    file: seals,
+    shape: PROOFS,
+    seeds: 1,
+    find: " && recorded === this.#node.boot;",
+    put: ";",
+  },
+  {
+    name: "a seal vouches for a later attachment",
+    file: seals,
+    shape: PROOFS,
+    seeds: 1,
+    find: "attachments > found.attachment",
+    put: "attachments < 0",
+  },
+  {
+    name: "an unchecked copy is sealed",
+    file: seals,
+    shape: PROOFS,
+    seeds: 1,
+    find: " && !this.#hasUnrecorded(name)",
+    put: "",
+  },
+  {
+    name: "a restart of the daemon hides a boot without a seal",
+    file: seals,
+    shape: PROOFS,
+    seeds: 1,
+    find: " || (isWhole && this.hasEarlierBoot(disk))",
+    put: "",
+  },
+  {
+    name: "a copy is used while its old seal is valid",
     file: proofs,
     shape: PROOFS,
     seeds: 1,
-    find: "hasReturned ? withReturn(known, self, now) : known",
-    put: "known",
+    find: "if (this.seals.hasEarlierBoot(disk)) return false;",
+    put: "",
   },
   {
     name: "a copy with a flaw overwrites the other one",

@@ -1,5 +1,5 @@
 /**
- * `deno run -A scripts/sim/copies.ts --seed N --count N [--accidents | --recovery] [--quiet] [--verbose]`:
+ * `deno run -A scripts/sim/copies.ts --seed N --count N [--accidents | --recovery | --reboots] [--quiet] [--verbose]`:
  * simulates clusters with a replicated disk, which DRBD mirrors between two of the nodes.
  *
  * Two of three seeds have a pair with a witness, the others three nodes. In one seed of five, an
@@ -7,7 +7,8 @@
  * seed that fails is printed with the fewest faults that still make it fail; with --quiet the first
  * failure is printed in one line and ends the run. With --accidents, administrators empty copies,
  * restore older ones, and restore the configuration. With --recovery, the resources have
- * `recover_on storage`, and their node keeps running while its daemon and keeper are frozen.
+ * `recover_on storage`, and their node keeps running while its daemon and keeper are frozen. With
+ * --reboots, hosts reboot in order, and some return with an image of their copy.
  *
  * @module
  */
@@ -15,12 +16,14 @@ import {
   type CopyPlan,
   drawAccidents,
   drawCopies,
+  drawReboots,
   drawRecovery,
   playCopies,
   printAccident,
   printCopyFault,
   printFault,
   printLingering,
+  printReboot,
 } from "../../mod/sim/mod.ts";
 import { playSeries, withoutEach } from "./series.ts";
 import { parseArguments } from "../usage.ts";
@@ -31,6 +34,7 @@ const { values } = parseArguments({
     count: { type: "string", default: "1" },
     accidents: { type: "boolean", default: false },
     recovery: { type: "boolean", default: false },
+    reboots: { type: "boolean", default: false },
     verbose: { type: "boolean", default: false },
     quiet: { type: "boolean", default: false },
   },
@@ -45,6 +49,7 @@ function describe(plan: CopyPlan) {
     ...copyFaults.map((fault) => `  ${printCopyFault(fault)}`),
     ...accidents.map((accident) => `  ${printAccident(accident)}`),
     ...(plan.lingerings ?? []).map((fault) => `  ${printLingering(fault)}`),
+    ...(plan.reboots ?? []).map((reboot) => `  ${printReboot(reboot)}`),
   ].join("\n");
 }
 
@@ -55,15 +60,22 @@ const count = Number(values.count);
 const failed = playSeries({
   draw: (seed) => {
     const nodes = seed % 3 === 0 ? 3 : 2;
-    const draw = values.accidents ? drawAccidents : values.recovery ? drawRecovery : drawCopies;
+    const draw = values.accidents
+      ? drawAccidents
+      : values.recovery
+      ? drawRecovery
+      : values.reboots
+      ? drawReboots
+      : drawCopies;
     return draw(seed, { nodes, witness: nodes === 2, profile: "fast" });
   },
   describe,
   play: playCopies,
-  smaller: ({ faults, copyFaults, accidents = [] }) => [
+  smaller: ({ faults, copyFaults, accidents = [], reboots = [] }) => [
     ...withoutEach("faults", faults),
     ...withoutEach("copyFaults", copyFaults),
     ...withoutEach("accidents", accidents),
+    ...withoutEach("reboots", reboots),
   ],
   onResult: ({ seen, takeovers, ...result }) => {
     simulatedMs += result.simulatedMs;

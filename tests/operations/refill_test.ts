@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { printHome, WITNESS_FILE } from "../../mod/base/cluster/witness_home.ts";
 import type { ClusterSpec } from "../../mod/base/cluster/cluster.ts";
+import { findPools } from "../../mod/base/cluster/disk_facts.ts";
 import { encodeText } from "../../mod/base/codec/bytes.ts";
 import { missingParts } from "../../mod/daemon/backup/missing.ts";
 import { DISK_KIND } from "../../mod/operations/disks/kind.ts";
@@ -40,4 +41,22 @@ Deno.test("a disk begins again only if every member has reported that its copy i
     [disk?.isNew, disk?.current, disk?.flaws, disk?.devices],
     [true, ["nodeB"], {}, { nodeA: "/srv/", nodeB: "/srv/shop.img" }],
   );
+});
+
+Deno.test("a disk begins again in its thin pools, also after a restore", () => {
+  const identity = { uuid: "1".repeat(16), path: null, pool: { name: "pve/data", percent: 0 } };
+  const volume = "/dev/pve/pentad-shop";
+  const lost = {
+    ...DISK,
+    devices: { nodeA: volume, nodeB: volume },
+    identities: { nodeA: identity, nodeB: identity },
+    flaws: { nodeB: "incomplete" as const },
+  };
+  for (const before of [lost, DISK_KIND.afterRestore(lost)]) {
+    const empty = recreated(before, { name: "shop", members: ["nodeB"], now: 9 });
+    const disk = DISK_KIND.parse(DISK_KIND.print(empty));
+    assert.ok(disk !== null);
+    assert.deepEqual(disk.devices, { nodeA: "pve++data", nodeB: volume });
+    assert.equal(findPools(disk).nodeB, "pve/data");
+  }
 });

@@ -38,6 +38,10 @@ export interface CopyFacts {
   /** The newest of DRBD's data generation UUIDs that each node's copy is known to have reached. */
   readonly generations: Readonly<Record<string, string>>;
   readonly flaws: Readonly<Record<string, CopyFlaw>>;
+  /** The latest boot of each node in which its copy was checked. A valid seal names this boot. */
+  readonly boots: Readonly<Record<string, string>>;
+  /** The thin pools of copies whose identities were dropped, so that they are recreated there. */
+  readonly formerPools: Readonly<Record<string, string>>;
   /** The nodes whose copies were out of DRBD's hands, and have not been compared since. */
   readonly unverified: readonly string[];
   /** The nodes that are to use another device, and whose DRBD may still have the former one. */
@@ -50,6 +54,8 @@ export const NO_FACTS: CopyFacts = {
   identities: {},
   generations: {},
   flaws: {},
+  boots: {},
+  formerPools: {},
   unverified: [],
   relocating: [],
   disputed: [],
@@ -63,12 +69,15 @@ export function parseFacts(
   fields: Readonly<Record<string, unknown>>,
   nodes: readonly string[],
 ): CopyFacts | null {
-  const { identities = {}, generations = {}, flaws = {} } = fields;
+  const { identities = {}, generations = {}, flaws = {}, boots = {}, formerPools = {} } = fields;
   const { unverified = [], relocating = [], disputed = [] } = fields;
   const isValid = isByNode(identities, nodes, isIdentity) && isByNode(generations, nodes, isUuid) &&
-    isByNode(flaws, nodes, isFlaw) &&
+    isByNode(flaws, nodes, isFlaw) && isByNode(boots, nodes, isUuid) &&
+    isByNode(formerPools, nodes, isPoolName) &&
     isNodes(unverified, nodes) && isNodes(relocating, nodes) && isNodes(disputed, nodes);
-  return isValid ? { identities, generations, flaws, unverified, relocating, disputed } : null;
+  return isValid
+    ? { identities, generations, flaws, boots, formerPools, unverified, relocating, disputed }
+    : null;
 }
 
 /** Returns a record in which the copy on `node` has a flaw, and is therefore not current. */
@@ -101,10 +110,20 @@ export function factsWithout(facts: CopyFacts, node: string): CopyFacts {
     identities: without(facts.identities, node),
     generations: without(facts.generations, node),
     flaws: without(facts.flaws, node),
+    boots: without(facts.boots, node),
+    formerPools: without(facts.formerPools, node),
     unverified: facts.unverified.filter((each) => each !== node),
     relocating: facts.relocating.filter((each) => each !== node),
     disputed: facts.disputed.filter((each) => each !== node),
   };
+}
+
+/** Returns the name of each copy's thin pool, by node. */
+export function findPools({ identities, formerPools }: CopyFacts): CopyFacts["formerPools"] {
+  const known = Object.entries(identities).flatMap(([node, { pool }]) =>
+    pool ? [[node, pool.name]] : []
+  );
+  return { ...formerPools, ...Object.fromEntries(known) };
 }
 
 /** Returns a table by node without the entry of `node`. */
@@ -128,6 +147,10 @@ function isIdentity(value: unknown): value is CopyIdentity {
   const isPool = pool === undefined ||
     (typeof pool?.name === "string" && Number.isInteger(pool.percent));
   return isPool && isUuid(uuid) && (path === null || isStablePath(path));
+}
+
+function isPoolName(value: unknown): value is string {
+  return typeof value === "string" && /^[\w+.-]+\/[\w+.-]+$/.test(value);
 }
 
 function isFlaw(value: unknown): value is CopyFlaw {

@@ -29,8 +29,12 @@ export async function showDisk(cli: Cli, name: string): Promise<void> {
   cli.print.line(`compared    ${comparedText(comparison)}`);
 }
 
-function stateText({ rejected, flaws, current, at }: ReplicatedDisk, node: string): string {
+function stateText(
+  { rejected, disputed, flaws, current, at }: ReplicatedDisk,
+  node: string,
+): string {
   const flaw = flaws[node];
+  if (disputed.includes(node)) return "quarantined: it differs from the copy in use";
   if (rejected.includes(node)) return "quarantined: its newer writes were abandoned";
   if (flaw !== undefined) return FLAW_TEXTS[flaw];
   if (current.includes(node)) return "current";

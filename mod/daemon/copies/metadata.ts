@@ -6,6 +6,7 @@ import { type Signature, signatureOf } from "./identity.ts";
 import { type CopyMarker, readMarker, writeMarker } from "./marker.ts";
 import type { CopyPlaces } from "./places.ts";
 import { must, run } from "./programs.ts";
+import { readSeal } from "./sealing.ts";
 
 /** How often, and how many times, to look for the peer before a copy is overwritten. */
 const [LOOK_MS, LOOKS] = [250, 20];
@@ -26,6 +27,8 @@ export interface MetadataParts {
    * since it asked for that.
    */
   readonly giveUpCopy: () => Promise<boolean>;
+  /** Receives the seal of the copy that is about to be attached; null if it has none. */
+  readonly onSeal: (boot: string | null) => void;
 }
 
 /** The device for this host's copy. */
@@ -60,6 +63,8 @@ export async function provideMetadata(
   if (isKnown(identity, marker) && found.uuid !== null && found.uuid !== identity.uuid) {
     throw notEmpty(device, found, "holds another DRBD disk, not this copy");
   }
+  // drbdadm may erase the seal.
+  parts.onSeal(found.isBlank ? null : await readSeal({ name, device, places }));
   if (!isOverwritten) {
     // Without an identity, reuse DRBD metadata on the device if this host created it, or if the disk
     // is not new and this host has no record of a copy, as after a reinstallation.

@@ -10,6 +10,7 @@ import { nameOf } from "../../base/cluster/cluster.ts";
 import {
   type CopyDecision,
   CopyDecisions,
+  type CopySeals,
   type CopyStep,
   type DiskChange,
   type DrbdStates,
@@ -21,6 +22,7 @@ import type { TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import type { AnswerPipes, AskedQuestion } from "./pipes.ts";
 import { must, run } from "./programs.ts";
+import { readBoot } from "./sealing.ts";
 import { beginFirstSync, useOldCopy } from "./setup.ts";
 
 const COMMAND = { limitMs: 60_000, bytesMax: 10_000 };
@@ -31,6 +33,7 @@ export interface RecordParts extends TreeParts {
 }
 
 export class CopyRecords {
+  readonly boot = readBoot();
   readonly #parts: RecordParts;
   readonly #pipes: AnswerPipes;
   readonly #decisions: CopyDecisions<AskedQuestion>;
@@ -50,6 +53,10 @@ export class CopyRecords {
   /** The states that DRBD reports on this host. */
   get states(): DrbdStates {
     return this.#decisions.states;
+  }
+
+  get seals(): CopySeals {
+    return this.#decisions.proofs.seals;
   }
 
   now(): number {

@@ -29,6 +29,7 @@ import { peerSecret } from "./peer_secret.ts";
 import { pairOf } from "./resource_file.ts";
 import { isSameOrder, settled } from "./settled.ts";
 import { configuredPair, prepareHost, type SetUpCopy, setUpCopy, takeDownCopy } from "./setup.ts";
+import { sealCopies } from "./shutdown.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { findPoolUse, listPools } from "./thin_pools.ts";
 
@@ -87,6 +88,7 @@ export class ReplicatedDisks {
    */
   #isBehind = false;
   #isClosed = false;
+  #isSealed = false;
   #lastFault = "";
 
   constructor(parts: CopiesParts) {
@@ -131,6 +133,14 @@ export class ReplicatedDisks {
     });
   }
 
+  /** Detaches the copies before the host goes down. DRBD's queries are still answered meanwhile. */
+  async seal(): Promise<void> {
+    this.#isSealed = true;
+    await this.#lane;
+    const say = (text: string) => this.#say(text, null);
+    await sealCopies([...this.#own.keys()], { records: this.#records, places: this.#places, say });
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     clearInterval(this.#timer);
@@ -150,7 +160,7 @@ export class ReplicatedDisks {
    * describes.
    */
   async #settle(name: string): Promise<void> {
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#isSealed) return;
     const { self } = this.#records;
     const { disk, version } = this.#records.read(name);
     if (disk?.nodes.includes(self) !== true) {
@@ -220,6 +230,7 @@ export class ReplicatedDisks {
       secret,
       isRetry: this.#failed.has(name),
       giveUpCopy,
+      onSeal: (boot) => this.#records.seals.noteSeal(name, boot),
     });
   }
 

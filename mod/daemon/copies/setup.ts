@@ -1,5 +1,5 @@
 /** Sets up this host's copy of a replicated disk with DRBD's own programs, and takes it down. @module */
-import type { CopyIdentity } from "../../base/cluster/disk_facts.ts";
+import { type CopyIdentity, findPools } from "../../base/cluster/disk_facts.ts";
 import { isFilePath, isToBeMade } from "../../base/cluster/disk_place.ts";
 import {
   GROWTH_FAULT,
@@ -15,6 +15,7 @@ import {
   removePath,
   writeDurably,
 } from "../../host/linux/fs/off_thread.ts";
+import { describeDispute } from "../../storage/mod.ts";
 import { answersPath } from "./helper.ts";
 import { identityOf, locate, signatureOf } from "./identity.ts";
 import type { PeerSecret } from "./peer_secret.ts";
@@ -143,8 +144,7 @@ export async function setUpCopy(
     if (parts.state() !== null) await must("drbdsetup", "down", name);
     throw new Error(
       disk.disputed.includes(self)
-        ? "This copy differs from the one in use, which may be a restored image; continue with " +
-          "it (pentad disk use) or overwrite it (pentad disk replace), each with --accept-loss"
+        ? describeDispute(name, self)
         : "This copy has writes that were abandoned; to overwrite it, run pentad disk replace",
     );
   }
@@ -281,7 +281,7 @@ async function volumeOf(
   const located = await locate(place, identity);
   const isOverwritten = disk.overwritten.includes(self);
   if ((isOverwritten || isNew) && size !== null) {
-    await remakeVolume(name, place, size, identity?.pool);
+    await remakeVolume(name, place, size, findPools(disk)[self]);
   }
   if (located === null && !isOverwritten) {
     throw new Error(

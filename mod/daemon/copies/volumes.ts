@@ -215,9 +215,9 @@ export async function remakeVolume(
   name: string,
   place: string,
   size: number,
-  pool?: PoolUse,
+  pool?: string,
 ): Promise<void> {
-  const home = pool ? encodePool(pool.name) : homeOf(place, name);
+  const home = pool ? encodePool(pool) : homeOf(place, name);
   if (home === null || await pathExists(place) || await isOwnVolume(place)) return;
   await makeVolume(await planVolume(name, home, { size, begun: "" }), size, home);
 }

@@ -10,8 +10,8 @@ export const STORAGE: Explanations = {
   "storage.copies-differed": [
     "a comparison of both copies found blocks that differ; they are copied again from the node that " +
     "uses the disk, unless its own copy may have been restored; then the other one is quarantined",
-    "a device or its controller has silently corrupted data, or something has written " +
-    "to the device directly, bypassing DRBD",
+    "a program has changed its buffer during a direct write, as a guest with cache=none does; a " +
+    "device or its controller has silently corrupted data; or something has bypassed DRBD",
     "check the device on the other node (smartctl -a), and compare again with pentad disk " +
     "verify NAME",
   ],

@@ -1,5 +1,5 @@
 /** The records of replicated disks. Pure. @module */
-import { factsWithout, without } from "../../base/cluster/disk_facts.ts";
+import { factsWithout, findPools, without } from "../../base/cluster/disk_facts.ts";
 import {
   ANYWHERE,
   encodePool,
@@ -37,7 +37,11 @@ export const DISK_KIND: RecordKind<ReplicatedDisk> = {
 
   withoutNode(disk, { node, now }) {
     // The generation stays, so that a machine with this name must prove that it has the data.
-    const known = { ...disk, identities: without(disk.identities, node) };
+    const known = {
+      ...disk,
+      identities: without(disk.identities, node),
+      formerPools: findPools(disk),
+    };
     if (!disk.current.includes(node)) return known;
     const current = disk.current.filter((each) => each !== node);
     return current.length > 0 ? { ...known, current, at: now } : unconfirmed(known);
@@ -74,7 +78,9 @@ export const DISK_KIND: RecordKind<ReplicatedDisk> = {
     overwritten: [],
     relocating: [],
     identities: {},
+    formerPools: findPools(disk),
     generations: {},
+    boots: {},
   }),
 
   howToRefill: (_disk, name) =>
@@ -128,8 +134,7 @@ function placeOfSuccessor(
   { node, places, bytesOf }: Succession,
 ): Pick<ReplicatedDisk, "devices" | "size"> {
   const former = disk.devices[node] ?? ANYWHERE;
-  const wanted = places.get(name) ?? disk.identities[node]?.pool?.name ?? homeOf(former, name) ??
-    former;
+  const wanted = places.get(name) ?? findPools(disk)[node] ?? homeOf(former, name) ?? former;
   const place = wanted === ANYWHERE ? FILES_FOLDER : encodePool(wanted);
   const devices = { ...disk.devices, [node]: place };
   if (!isToBeMade(place) || disk.size !== null) return { devices, size: disk.size };

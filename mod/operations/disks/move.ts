@@ -5,7 +5,7 @@
  * @module
  */
 import * as z from "zod";
-import { factsWithout, without } from "../../base/cluster/disk_facts.ts";
+import { factsWithout, findPools, without } from "../../base/cluster/disk_facts.ts";
 import {
   ANYWHERE,
   decodePool,
@@ -203,7 +203,7 @@ export function withCopyAt(
     (from === node ? old : isFilePath(old) || known !== null ? ANYWHERE : old);
   // Reuse the old location without parsing it: it may be a file, but `placeOf` would treat any path
   // outside /dev as a directory.
-  const isAsBefore = from === node && [old, disk.identities[node]?.pool?.name].includes(wanted);
+  const isAsBefore = from === node && [old, findPools(disk)[node]].includes(wanted);
   const to = isAsBefore ? old : placeOf(wanted, known !== null);
   const [group] = decodePool(to)?.split("/") ?? [];
   if (from === node && group !== undefined && old.startsWith(volumeIn(group, ""))) {

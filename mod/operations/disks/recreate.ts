@@ -1,7 +1,7 @@
 /** `disk recreate` starts a disk again, empty, after both its copies were lost. Pure. @module */
 import * as z from "zod";
-import { NO_FACTS } from "../../base/cluster/disk_facts.ts";
-import { homeOf } from "../../base/cluster/disk_place.ts";
+import { findPools, NO_FACTS } from "../../base/cluster/disk_facts.ts";
+import { encodePool, homeOf } from "../../base/cluster/disk_place.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { retryFailed } from "../files/definitions.ts";
@@ -66,12 +66,17 @@ export function recreated(
     const why = `neither ${disk.nodes.join(" nor ")} is a member: let one of them join first`;
     throw new ProblemError("storage.copy-unready", why);
   }
+  const pools = findPools(disk);
   const devices = Object.entries(disk.devices).map(([node, place]) =>
-    [node, present.includes(node) ? place : homeOf(place, name) ?? place] as const
+    [
+      node,
+      present.includes(node) ? place : encodePool(pools[node] ?? homeOf(place, name) ?? place),
+    ] as const
   );
   return {
     ...disk,
     ...NO_FACTS,
+    formerPools: pools,
     isNew: true,
     current: [first],
     at: now,

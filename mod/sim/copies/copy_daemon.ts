@@ -14,10 +14,12 @@ import {
   type CopyStep,
   type KnownDisk,
   showsPeerCurrent,
+  withComparison,
 } from "../../storage/mod.ts";
 import type { Fact } from "../../streams.ts";
 import { type DaemonParts, RecordRequests, type Resume } from "../host/record_requests.ts";
 import { draw, type Range } from "../options.ts";
+import { uuidOf } from "./drbd.ts";
 import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
 
 /** Time until the daemon learns that DRBD's state has changed. */
@@ -71,6 +73,10 @@ export class CopyDaemon implements CopyNode {
     return this.#parts.node.name;
   }
 
+  get boot(): string {
+    return uuidOf(this.#parts.node.host.boots);
+  }
+
   now(): number {
     return Math.round(this.#parts.world.now);
   }
@@ -89,7 +95,7 @@ export class CopyDaemon implements CopyNode {
     if (!fact.whole && !fact.changes.some(({ path }) => path === diskPath(DISK))) return;
     this.#requests.after(0, () => {
       if (this.read(DISK).disk?.nodes.includes(this.self) !== true) return;
-      this.#parts.disk.setUp(this.#at);
+      this.#parts.disk.setUp(this.#at, (seal) => this.#decisions.proofs.seals.noteSeal(DISK, seal));
       this.look();
     });
   }
@@ -109,6 +115,21 @@ export class CopyDaemon implements CopyNode {
       if (!isDone) return this.#rest();
       this.#carryOut(this.#decisions.record(DISK), () => this.#rest());
     });
+  }
+
+  /** Detaches and seals the copy, just before its host goes down; returns whether it did. */
+  seal(): boolean {
+    return this.#decisions.proofs.seals.maySeal(DISK) && this.#parts.disk.seal(this.#at, this.boot);
+  }
+
+  /** Ends a requested comparison, if this node is the writer. Blocks are not modelled, so none differ. */
+  compare(): void {
+    const { disk, version } = this.read(DISK);
+    const state = this.#decisions.states.of(DISK);
+    if (disk?.comparison?.ended !== null || !state?.isPrimary || !state.isConnected) return;
+    const outcome = { self: this.self, asked: disk.comparison.asked, differed: 0, now: this.now() };
+    const change = { version, disk: withComparison(disk, outcome), reason: "they were compared" };
+    this.#perform({ step: "change", name: DISK, change }, () => this.look());
   }
 
   /** Checks this host's copy beside the answers, as the daemon does. */

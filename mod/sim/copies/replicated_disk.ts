@@ -41,6 +41,8 @@ export interface Place {
   readonly helpers: HelperProcesses;
   /** True if an administrator is writing to the device manually. */
   isByHand: boolean;
+  /** The seal on the device, while it is detached. */
+  seal: string | null;
   /**
    * The sequence number and name of DRBD's latest handler call; null if DRBD is not waiting for a
    * handler.
@@ -91,7 +93,16 @@ export class SimReplicatedDisk {
       const helpers = new HelperProcesses(world, drbd.name);
       // DRBD starts out inactive; each host's daemon sets the disk up later.
       this.pair.powerOff(drbd);
-      return { drbd, at, helpers, isByHand: false, asked: null, lines: "", onState: nothing };
+      return {
+        drbd,
+        at,
+        helpers,
+        isByHand: false,
+        seal: null,
+        asked: null,
+        lines: "",
+        onState: nothing,
+      };
     });
     site.plant.onChange((id, at, runs) => this.#onResource(id, { at, runs }, checks));
     for (const place of this.places) {
@@ -104,11 +115,24 @@ export class SimReplicatedDisk {
   }
 
   /** Sets the disk up on a host that has started: `drbdadm adjust`. */
-  setUp(at: number): void {
+  setUp(at: number, onSeal: (seal: string | null) => void): void {
     const place = this.places[at];
     if (place === undefined || place.drbd.isUp || !this.#cluster.node(at).host.powered) return;
+    onSeal(place.seal);
+    place.seal = null;
     this.pair.powerOn(place.drbd);
     this.settle();
+  }
+
+  /** Simulates `drbdsetup down`, and seals the copy; returns false if the device is in use. */
+  seal(at: number, boot: string): boolean {
+    const place = this.places[at];
+    this.command(at, "secondary");
+    if (place === undefined || place.drbd.isPrimary) return false;
+    this.command(at, "disconnect");
+    this.powerOff(at);
+    place.seal = boot;
+    return true;
   }
 
   powerOff(at: number): void {

@@ -204,6 +204,11 @@ export class SimHost {
     return this.#lives;
   }
 
+  /** How many times the host has been powered on. */
+  get boots(): number {
+    return this.#boots;
+  }
+
   /** Identifies the current boot of this host: 8 hex digits. */
   get hostBoot(): string {
     return (this.index * 2 ** 24 + this.#boots).toString(16).padStart(8, "0");

@@ -16,6 +16,7 @@ import { Accidents } from "../copies/accidents.ts";
 import { copyPrograms } from "../copies/commands.ts";
 import { CopyDaemon, type ReportCode } from "../copies/copy_daemon.ts";
 import type { DrbdHost } from "../copies/drbd.ts";
+import { Reboots } from "../copies/reboots.ts";
 import { recordOf } from "../copies/records.ts";
 import {
   DISK,
@@ -81,6 +82,7 @@ class CopiesRun {
    */
   readonly #frozen = new Map<DrbdHost, { readonly key: string; readonly since: number }>();
   #accidents: Accidents | null = null;
+  #reboots: Reboots | null = null;
   /** The node whose copy an administrator has kept after a split. */
   #kept: string | null = null;
   #takeovers = 0;
@@ -147,6 +149,7 @@ class CopiesRun {
     }
     this.#planAccidents();
     this.#planLingerings();
+    this.#planReboots();
     this.#runUntil(safetyMs);
     this.#heal();
     this.#retryLater();
@@ -163,6 +166,7 @@ class CopiesRun {
       ...{ violations, trace: world.trace, simulatedMs: world.now, takeovers: this.#takeovers },
       seen: {
         ...this.#disk.pair.seen,
+        ...this.#reboots?.seen,
         splits: Number(this.#isSplit),
         ...(this.#plan.lingerings && this.#early),
         ...(this.#accidents && {
@@ -181,6 +185,22 @@ class CopiesRun {
         const writer = this.#disk.places.find(({ drbd }) => drbd.isPrimary);
         if (writer !== undefined) linger(this.#cluster, writer.at, fault);
       });
+    }
+  }
+
+  #planReboots(): void {
+    if (this.#plan.reboots === undefined) return;
+    const reboots = this.#reboots = new Reboots({
+      cluster: this.#cluster,
+      checks: this.#checks,
+      disk: this.#disk,
+      findDaemon: (node) => {
+        const known = this.#daemons.get(node);
+        return known?.life === node.host.lives ? known.daemon : undefined;
+      },
+    });
+    for (const each of this.#plan.reboots) {
+      this.#cluster.world.at(each.at, () => reboots.strike(each));
     }
   }
 
@@ -231,6 +251,7 @@ class CopiesRun {
       this.#daemons.set(node, known);
     }
     known.daemon.onFact(fact);
+    if (fact.fact === "config.applied") this.#reboots?.observe(known.daemon.read(DISK));
   }
 
   #onTakeover({ id, from, proof }: Extract<Fact, { fact: "ha.takeover" }>): void {

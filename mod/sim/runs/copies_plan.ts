@@ -10,6 +10,7 @@ import type { Millis } from "../../base/time.ts";
 import { timingOf } from "../../base/timing.ts";
 import type { ClusterShape } from "../cluster.ts";
 import { type Accident, ACCIDENTS } from "../copies/accidents.ts";
+import type { Reboot } from "../copies/reboots.ts";
 import { drawLingering, type Lingering } from "../host/lingering.ts";
 import type { WorldOptions } from "../options.ts";
 import { drawFaults, type Fault } from "./faults.ts";
@@ -44,6 +45,7 @@ export interface CopyPlan {
   readonly faults: readonly Fault[];
   readonly copyFaults: readonly CopyFault[];
   readonly accidents?: readonly Accident[];
+  readonly reboots?: readonly Reboot[];
   /** If present, the resources have `recover_on=storage`, and these faults strike the writer. */
   readonly lingerings?: readonly Lingering[];
   /**
@@ -130,6 +132,23 @@ export function drawAccidents(seed: number, shape: ClusterShape): CopyPlan {
     isForced: false,
     safetyMs: ACCIDENTS_MS,
   };
+}
+
+/** Returns the plan of a run in which hosts reboot in order, one or both, amid the usual faults. */
+export function drawReboots(seed: number, shape: ClusterShape): CopyPlan {
+  const prng = new Prng(seed * 64 + 60 + shape.nodes);
+  const plan = drawCopies(seed, shape);
+  const times = Array.from({ length: 5 }, () => prng.between(CALM_MS, ACCIDENTS_MS - CALM_MS));
+  const reboots = times.flatMap((at) =>
+    (prng.pick([[0], [1], [0, 1]]) ?? []).map((node): Reboot => ({
+      at: at + prng.between(0, 1000),
+      node,
+      ms: prng.between(500, 5000),
+      image: prng.pick([null, null, null, "running", "sealed"] as const) ?? null,
+    }))
+  );
+  const copyFaults = plan.isForced ? [] : plan.copyFaults;
+  return { ...plan, copyFaults, reboots, isForced: false, safetyMs: ACCIDENTS_MS };
 }
 
 /** Returns the plan of a run in which the disk is taken over while its old writer still runs. */

@@ -56,6 +56,13 @@ export function mayOverwriteDifferences(
   return !unverified.includes(self);
 }
 
+/** Says what to do about the copy on `node` that was set aside. The choice that keeps new writes is first. */
+export function describeDispute(name: string, node: string): string {
+  return "This copy differs from the one in use; to keep the data in use, run pentad disk replace " +
+    `${name} --on ${node} --accept-loss. Only if that data was restored from an image, ` +
+    "consider pentad disk use, which drops the latest writes";
+}
+
 /** Counts the DRBD events that end a comparison. */
 export interface ComparisonCounts {
   /** How many times DRBD has reached the end of a comparison. */

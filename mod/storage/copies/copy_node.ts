@@ -14,6 +14,8 @@ export interface KnownDisk {
 export interface CopyNode {
   /** The name of the node. */
   readonly self: string;
+  /** Identifies the present boot of its host, in 16 hexadecimal digits. */
+  readonly boot: string;
   read(name: string): KnownDisk;
   /** Milliseconds since 1970. */
   now(): number;

@@ -15,6 +15,7 @@ import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import type { CopyNode, ProofStep } from "./copy_node.ts";
 import { isAttached } from "./disk_states.ts";
 import type { DrbdStates } from "./drbd_states.ts";
+import { CopySeals } from "./seals.ts";
 
 /** DRBD reports that it continues alone a moment before it begins the new generation. */
 const SETTLE_MS = 500;
@@ -94,12 +95,12 @@ export class CopyProofs {
   readonly #node: CopyNode;
   readonly #states: DrbdStates;
   readonly #samples = new Map<string, Sample>();
-  /** For each disk, how many attachments of this node's copy have led to a comparison. */
-  readonly #compared = new Map<string, number>();
+  readonly seals: CopySeals;
 
   constructor(node: CopyNode, states: DrbdStates) {
     this.#node = node;
     this.#states = states;
+    this.seals = new CopySeals(node, states);
   }
 
   /** True if this node's copy is known to hold what the record expects of it. */
@@ -107,6 +108,7 @@ export class CopyProofs {
     const { self } = this.#node;
     if (disk.isNew) return true;
     if (this.#states.of(name)?.own === "Inconsistent") return false;
+    if (this.seals.hasEarlierBoot(disk)) return false;
     if (generationOf(disk, self) === undefined) return true;
     const sample = this.#samples.get(name);
     return sample?.detachments === this.#states.countsOf(name).detachments &&
@@ -126,13 +128,12 @@ export class CopyProofs {
     if (sample === null || this.#states.countsOf(name).events !== events) return;
     const now = this.#node.now();
     const corrected = withMetadata(disk, sample, { self, isReached, now });
-    const hasReturned = attachments > (this.#compared.get(name) ?? 0);
-    if (corrected === null && !hasReturned) return;
-    const known = corrected ?? disk;
-    const next = hasReturned ? withReturn(known, self, now) : known;
-    const reason = reasonOf(next, self, hasReturned);
+    const entered = this.seals.enterAttachment(name, corrected ?? disk, sample.isWhole);
+    const next = entered ?? corrected;
+    if (next === null) return;
+    const reason = reasonOf(next, self, entered !== null);
     const isStored = yield { step: "change", name, change: { version, disk: next, reason } };
-    if (isStored) this.#compared.set(name, attachments);
+    if (isStored) this.seals.noteRecorded(name, attachments);
   }
 
   *#sample(
@@ -152,15 +153,6 @@ export class CopyProofs {
     this.#samples.set(name, sample);
     return sample;
   }
-}
-
-/**
- * Requests a comparison of all blocks, because the copy on `self` was detached. If it was exchanged
- * for an image from the same generation, its metadata does not show that.
- */
-function withReturn(disk: ReplicatedDisk, self: string, now: number): ReplicatedDisk {
-  const unverified = disk.nodes.filter((node) => node === self || disk.unverified.includes(node));
-  return { ...disk, unverified, comparison: { asked: now, ended: null, differed: 0 } };
 }
 
 function reasonOf({ flaws }: ReplicatedDisk, self: string, hasReturned: boolean): string {

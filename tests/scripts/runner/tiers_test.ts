@@ -45,7 +45,12 @@ Deno.test("every run has README's commands on DRBD, and NFS and compose take tur
     STEPS.filter((step) => step.heavy && !sitsOut(step, seed))
       .flatMap(({ name }) => /lab\/protect\/(\w+)_test/.exec(name)?.[1] ?? []).join()
   );
-  assert.deepEqual(runs, ["readme,services,thin_pool", "readme", "compose,readme", "readme"]);
+  assert.deepEqual(runs, [
+    "readme,services,thin_pool",
+    "readme",
+    "compose,readme,reboot",
+    "readme",
+  ]);
 });
 
 Deno.test("no test returns early with a notice of a skip, which would count as a pass", () => {

@@ -17,6 +17,7 @@ class Scene {
   disk = DISK;
   clock = 0;
   readonly self = "a";
+  readonly boot = "1".repeat(16);
   readonly decisions = new CopyDecisions<CopyQuestion>(this);
 
   read() {

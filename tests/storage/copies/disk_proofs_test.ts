@@ -8,7 +8,7 @@ import {
 } from "../../../mod/base/cluster/replicated_disk.ts";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { DISK_KIND } from "../../../mod/operations/disks/kind.ts";
-import { withComparison } from "../../../mod/storage/copies/comparison.ts";
+import { describeDispute, withComparison } from "../../../mod/storage/copies/comparison.ts";
 import {
   type CopyDecision,
   CopyDecisions,
@@ -23,11 +23,13 @@ const FIRST = "B72482E65A6539E5:0000000000000000:0000000000000000:00000000000000
 const ALONE = "51ED64564CE41BC3:B72482E65A6539E5:0000000000000000:0000000000000000:1:1:1:0:0:1:0\n";
 const HALF = "51ED64564CE41BC2:0000000000000000:B72582E65A6539E4:B72482E65A6539E5:0:0:0:0:0:0:0\n";
 const [OLD, NEW] = ["b72482e65a6539e4", "51ed64564ce41bc2"];
+const [EARLY_BOOT, LAST_BOOT, THIS_BOOT] = ["1".repeat(16), "2".repeat(16), "3".repeat(16)];
 const REFUSED = 6;
 
 /** Node `a`, with a majority that stores each change through the record's own format. */
 class Node {
   readonly self = "a";
+  readonly boot = THIS_BOOT;
   readonly decisions = new CopyDecisions<CopyQuestion>(this);
   disk: ReplicatedDisk;
   metadata = FIRST;
@@ -251,4 +253,70 @@ Deno.test("a copy that was detached is compared, and until then overwrites no di
     assert.deepEqual([next.rejected, next.unverified], [rejected, []]);
     assert.deepEqual(parseDisk(printDisk(next))?.disputed, rejected);
   }
+});
+
+function bootWithSeal(seal: string | null, parts: Partial<ReplicatedDisk> = {}): Node {
+  const node = new Node({ boots: { a: LAST_BOOT }, ...parts });
+  node.decisions.proofs.seals.noteSeal("data", seal);
+  node.show("Consistent");
+  return node;
+}
+
+Deno.test("only the seal of the recorded boot spares a copy the comparison", () => {
+  const cases = [
+    [LAST_BOOT, {}, []],
+    [LAST_BOOT, { unverified: ["a"] }, ["a"]],
+    [LAST_BOOT, { boots: {} }, ["a"]],
+    [LAST_BOOT, { boots: { a: THIS_BOOT } }, ["a"]],
+    [EARLY_BOOT, {}, ["a"]],
+    [null, {}, ["a"]],
+    [null, { boots: {} }, ["a"]],
+  ] as const;
+  for (const [seal, parts, unverified] of cases) {
+    const node = bootWithSeal(seal, parts);
+    node.check();
+    assert.deepEqual([node.disk.unverified, node.disk.boots], [unverified, { a: THIS_BOOT }]);
+  }
+});
+
+Deno.test("a seal vouches for one attachment", () => {
+  const node = bootWithSeal(LAST_BOOT);
+  node.show("Diskless");
+  node.show("Consistent");
+  node.check();
+  assert.deepEqual(node.disk.unverified, ["a"]);
+});
+
+Deno.test("a copy is neither used nor sealed until its attachment is recorded", () => {
+  const node = bootWithSeal(LAST_BOOT, { current: ["a"] });
+  const { seals } = node.decisions.proofs;
+  assert.deepEqual([node.ask("before-promotion"), seals.maySeal("data")], [null, false]);
+  node.check();
+  assert.deepEqual([node.ask("before-promotion"), seals.maySeal("data")], [0, true]);
+  node.show("Diskless");
+  assert.equal(seals.maySeal("data"), false);
+});
+
+Deno.test("a restored host is caught, although its own replica of the record matches its seal", () => {
+  const node = bootWithSeal(EARLY_BOOT, { boots: { a: EARLY_BOOT } });
+  // The majority refuses this change, because it has a newer version.
+  node.decisions.proofs.seals.enterAttachment("data", node.disk, true);
+  node.disk = { ...node.disk, boots: { a: LAST_BOOT } };
+  node.check();
+  assert.deepEqual(node.disk.unverified, ["a"]);
+});
+
+Deno.test("a restart of the daemon neither hides a boot nor counts as one", () => {
+  for (const [boot, unverified] of [[LAST_BOOT, ["a"]], [THIS_BOOT, []]] as const) {
+    const node = new Node({ boots: { a: boot } });
+    node.show("UpToDate", { event: "exists" });
+    node.check();
+    assert.deepEqual(node.disk.unverified, unverified);
+  }
+});
+
+Deno.test("the advice for a disputed copy begins with the choice that keeps the latest writes", () => {
+  const faults = { b: describeDispute("d".repeat(32), "n".repeat(40)) };
+  const stored = parseDisk(printDisk(replicatedDisk(["a", "b"], { faults })));
+  assert.match(stored?.faults.b ?? "", /disk replace .* disk use, which drops the latest writes$/);
 });

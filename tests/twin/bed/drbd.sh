@@ -47,5 +47,7 @@ case "${0##*/} $*" in
   "drbdadm sh-dev"*) echo "/dev/drbd$minor" ;;
   drbdadm*verify*) printf "change peer-device name:$disk replication:%s\n" VerifyS Established >> "$self.events" ;;
   "drbdsetup status"*) echo out-of-sync:0 ;;
-  "drbdsetup down"*) rm -f "$disk/$self.up" "$disk/synced"; echo "destroy resource name:$disk" >> "$self.events" ;;
+  "drbdsetup down"*)
+    [ "$(systemctl is-system-running)" = stopping ] || rm -f "$disk/synced"
+    rm -f "$disk/$self.up"; echo "destroy resource name:$disk" >> "$self.events" ;;
 esac
