@@ -21,6 +21,7 @@ export const DEFERRED_FILE = "priv/deferred-jobs";
 
 export const DISKS_FOLDER = "ha/disks";
 export const SCHEDULED_FOLDER = "ha/copies";
+export const VOLUMES_FOLDER = "ha/volumes";
 export const DATABASES_FOLDER = "ha/databases";
 
 /**
@@ -31,6 +32,7 @@ export const RECORD_FOLDERS: ReadonlyMap<string, string> = new Map([
   [DISKS_FOLDER, "disk"],
   [SCHEDULED_FOLDER, "disk"],
   [DATABASES_FOLDER, "database"],
+  [VOLUMES_FOLDER, "disk"],
 ]);
 
 /** Returns the folder of records that is or contains `path`; null if there is none. */

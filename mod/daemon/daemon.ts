@@ -357,6 +357,8 @@ export class Daemon implements RunningNode {
     this.#member().services.ask(question);
   readonly expectService: RunningNode["expectService"] = (watch) =>
     this.#member().services.expect(watch);
+  readonly callVolume: RunningNode["callVolume"] = (name, call) =>
+    this.#member().volumes.call(name, call);
   readonly checkAddress = (address: string) => checkAddress(this.#reader().ports.address, address);
   simulate(request: string, limitMs?: number): Promise<string> {
     this.#simulations ??= new Simulations([
@@ -628,6 +630,8 @@ export class Daemon implements RunningNode {
       // be running, though, if HA is disarmed.
       if (this.#failed !== null) stays = this.#running.runtime.mayRun;
       else stays = await goInOrder(this.#running, how);
+      // The mapping of an unused volume would keep its copy from being sealed.
+      await this.#running?.volumes.close();
       if (how === "reboot" || how === "poweroff") await this.#running?.copies.seal();
       await this.#halt();
     }
@@ -812,6 +816,7 @@ export class Daemon implements RunningNode {
     running.captures.close();
     running.control.close();
     running.services.close();
+    await running.volumes.close();
     await running.copies.close();
     await running.scheduled.close();
     await running.databases.close();

@@ -1,4 +1,5 @@
 /** The table of operations, from which their routes are made. Pure. @module */
+import { VOLUME_ADD } from "./volumes/add.ts";
 import { CHECK_OPERATIONS } from "./checks/operations.ts";
 import { CLUSTER_OPERATIONS } from "./cluster/operations.ts";
 import { APPLY } from "./cluster_file/apply.ts";
@@ -19,6 +20,7 @@ export const OPERATIONS: readonly AnyOperation[] = [
   ...DATABASE_OPERATIONS,
   ...DRILL_OPERATIONS,
   ...DISK_OPERATIONS,
+  VOLUME_ADD,
   PROTECT,
   UNPROTECT,
   UPDATE,

@@ -16,6 +16,7 @@ import { DATABASE_KIND } from "./databases/kind.ts";
 import { DISK_KIND } from "./disks/kind.ts";
 import type { Departure, RecordKind, Succession } from "./record_kind.ts";
 import { SCHEDULED_KIND } from "./scheduled/kind.ts";
+import { VOLUME_KIND } from "./volumes/stored.ts";
 
 export type { RecordKind, Succession } from "./record_kind.ts";
 
@@ -24,6 +25,7 @@ export const RECORD_KINDS: readonly RecordKind<unknown>[] = [
   DISK_KIND,
   SCHEDULED_KIND,
   DATABASE_KIND,
+  VOLUME_KIND,
 ];
 
 /** The read access to a tree that this module needs. */
@@ -163,6 +165,7 @@ function rewritten(
 export function recordFaults(tree: RecordTree): readonly RecordFaultStatus[] {
   return recordsIn(tree).flatMap(({ kind, name, path, record }): RecordFaultStatus[] => {
     if (record !== null && kind.current(record).length > 0) return [];
+    if (record !== null && kind === VOLUME_KIND) return [];
     const fault = record === null ? "unreadable" : "unconfirmed";
     const why = record === null ? null : kind.whyNoneCurrent?.(record) ?? null;
     return [{ kind: kind.noun, name, path, fault, ...(why !== null && { why }) }];

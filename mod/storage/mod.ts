@@ -107,3 +107,12 @@ export {
 } from "./reservation_keys.ts";
 export { REOPEN_BEATS } from "./disk/enrol.ts";
 export { FollowerProgress } from "./databases/progress.ts";
+export {
+  advanceMigration,
+  chooseStep,
+  type HandoverStep,
+  hasSwitched,
+  type MappingState,
+  type VolumeView,
+  whyNotActivate,
+} from "./volumes/handover.ts";

@@ -26,6 +26,16 @@ import type { Operation } from "../../mod/streams.ts";
 import { COPY, DATABASE, DISK, printed, SAMPLES, treeOf } from "./samples.ts";
 
 const BOTH = { ...DATABASE, current: { nodeA: "durable", nodeB: "durable" } };
+const VOLUME_PATH = "ha/volumes/vm-100-disk-0";
+const VOLUME = {
+  name: "vm-100-disk-0",
+  storage: "pentad",
+  bytes: 512,
+  snapshots: [],
+  claim: null,
+  rollback: null,
+  remains: null,
+};
 
 function treeAfter(changes: readonly RecordChange[]) {
   return treeOf(Object.fromEntries(changes.map(({ path, bytes }) => [path, bytes])));
@@ -44,7 +54,8 @@ function verdict(path: string, before: unknown, after: unknown, reason = ""): st
 
 Deno.test("the config core and the table of kinds know the same folders and commands", () => {
   assert.deepEqual(new Map(RECORD_KINDS.map(({ folder, noun }) => [folder, noun])), RECORD_FOLDERS);
-  assert.equal(recordsIn(treeOf(SAMPLES)).length, RECORD_KINDS.length, "each has a sample");
+  const all = treeOf({ ...SAMPLES, [VOLUME_PATH]: VOLUME });
+  assert.equal(recordsIn(all).length, RECORD_KINDS.length, "each has a sample");
 });
 
 Deno.test("the node with the newest data must stay, and a node with a copy keeps its name", () => {
@@ -204,4 +215,10 @@ Deno.test("a record is removed only with its resource, or after it, or if it is 
   assert.equal(removal("ha/disks/shop", { ...DISK, isNew: true }), null);
   const unsent = { ...COPY, hasRun: false, snapshots: { nodeA: null, nodeB: null } };
   assert.equal(removal("ha/copies/shop", unsent), null);
+});
+
+Deno.test("a restored record of a volume orders neither a rollback nor a deletion", () => {
+  const ordering = { ...VOLUME, rollback: "0123456789ab", remains: { nodeA: "/dev/pve/pentad-x" } };
+  const [restored] = recordsIn(treeAfter(afterRestore(treeOf({ [VOLUME_PATH]: ordering }))));
+  assert.deepEqual(restored?.record, { ...VOLUME, remains: {} });
 });

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { VolumeCall } from "./volume_calls.ts";
 import type { InspectorQuestion } from "../../base/requirements/inspector_calls.ts";
 import type { ProvenTiming } from "../../explain/mod.ts";
 import type { Account } from "../../base/account.ts";
@@ -351,6 +352,8 @@ export interface RunningNode {
   askInspector(question: InspectorQuestion): Promise<unknown>;
   /** Has this node observe a service that is about to be recorded. */
   expectService(watch: Watch): Promise<void>;
+  /** Acts on a volume of a Proxmox VE storage. A rollback may take minutes. */
+  callVolume(name: string, call: VolumeCall): Promise<void>;
   /** Says why this node could not take an address; null if it could. */
   checkAddress(address: string): Promise<Lack | null>;
   /**

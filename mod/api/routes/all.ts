@@ -1,4 +1,5 @@
 /** The list of all routes. @module */
+import { volumeRoutes } from "../volumes/routes.ts";
 import { checkRoutes } from "../checks/routes.ts";
 import { consoleRoutes } from "../console/routes.ts";
 import { previewRoute } from "../control/preview.ts";
@@ -65,6 +66,7 @@ export const ROUTES: readonly Route[] = [
   ...databaseRoutes,
   ...drillRoutes,
   ...diskRoutes,
+  ...volumeRoutes,
   ...storageRoutes,
   ...witnessRoutes,
   ...joinRoutes,

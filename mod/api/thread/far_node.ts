@@ -107,6 +107,7 @@ export class FarNode implements RunningNode {
   readonly lookAtHost = this.#later("node", "lookAtHost");
   readonly runOnHost = this.#later("node", "runOnHost");
   readonly askInspector = this.#later("node", "askInspector");
+  readonly callVolume = this.#later("node", "callVolume");
   readonly expectService = this.#later("node", "expectService");
   readonly checkAddress = this.#later("node", "checkAddress");
   readonly simulate = this.#later("node", "simulate");

@@ -45,7 +45,7 @@ export const GROWTH_FAULT = "its copy cannot grow: ";
  * administrators and other tools use, which start at 0 or 1000. An existing DRBD disk keeps its
  * number.
  */
-export const MINORS = { first: 200, count: 64 } as const;
+export const MINORS = { first: 200, count: 400 } as const;
 /**
  * TCP replication port of the first disk that pentad creates; each additional disk uses the next
  * port.

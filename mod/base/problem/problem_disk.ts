@@ -32,6 +32,24 @@ export const DISK_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "storage.no-volume": {
+    title: "Cannot find the volume or its snapshot",
+    remedy: "check the name; pvesm list pentad shows the volumes",
+    status: 404,
+    exit: EXIT.failed,
+  },
+  "storage.volume-busy": {
+    title: "Cannot use or change the volume here",
+    remedy: "stop whatever uses it, and try again; pentad disk list shows which node writes to it",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "storage.volume-unready": {
+    title: "Cannot use or change the volume now",
+    remedy: "fix the reported problem and try again; pentad status shows the hosts and the copies",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "storage.no-adoption": {
     title: "Cannot take over the DRBD resource",
     remedy: "make the changes described above and try again; the resource keeps running unchanged",

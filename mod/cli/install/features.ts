@@ -14,7 +14,12 @@ import { DISKS_FOLDER } from "../../base/cluster/replicated_disk.ts";
 import { SCHEDULED_FOLDER } from "../../base/cluster/scheduled_copy.ts";
 import { WITNESS_FILE } from "../../base/cluster/witness_home.ts";
 import { parseJsonPlaces } from "../../base/text/json_places.ts";
-import { CHECKS_FILE, OPERATIONS_INDEX, RESOURCES_FILE } from "../../base/tree_paths.ts";
+import {
+  CHECKS_FILE,
+  OPERATIONS_INDEX,
+  RESOURCES_FILE,
+  VOLUMES_FOLDER,
+} from "../../base/tree_paths.ts";
 import { kindNamed, KINDS, type ResourceKind } from "../../ha/kinds.ts";
 
 /** A section of a file such as `ha/resources.cfg`. */
@@ -277,6 +282,12 @@ export const FEATURES: readonly Feature[] = [
     what: "serving Proxmox VE in place of pmxcfs",
     remedy: "pentad adopt /etc/pve --revert",
     uses: ({ settings }) => hasSetting(settings, "proxmox") ? ["this host"] : [],
+  },
+  {
+    name: "volumes",
+    what: "volumes on a Proxmox VE storage of the type pentad",
+    remedy: "pentad unprotect vm:ID",
+    uses: (cluster) => cluster.names(VOLUMES_FOLDER),
   },
   ...KINDS.filter(({ feature }) => feature === undefined).map(featureOfKind),
 ];

@@ -14,6 +14,7 @@ export function missingParts(
   const contents = recordsIn(tree).flatMap(({ kind, name, record }): MissingPart[] => {
     if (record === null) return [];
     const nodes = kind.nodes(record);
+    if (nodes.length === 0) return [];
     const node = nodes.includes(self) ? self : nodes[0] ?? self;
     const remedy = `if ${nodes.join(" or ")} still has them, see pentad status once it is a ` +
       `member; otherwise, ${kind.howToRefill(record, name, node)}`;

@@ -34,3 +34,9 @@ export function peerSecret(
   const key = deriveKey(node.join.keys.clusterKey, `pentad drbd ${[name, ...nodes].join()}`);
   return { value: toHex(key).slice(0, SECRET_LENGTH), isCertain: build !== null };
 }
+
+/** Returns a text that changes whenever a secret may have changed although its disk has not. */
+export function describeSecretBasis({ node }: NodeRuntime): string {
+  const peers = node.heartbeat.view().peers.map((each) => `${each.node} ${each.build?.version}`);
+  return [toHex(node.join.keys.clusterKey), ...peers].join();
+}

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { volumePath } from "../../base/volumes/volume.ts";
 import { touches } from "../../base/tree_paths.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { parseAddress } from "../../base/address.ts";
@@ -17,6 +18,7 @@ import type { Fact } from "../../streams.ts";
 import type { DiskStatus } from "../../node/view.ts";
 import type { TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
+import { Attention } from "./attention.ts";
 import { BlockWorks } from "./block_work.ts";
 import { diskStatus } from "./disk_status.ts";
 import { DISK_EVENTS } from "./helper.ts";
@@ -25,7 +27,7 @@ import { type CopyPlaces, copyPlaces } from "./places.ts";
 import { CopyRecords } from "./records.ts";
 import { disksHere } from "./marker.ts";
 import { NotYetError } from "./metadata.ts";
-import { peerSecret } from "./peer_secret.ts";
+import { describeSecretBasis, peerSecret } from "./peer_secret.ts";
 import { pairOf } from "./resource_file.ts";
 import { isSameOrder, settled } from "./settled.ts";
 import { configuredPair, prepareHost, type SetUpCopy, setUpCopy, takeDownCopy } from "./setup.ts";
@@ -53,11 +55,16 @@ export interface CopiesParts extends TreeParts {
 }
 
 export class ReplicatedDisks {
+  /** Called when DRBD has reported a change. */
+  onEvent: () => void = () => {};
   readonly #parts: CopiesParts;
   readonly #places: CopyPlaces;
   readonly #pipes: AnswerPipes;
   readonly #records: CopyRecords;
   readonly #work: BlockWorks;
+  readonly #attention: Attention;
+  /** The status of the disks that are at rest. */
+  readonly #resting = new Map<string, DiskStatus>();
   /**
    * The disks that have a copy on this host, each with the last reported list of current copies.
    */
@@ -74,6 +81,7 @@ export class ReplicatedDisks {
   readonly #failed = new Set<string>();
   /** The disks whose metadata is being checked, each with whether it must be checked once more. */
   readonly #checking = new Map<string, boolean>();
+  #secretBasis = "";
   #repairedAt = 0;
   #poolsDueAt = 0;
   /** Serializes the work on this host's disks. */
@@ -96,7 +104,23 @@ export class ReplicatedDisks {
     this.#places = copyPlaces(parts.settings);
     this.#pipes = new AnswerPipes(this.#places.run, DISK_EVENTS);
     this.#records = new CopyRecords(parts, this.#pipes);
+    this.#attention = new Attention(this.#records);
     this.#work = new BlockWorks(this.#records, (text, code) => this.#say(text, code));
+  }
+
+  get records(): CopyRecords {
+    return this.#records;
+  }
+
+  /** The program that asks whether this node's copy of a disk may be used. */
+  get helper(): string {
+    return this.#places.helper;
+  }
+
+  /** Resolves once this host's copy has been set up or taken down again, or that has failed. */
+  settle(name: string): Promise<void> {
+    this.#enqueue(name);
+    return this.#lane;
   }
 
   /** Called for every fact (notification) that the node's runtime emits. */
@@ -126,10 +150,7 @@ export class ReplicatedDisks {
     const entries = this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? [];
     return entries.flatMap(({ path }) => {
       const name = diskAt(path);
-      const { disk } = name === null ? { disk: null } : this.#records.read(name);
-      if (name === null || disk === null) return [];
-      const { self, states } = this.#records;
-      return [diskStatus(name, disk, { self, state: states.of(name), work: this.#work.of(name) })];
+      return name === null ? [] : this.#resting.get(name) ?? this.#describe(name) ?? [];
     });
   }
 
@@ -151,7 +172,27 @@ export class ReplicatedDisks {
     this.#pipes.close();
   }
 
+  #describe(name: string): DiskStatus | null {
+    const { disk } = this.#records.read(name);
+    const { self, states } = this.#records;
+    if (disk === null) return null;
+    const status = diskStatus(name, disk, {
+      self,
+      state: states.of(name),
+      work: this.#work.of(name),
+    });
+    if (!this.#attention.has(name)) this.#resting.set(name, status);
+    return status;
+  }
+
+  #wake(name: string | null): void {
+    if (name === null) return;
+    this.#attention.draw(name);
+    this.#resting.delete(name);
+  }
+
   #enqueue(name: string): void {
+    this.#wake(name);
     this.#lane = this.#lane.then(() => this.#settle(name)).catch((error) => this.#fail(error));
   }
 
@@ -178,6 +219,7 @@ export class ReplicatedDisks {
     this.#report(name, disk);
     this.#unfinished.add(name);
     const copy = await this.#setUp(name, disk, version).catch((error: Error) => error);
+    this.#wake(name);
     if (copy instanceof Error) this.#failed.add(name);
     else {
       this.#failed.delete(name);
@@ -229,6 +271,7 @@ export class ReplicatedDisks {
       state: () => states.of(name),
       secret,
       isRetry: this.#failed.has(name),
+      isVolume: this.#parts.member.entry(volumePath(name)) !== null,
       giveUpCopy,
       onSeal: (boot) => this.#records.seals.noteSeal(name, boot),
     });
@@ -277,9 +320,10 @@ export class ReplicatedDisks {
     for await (const text of output.pipeThrough(new TextDecoderStream())) {
       const lines = `${rest}${text}`.split("\n");
       rest = lines.pop() ?? "";
-      for (const line of lines) this.#records.states.take(line);
+      for (const line of lines) this.#wake(this.#records.states.take(line));
       if (lines.includes(ALL_KNOWN)) onKnown();
       this.#look();
+      this.onEvent();
     }
   }
 
@@ -309,9 +353,10 @@ export class ReplicatedDisks {
       for (const name of this.#unfinished) this.#enqueue(name);
     }
     if (this.#events === null) return;
-    for (const name of this.#own.keys()) this.#check(name);
+    const names = this.#attention.names.filter((name) => this.#own.has(name));
+    for (const name of names) this.#check(name);
     await this.#records.answerAll();
-    for (const name of this.#own.keys()) {
+    for (const name of names) {
       // Skip a disk whose other copy has just moved to a different node: DRBD may still be
       // connected to the former peer, whose state says nothing about the new copy.
       const { disk } = this.#records.read(name);
@@ -319,7 +364,7 @@ export class ReplicatedDisks {
       await this.#records.record(name);
     }
     // Track resyncs and comparisons in the background, so that replies to DRBD are never delayed.
-    this.#work.lookAt([...this.#own.keys()]).catch((error) => this.#fail(error));
+    this.#work.lookAt(names).catch((error) => this.#fail(error));
   }
 
   /** Checks this host's copy in the background, so that replies to DRBD are never delayed. */
@@ -337,7 +382,12 @@ export class ReplicatedDisks {
 
   /** Also notices if a secret changes, with the cluster key or with the version of a peer. */
   #tick(): void {
-    for (const name of this.#own.keys()) {
+    const { runtime } = this.#parts;
+    this.#attention.review(this.#own.keys(), runtime.node.config.view().quorate);
+    const basis = describeSecretBasis(runtime);
+    const names = basis === this.#secretBasis ? [] : this.#own.keys();
+    this.#secretBasis = basis;
+    for (const name of names) {
       const { disk } = this.#records.read(name);
       const secret = disk === null ? null : peerSecret(this.#parts.runtime, name, disk);
       if (secret?.isCertain !== true || secret.value === this.#secrets.get(name)) continue;

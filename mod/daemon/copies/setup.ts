@@ -101,6 +101,8 @@ export interface CopyParts extends MetadataParts {
   readonly secret: PeerSecret;
   /** True if the previous attempt failed, so DRBD may not have applied its file. */
   readonly isRetry: boolean;
+  /** A volume resizes its disk itself, once both devices have grown. */
+  readonly isVolume?: boolean;
 }
 
 /** A copy that is set up. */
@@ -164,7 +166,8 @@ export async function setUpCopy(
   const isOffered = disk.isNew ? disk.size === null : isGrowing && shortage === null;
   // DRBD refuses this during a resynchronization, without a writer, and until both devices have
   // grown, so the call is retried.
-  if (isGrowing) await run("drbdadm", "resize", name);
+  const isResized = isGrowing && !parts.isVolume;
+  if (isResized) await run("drbdadm", "resize", name);
   const asked = disk.growth === undefined ? null : await whyNoRoom(place, device, disk.growth.size);
   const obstacle = asked ?? (isGrowing ? shortage : null);
   return {
@@ -173,7 +176,7 @@ export async function setUpCopy(
       { ...identity, pool, isZeroed: pool && marker.goes === place ? true : undefined },
     offered: isOffered ? await bytesOf(device) : null,
     fault: obstacle === null ? null : `${GROWTH_FAULT}${obstacle}`,
-    isComplete: obstacle === null && (!isGrowing || diskBytes(disk.minor) >= (disk.size ?? 0)),
+    isComplete: obstacle === null && (!isResized || diskBytes(disk.minor) >= (disk.size ?? 0)),
   };
 }
 

@@ -182,6 +182,7 @@ export class OfflineNode implements RunningNode {
   readonly lookAtHost = refused;
   readonly runOnHost = refused;
   readonly askInspector = refused;
+  readonly callVolume = refused;
   readonly expectService = refused;
   readonly checkAddress = refused;
   readonly simulate = refused;

@@ -152,6 +152,7 @@ function tellServices(running: Running, fact: Fact): void {
   running.desk.onFact(fact);
   running.folders?.onFact(fact);
   running.copies.onFact(fact);
+  running.volumes.onFact(fact);
   running.scheduled.onFact(fact);
   running.databases.onFact(fact);
   running.services.onFact(fact);

@@ -12,6 +12,7 @@ import type { DiskTests } from "../disks/test_results.ts";
 import { ResourceControl } from "../control/service.ts";
 import { ScheduledCopies } from "../copies/scheduled/service.ts";
 import { ReplicatedDisks } from "../copies/service.ts";
+import { Volumes } from "../volumes/service.ts";
 import { DATABASE_COMMAND } from "../../base/cluster/replicated_database.ts";
 import { ProtectedServices } from "../requirements/services.ts";
 import { ReplicatedDatabases } from "../databases/service.ts";
@@ -51,6 +52,7 @@ export interface Running {
   readonly backups: Backups;
   readonly captures: Captures;
   readonly copies: ReplicatedDisks;
+  readonly volumes: Volumes;
   readonly scheduled: ScheduledCopies;
   readonly databases: ReplicatedDatabases;
   readonly services: ProtectedServices;
@@ -106,6 +108,8 @@ export function surround(parts: RunningParts): Running {
   const disks = new SharedDisks({ runtime, member, tests, places: ports.places });
   const captures = new Captures(runtime, settings.disks);
   const copies = new ReplicatedDisks({ runtime, member, settings, recorder });
+  const volumes = new Volumes({ runtime, member, copies, recorder });
+  copies.onEvent = () => volumes.look();
   const scheduled = new ScheduledCopies({ runtime, member, settings, recorder });
   const { places } = ports.process;
   const databases = new ReplicatedDatabases({ runtime, member, settings, recorder, places });
@@ -113,6 +117,7 @@ export function surround(parts: RunningParts): Running {
   const folders = settings.mount === "off" ? null : new OwnFolders({ runtime, member });
   return {
     folders,
+    volumes,
     addresses,
     services: new ProtectedServices({
       runtime,

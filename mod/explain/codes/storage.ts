@@ -69,6 +69,18 @@ export const STORAGE: Explanations = {
     "the change was not made, or was made only in part; the copy in use is not affected",
     "a node is out of space or its device is missing, or the nodes cannot reach each other",
   ],
+  "storage.no-volume": [
+    "nothing was changed",
+    "the volume was deleted, or the snapshot was interrupted before both nodes had it",
+  ],
+  "storage.volume-busy": [
+    "nothing was changed, and whatever uses the volume keeps running",
+    "only one node can write to a volume, and a guest or a task of Proxmox VE has it open",
+  ],
+  "storage.volume-unready": [
+    "a running guest is not affected; an interrupted rollback is completed at the next start",
+    "the other host is off, a copy is being resynchronized, or a thin pool is nearly full",
+  ],
   "storage.no-adoption": [
     "nothing was changed",
     "the resource does not have the layout that pentad requires: two nodes, one volume, " +

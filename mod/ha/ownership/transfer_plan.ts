@@ -9,9 +9,11 @@ import { nameOf } from "../../base/cluster/cluster.ts";
 import { isPartial } from "../../base/cluster/death_proof.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import { type Reason, reason } from "../../base/reason.ts";
+import { listVolumeDisks } from "../agents/vm/disk_links.ts";
+import { disksOfMachine } from "../agents/vm/readiness.ts";
 import type { ServiceEntry } from "../files/manager_status.ts";
 import { ownerOf } from "../files/vm_definitions.ts";
-import { isGuestId, kindOfAction, migratesLive } from "../kinds.ts";
+import { isGuestId, migratesLive } from "../kinds.ts";
 import { closedTo, unfit } from "../manager/eligibility.ts";
 import { cold, type Turn } from "../manager/migration_plan.ts";
 import type { Move } from "../manager/moves.ts";
@@ -81,16 +83,21 @@ export function liveIfPossible(
     readonly next: ServiceEntry;
   },
 ): ServiceEntry {
-  const { definitions, machines, statusVersion: number } = situation;
-  const action = definitions.resources.get(id)?.action;
-  // A replicated disk has one writer, but both ends of a live transfer open the guest's disks.
-  const disks = action && kindOfAction(action).disks?.(machines.complete(action));
+  const { statusVersion: number } = situation;
   // A report that is merely late is no reason to shut a guest down: its node refuses if need be.
   const { state } = localOf(situation, id, node);
   const runs = state === "running" || state === "unknown";
-  const isLive = runs && move.asked !== "cold" && migratesLive(id) && !disks?.length &&
-    stopsFor(situation, draft, id) === null;
+  const isLive = runs && move.asked !== "cold" && migratesLive(id) &&
+    !hasPlainDisk(situation, id) && stopsFor(situation, draft, id) === null;
   return isLive ? { ...next, live: number, transfer: number } : cold(next);
+}
+
+/** Both ends of a live transfer open the guest's disks, which only the volumes of a storage allow. */
+function hasPlainDisk({ definitions, machines }: Situation, id: ResourceId): boolean {
+  const defined = definitions.resources.get(id)?.action;
+  const action = defined && machines.complete(defined);
+  if (action?.kind !== "vm") return false;
+  return disksOfMachine(action).length > listVolumeDisks(action).length;
 }
 
 /** Returns why a guest must not begin a move now; null if it may. */
@@ -104,6 +111,13 @@ export function whyPostponed(
   if (ownerNode(situation, id) !== node) return "its definition is on another node";
   if (old.live !== undefined && localOf(situation, id, node).state !== "running") {
     return "its last migration has not been completed yet";
+  }
+  if (
+    asked === "live" && hasPlainDisk(situation, id) &&
+    localOf(situation, id, node).state !== "stopped"
+  ) {
+    return "it has a disk in /dev/pentad, so it cannot migrate live; pentad ha relocate shuts it down " +
+      "and starts it there";
   }
   const hasFailed = situation.news(node)?.postponed?.includes(id) ?? true;
   return hasFailed && asked === null ? "its last migration failed" : null;

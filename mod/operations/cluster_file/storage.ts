@@ -1,4 +1,5 @@
 /** The entries that hold data. A file creates them, but never removes one or moves its data. Pure. @module */
+import { readVolume } from "../volumes/stored.ts";
 import type { Asking } from "../calls.ts";
 import type { Cluster, Ground } from "../operation.ts";
 import { DATABASES } from "./databases.ts";
@@ -21,7 +22,8 @@ export function storedIn(ground: Ground, kind: StorageKind): ReadonlyMap<string,
   return new Map(
     files.list(kind.record.folder).flatMap(({ path }) => {
       const name = kind.record.nameAt(path);
-      if (name === null) return [];
+      // Proxmox VE creates and deletes the disks of its volumes.
+      if (name === null || readVolume(files, name) !== null) return [];
       const isReadable = kind.record.parse(files.read(path) ?? new Uint8Array()) !== null;
       return [[name, isReadable ? kind.describe(ground, name) : `the file ${path} cannot be read`]];
     }),

@@ -1,4 +1,5 @@
 /** `disk grow`: both nodes check their room, and only then enlarge their volumes. Pure. @module */
+import { refuseVolume } from "../volumes/stored.ts";
 import * as z from "zod";
 import { buildName, SECOND_RELEASE } from "../../base/build/build.ts";
 import { isGrowthFault, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
@@ -49,7 +50,7 @@ export const DISK_GROW = operation({
         description: "pending: the size is stored, and DRBD applies it once the disk is in use",
       }),
     }),
-  problems: ["cli.usage", "storage.no-disk", "storage.copy-unready"],
+  problems: ["cli.usage", "storage.no-disk", "storage.copy-unready", "storage.volume-busy"],
   subject: ({ name }) => name,
   locks: ({ name }) => [`disk ${name}`],
   begin: ({ name, size }, cluster) => beginGrowth(name, size, cluster),
@@ -62,6 +63,7 @@ export function beginGrowth(
   cluster: Cluster,
 ): FirstStep<Growth, Grown> {
   const disk = diskIn(cluster.files, name);
+  refuseVolume(cluster.files, name, "resize");
   const { size, present } = sizesOf(name, text, cluster);
   const isAsked = size === disk.size || (size === present && (disk.size ?? 0) <= present);
   const isSettled = disk.growth === undefined && !hasNoRoom(disk);
@@ -173,7 +175,7 @@ function hasNoRoom({ faults }: ReplicatedDisk): boolean {
 }
 
 /** Returns the record without a request to grow, and the nodes' replies to it. */
-function withoutGrowth(disk: ReplicatedDisk): ReplicatedDisk {
+export function withoutGrowth(disk: ReplicatedDisk): ReplicatedDisk {
   const faults = Object.entries(disk.faults).filter(([, why]) => !isGrowthFault(why));
   return { ...disk, growth: undefined, offered: {}, faults: Object.fromEntries(faults) };
 }

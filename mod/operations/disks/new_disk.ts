@@ -31,6 +31,8 @@ import {
 } from "./stored.ts";
 
 const SIZE_MIN = 1024 ** 2;
+/** PostgreSQL, Kibana, Icinga, NRPE and AMQP usually listen on these. */
+const FOREIGN_PORTS = [5432, 5433, 5434, 5601, 5665, 5666, 5671, 5672];
 
 /** Writes the record, from which the two nodes set up their copies. Returns these nodes. */
 export function* recordDisk(
@@ -63,10 +65,11 @@ export function newDisk(
   const size = definition.size === undefined ? null : sizeOf(definition.size);
   const devices = placesOf(members, definition, size !== null);
   const offset = Array.from({ length: MINORS.count }, (_, at) => at).find((each) =>
+    !FOREIGN_PORTS.includes(FIRST_PORT + each) &&
     !others.some(({ minor, port }) => minor === MINORS.first + each || port === FIRST_PORT + each)
   );
   if (offset === undefined) {
-    throw usage(`there are already ${MINORS.count} disks, which is the maximum`);
+    throw usage(`there are already ${others.length} disks, which is the maximum`);
   }
   const nodes = Object.keys(devices).toSorted();
   return {

@@ -1,4 +1,5 @@
 /** `disk remove`: the cluster stops replicating a disk, and every node keeps its data. Pure. @module */
+import { refuseVolume } from "../volumes/stored.ts";
 import * as z from "zod";
 import { isToBeMade } from "../../base/cluster/disk_place.ts";
 import { diskPath } from "../../base/cluster/replicated_disk.ts";
@@ -29,7 +30,7 @@ export const DISK_REMOVE = operation({
     z.strictObject({
       kept: z.record(z.string(), z.string()).meta({ description: "Where the data is, by node" }),
     }),
-  problems: ["storage.no-disk", "storage.disk-used", "ha.bad-file"],
+  problems: ["storage.no-disk", "storage.disk-used", "storage.volume-busy", "ha.bad-file"],
   subject: ({ name }) => name,
   locks: ({ name }) => [`disk ${name}`],
   begin({ name }, cluster) {
@@ -49,6 +50,7 @@ export const DISK_REMOVE = operation({
  */
 export function removeDisk(name: string, cluster: Cluster): Places {
   mustExist(name, cluster);
+  refuseVolume(cluster.files, name, "remove");
   mustBeIdle(name, cluster);
   dropParts(cluster, name);
   return isScheduled(cluster.files, name) ? removeCopy(name, cluster) : removeDrbd(name, cluster);

@@ -14,11 +14,13 @@ import { type Guest, pveCommand } from "./pve_calls.ts";
 
 /** The same on all hosts, because the source takes the ticket from the target's directory. */
 export const MIGRATION_DIRECTORY = "/run/pentad-migration";
+export const PLUGIN_PACKAGE = "PVE::Storage::Custom::PentadPlugin";
 
 /**
  * Runs before the call, and removes its own arguments. The task inherits the lock, so a second call
  * waits for the task of an earlier daemon. The ticket's new name tells the target whether the guest
- * was running.
+ * was running. The storage plugin has a step before the memory is sent, and one after it; if either
+ * fails, Proxmox VE lets the guest go on here.
  */
 const GUARD = String.raw`my ($lock_path, $moved_path, $ticket) = splice(@ARGV, 0, 3);
 mkdir('${MIGRATION_DIRECTORY}', 0700);
@@ -29,13 +31,22 @@ truncate($lock, 0);
 syswrite($lock, "$$\n");
 if ($ticket ne '') {
   require PVE::QemuMigrate;
-  my $connect = PVE::QemuMigrate->can('start_remote_tunnel')
-    or die "pentad cannot supervise a live migration with this version of qemu-server\n";
+  my ($connect, $send) = map {
+    PVE::QemuMigrate->can($_)
+      or die "pentad cannot supervise a live migration with this version of qemu-server\n";
+  } qw(start_remote_tunnel phase2);
+  my $end_migration;
+  *PVE::QemuMigrate::phase2 = sub {
+    $send->(@_);
+    $end_migration->() if $end_migration;
+  };
   *PVE::QemuMigrate::start_remote_tunnel = sub {
     my ($self) = @_;
     my $taken = $ticket . ($self->{vm_was_paused} ? '.paused' : '.running');
     eval { $self->cmd_quiet([@{ $self->{rem_ssh} }, 'mv', $ticket, $taken]); 1 }
       or die "pentad on $self->{node} no longer expects the guest, or cannot be reached\n";
+    my $plugin = '${PLUGIN_PACKAGE}';
+    $end_migration = $plugin->begin_migration($self->{vmid}) if $plugin->can('begin_migration');
     goto &$connect;
   };
 }`;

@@ -8,7 +8,7 @@ import { outputOf } from "../../host/linux/system/command.ts";
 import { processNames } from "../../host/linux/watchdog/watchdog_claims.ts";
 import { COROSYNC, CRM, LRM, mustBeRetired, MUX } from "./masks.ts";
 import { isMarked, putFile, putLink, removeDropIn, removeFile } from "./own_files.ts";
-import { TREE } from "./paths.ts";
+import { PLUGIN_FILE, TREE } from "./paths.ts";
 import { copyRootKeys } from "./root_login.ts";
 import { type HostStep, type PveHost, stepFailure, waitUntil } from "./step.ts";
 import { CLUSTER_UNIT, LRM_UNIT, PENTAD_DROP_IN } from "./unit_texts.ts";
@@ -46,6 +46,7 @@ export const PMXCFS_STEP: HostStep = {
     }
     if (isMarked(unitPath(host, CLUSTER))) removeFile(unitPath(host, CLUSTER));
     restorePentadUnit(host);
+    removeFile(`${host.root}${PLUGIN_FILE}`);
     removeDropIn(dropInPath(host));
     await control("daemon-reload");
     // The override may still count as active.

@@ -18,3 +18,5 @@ export const SIGNALS = {
   /** The daemon removes it once no resource runs here. */
   stopping: `${SIGNALS_FOLDER}/stopping`,
 } as const;
+
+export const PLUGIN_FILE = "/usr/share/perl5/PVE/Storage/Custom/PentadPlugin.pm";

@@ -5,6 +5,7 @@ import { touches } from "../../base/tree_paths.ts";
 import { every } from "../../host/linux/system/periodic.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
 import type { Fact } from "../../streams.ts";
+import { keepInstalled } from "../storage/installation.ts";
 import { followBootOrder } from "./boot_order.ts";
 import { firewallPath, type Ports, portsOf, withRules } from "./firewall_rules.ts";
 import { KeyCopy } from "./key_copy.ts";
@@ -61,6 +62,7 @@ export class HostService {
     const holdStarts = (isHeld: boolean) => runtime.request({ request: "ha.hold-starts", isHeld });
     return [
       followBootOrder({ holdStarts, drain, say }),
+      keepInstalled(this.#parts.settings.socket, say),
       every(REPAIR_MS, () => {
         this.#keys.write();
         if (this.#isRepairDue && !this.#isRepairing) this.#repair();

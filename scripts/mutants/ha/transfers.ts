@@ -22,8 +22,8 @@ const MISTAKES: readonly Omit<Mutant, "shape" | "seeds">[] = [
   {
     name: "a machine on a replicated disk is transferred live",
     file: PLAN,
-    find: " && !disks?.length &&",
-    put: " &&",
+    find: "!hasPlainDisk(situation, id) && ",
+    put: "",
     only: "replicated disk",
   },
   {

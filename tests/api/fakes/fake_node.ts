@@ -191,6 +191,7 @@ export class FakeNode implements RunningNode, MembershipNode {
   lookAtHost: RunningNode["lookAtHost"] = () => Promise.resolve({ code: 0, out: "", err: "" });
   runOnHost: RunningNode["runOnHost"] = () => Promise.resolve({ code: 0, err: "" });
   askInspector: RunningNode["askInspector"] = () => Promise.reject(new Error("It has no host"));
+  callVolume: RunningNode["callVolume"] = () => Promise.resolve();
   expectService: RunningNode["expectService"] = () => Promise.resolve();
   checkAddress: RunningNode["checkAddress"] = () => Promise.resolve(null);
   /** Runs the real simulator, in this process. */

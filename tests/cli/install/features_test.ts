@@ -123,6 +123,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
     "ordering:b",
   ],
   "proxmox": [{ settings: '{"proxmox": true}' }, "this host"],
+  "volumes": [{ files: { "ha/volumes/vm-100-disk-0": "{}" } }, "vm-100-disk-0"],
 };
 
 Deno.test("each feature is found in a cluster that uses it, and none in a plain one", async () => {

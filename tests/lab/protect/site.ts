@@ -55,7 +55,10 @@ export class Site {
       for (const node of site.nodes) console.log(`${node.log()}\n${await node.events()}`);
       if (Deno.env.has("PENTAD_LAB_HOLD")) {
         console.log(error, `\nheld: PENTAD_LAB=${lab.folder} deno task lab shell h1`);
+        // A signal listener alone does not keep the process alive.
+        const timer = setInterval(() => {}, 60_000);
         await new Promise<void>((resume) => Deno.addSignalListener("SIGINT", resume));
+        clearInterval(timer);
       }
       throw error;
     } finally {

@@ -22,6 +22,8 @@ import type { Row } from "./row.ts";
 
 const ADD = ["POST", "/v1/disks", { name: "data", size: "1G" }] as const;
 const ADD_EVERY = ["POST", "/v1/disks", { name: "data", from: "/srv/data", every_s: 900 }] as const;
+const VOLUME = { name: "vm-100-disk-0", storage: "pentad", size_bytes: 512, pool: "pve/data" };
+const ADD_VOLUME = ["POST", "/v1/volumes", VOLUME] as const;
 const GROW = ["POST", "/v1/disks/data/grow", { size: "+1G" }] as const;
 const ADOPT = ["POST", "/v1/disks/data/adopt", FOUND] as const;
 const HELD = { id: "1-1", at: 1 };
@@ -69,6 +71,14 @@ export const DISK_ROWS: readonly Row[] = [
     variant: "scheduled, without btrfs",
     request: ADD_EVERY,
     react: sending({ faults: { nodeB: "btrfs is missing" } }),
+    refusal: "storage.no-copy",
+  },
+  { kind: "volume add", request: ADD_VOLUME, react: settingUp() },
+  {
+    kind: "volume add",
+    variant: "a pool is full",
+    request: ADD_VOLUME,
+    react: settingUp({ faults: { nodeB: "it is full" } }),
     refusal: "storage.no-copy",
   },
   {

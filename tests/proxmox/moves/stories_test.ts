@@ -39,13 +39,26 @@ Deno.test("a relocation and the move of a stopped guest are offline migrations",
   assert.equal(said("boots vm:100"), 2);
 });
 
-Deno.test("a machine on a replicated disk moves offline", () => {
+Deno.test("a machine on a replicated disk refuses to migrate, and moves offline", () => {
   const { pve, a, b, kinds } = pair(VM);
   pve.admin.write(a.pathOf(VM), "memory: 64\nscsi0: /dev/pentad/data,shared=1\n");
   pve.wait(1000);
   pve.admin.order("migrate vm:100 nodeB");
+  pve.until("it is refused", () => pve.hasReason("ha.order-refused"));
+  assert.deepEqual(kinds(), []);
+  pve.admin.order("maintenance nodeA on");
   pve.untilSettled(VM, b);
   assert.deepEqual(kinds(), ["vm:100 cold"]);
+});
+
+Deno.test("a machine on the storage pentad migrates live", () => {
+  const { pve, a, b, kinds } = pair(VM);
+  for (const { node } of [a, b]) node.host.inspection.missing.clear();
+  pve.admin.write(a.pathOf(VM), "memory: 64\nscsi0: pentad:vm-100-disk-0,size=1G\n");
+  pve.wait(1000);
+  pve.admin.order("migrate vm:100 nodeB");
+  pve.untilSettled(VM, b);
+  assert.deepEqual(kinds(), ["vm:100 live"]);
 });
 
 Deno.test("a host that shuts down takes its guests to the other one first", () => {

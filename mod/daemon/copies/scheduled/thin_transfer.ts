@@ -37,6 +37,7 @@ function field(name,  at) {
 function print_range() { if (length_ > 0) printf "%s %.0f %.0f\\n", what, from, length_ }
 function add(kind, begin, count) {
   begin *= block; count *= block
+  if (begin >= size) return
   if (begin + count > size) count = size - begin
   if (kind == what && begin == from + length_) { length_ += count; return }
   print_range(); what = kind; from = begin; length_ = count
@@ -47,6 +48,32 @@ function add(kind, begin, count) {
 /<range_mapping / { add("data", field("origin_begin"), field("length")) }
 /<single_mapping / { add("data", field("origin_block"), 1) }
 END { print_range() }`;
+
+export const FIELD_FUNCTION = `field() { lv lvs --noheadings -o "$1" "$2" | tr -d ' '; }`;
+
+/**
+ * Sets `ranges` to what turns the thin volume `$old`, or an empty one, into `$new`, within `$size`
+ * bytes. Needs {@link FIELD_FUNCTION}.
+ */
+export const FIND_RANGES = `
+    pool=$(field lv_dm_path $(field vg_name $new)/$(field pool_lv $new))
+    exec 9> ${LOCK}
+    flock 9
+    free() { dmsetup message $pool-tpool 0 release_metadata_snap; }
+    reserve() { dmsetup message $pool-tpool 0 reserve_metadata_snap; }
+    # A transfer that was killed may have left it reserved.
+    reserve 2> /dev/null || { free; reserve; }
+    trap free EXIT
+    if [ -z "$old" ]
+    then found=$(thin_dump -m --dev-id $(field thin_id $new) \${pool}_tmeta)
+    else
+      found=$(thin_delta -m --thin1 $(field thin_id $old) --thin2 $(field thin_id $new) \\
+        \${pool}_tmeta)
+    fi
+    trap - EXIT
+    free
+    exec 9>&-
+    ranges=$(echo "$found" | awk -F '"' -v size=$size '${RANGES}')`;
 
 /**
  * Turns the sender's ranges into the receiver's work. A pool ignores the discard of part of a chunk,
@@ -84,7 +111,7 @@ export function sendScript(
 ): string {
   return `
     set -e
-    field() { lv lvs --noheadings -o "$1" "$2" | tr -d ' '; }
+    ${FIELD_FUNCTION}
     new=${prefix}-${id} base=none
     lv lvs $new > /dev/null 2>&1 || { echo "the snapshot ${id} is gone" >&2; exit 1; }
     for each in ${bases.join(" ")}; do
@@ -96,24 +123,9 @@ export function sendScript(
     exec 4< /dev/$new
     size=$(blockdev --getsize64 /dev/$new)
     chunk=$(lv lvs --noheadings --units b --nosuffix -o chunk_size ${group}/$(field pool_lv $new))
-    pool=$(field lv_dm_path ${group}/$(field pool_lv $new))
-    exec 9> ${LOCK}
-    flock 9
-    free() { dmsetup message $pool-tpool 0 release_metadata_snap; }
-    reserve() { dmsetup message $pool-tpool 0 reserve_metadata_snap; }
-    # A transfer that was killed may have left it reserved.
-    reserve 2> /dev/null || { free; reserve; }
-    trap free EXIT
-    if [ $base = none ]
-    then found=$(thin_dump -m --dev-id $(field thin_id $new) \${pool}_tmeta)
-    else
-      found=$(thin_delta -m --thin1 $(field thin_id ${prefix}-$base) --thin2 $(field thin_id $new) \\
-        \${pool}_tmeta)
-    fi
-    trap - EXIT
-    free
-    exec 9>&-
-    ranges=$(echo "$found" | awk -F '"' -v size=$size '${RANGES}')
+    old=${prefix}-$base
+    [ $base != none ] || old=
+    ${FIND_RANGES}
     echo $base $size $chunk
     [ -z "$ranges" ] || echo "$ranges"
     echo end

@@ -1,7 +1,7 @@
 /** The kind `ct`: a container that Proxmox VE's `lxc/VMID.conf` defines. @module */
 import type { CtAction } from "../action.ts";
 import type { ResourceKind } from "../resource_kind.ts";
-import { linkedDisks } from "../vm/disk_links.ts";
+import { linkedDisks, listVolumeDisks } from "../vm/disk_links.ts";
 import { DEFINITION_FOLDERS, vmidFault } from "../vm/vm.ts";
 import { CT_TIMEOUTS, CtDriver } from "./ct_driver.ts";
 import { inspectCt } from "./readiness.ts";
@@ -17,7 +17,7 @@ export const ctKind: ResourceKind<CtAction> = {
   identity: ({ vmid }) => [vmid],
   inspect: inspectCt,
   logSource: () => ({ from: "output" }),
-  disks: linkedDisks,
+  disks: (action) => [...linkedDisks(action), ...listVolumeDisks(action)],
   driver: (ports) => new CtDriver(ports.process),
   guestFolder: DEFINITION_FOLDERS.ct,
   hasSlowChecks: true,

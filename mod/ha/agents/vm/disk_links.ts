@@ -6,6 +6,7 @@
  * @module
  */
 import { isDiskName } from "../../../base/cluster/replicated_disk.ts";
+import { findDiskOfVolumeId, STORAGE_TYPE } from "../../../base/volumes/volume.ts";
 import type { GuestAction } from "../action.ts";
 
 export const DISK_LINKS = "/dev/pentad";
@@ -13,13 +14,25 @@ export const DISK_LINKS = "/dev/pentad";
 const DRIVE = /^((?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+|rootfs):[ \t]*(\S+)/gm;
 const VOLUME = new RegExp(`(?:^|,)(?:file=|volume=)?${DISK_LINKS}/([^,]+)`);
 
-/** Returns the replicated disks that the guest's next start opens, after its pending changes. */
+/** Returns the replicated disks that the guest's next start opens by their links. */
 export function linkedDisks({ file }: GuestAction): readonly string[] {
   if (!file?.text.includes(DISK_LINKS)) return [];
-  const sections = file.text.split(/^(?=\[)/m);
+  const names = listDrives(file.text).map((value) => VOLUME.exec(value)?.[1] ?? "");
+  return [...new Set(names.filter(isDiskName))];
+}
+
+/** Returns the disks of the guest's volumes on storages of the type `pentad`. */
+export function listVolumeDisks({ file }: GuestAction): readonly string[] {
+  if (!file?.text.includes(STORAGE_TYPE)) return [];
+  return listDrives(file.text).flatMap((value) => value.split(","))
+    .flatMap((part) => findDiskOfVolumeId(part.replace(/^(file|volume)=/, "")) ?? []);
+}
+
+/** Returns the values of the drives in a definition, after its pending changes. */
+function listDrives(definition: string): readonly string[] {
+  const sections = definition.split(/^(?=\[)/m);
   const inForce = sections.filter((text) => /^(?!\[)|^\[(pve:)?pending\]/i.test(text));
   const drives = new Map<string, string>();
   for (const [, key = "", value = ""] of inForce.join("").matchAll(DRIVE)) drives.set(key, value);
-  const names = [...drives.values()].map((value) => VOLUME.exec(value)?.[1] ?? "");
-  return [...new Set(names.filter(isDiskName))];
+  return [...drives.values()];
 }

@@ -4,14 +4,14 @@ import type { Inspection } from "../../readiness/inspection.ts";
 import type { VmAction } from "../action.ts";
 import { readVmConfig, type VmConfig } from "./config.ts";
 import { replicatedDisks } from "./devices.ts";
-import { linkedDisks } from "./disk_links.ts";
+import { linkedDisks, listVolumeDisks } from "./disk_links.ts";
 import { firmwareCode, QEMU } from "./qemu_command.ts";
 import { definitionFailure } from "./vm.ts";
 
 export function disksOfMachine(action: VmAction): readonly string[] {
   const text = action.file?.text ?? "";
   const named = text.includes("disk:") ? replicatedDisks(readVmConfig(text).config) : [];
-  return [...named, ...linkedDisks(action)];
+  return [...named, ...linkedDisks(action), ...listVolumeDisks(action)];
 }
 
 export function inspectMachine({ vmid, file }: VmAction, host: Inspection): void {

@@ -13,7 +13,7 @@ sub migrate {
     my $self = bless { guest => $guest, node => $node, rem_ssh => [split(/\n/, do { local $/; <$way> })] }, $class;
     $self->{vm_was_paused} = $guest->tell('query-status') =~ /"paused"/;
     $guest->set_lock('migrate');
-    if (!eval { $self->send_memory; 1 }) {
+    if (!eval { $self->phase2; 1 }) {
         print "ERROR: online migrate failure - $@";
         $guest->set_lock(undef);
         $self->on_target('$guest->halt');
@@ -28,7 +28,7 @@ sub migrate {
     $self->on_target('select(undef, undef, undef, 0.05) until eval { $guest->set_lock(undef); 1 }');
 }
 
-sub send_memory {
+sub phase2 {
     my ($self) = @_;
     my $vmid = $self->{guest}{vmid};
     my @options = ('-kind', 'vm', '-id', $vmid, '-pidfile', "/var/run/qemu-server/$vmid.pid");

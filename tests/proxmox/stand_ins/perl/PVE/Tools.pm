@@ -16,4 +16,11 @@ sub upid_read_status {
     return $last =~ /^TASK (?:ERROR: )?(.+)$/ ? $1 : 'unexpected status';
 }
 
+sub run_command {
+    my ($command, %options) = @_;
+    open(my $output, '-|', @$command) or die "cannot run $command->[0]: $!\n";
+    $options{outfunc}->(s/\n//r) while <$output>;
+    close($output) or $options{noerr} or die "command '@$command' failed\n";
+}
+
 1;

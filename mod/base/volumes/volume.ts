@@ -1,0 +1,143 @@
+/**
+ * `ha/volumes/DISK`: a volume of a Proxmox VE storage. Its data is the replicated disk of the same
+ * name, whose record stays apart, because older versions drop the fields that they do not know.
+ *
+ * @module
+ */
+import { decodeText, encodeText } from "../codec/bytes.ts";
+import { crc32 } from "../codec/checksum.ts";
+import { isNodeName } from "../id.ts";
+import { VOLUMES_FOLDER } from "../tree_paths.ts";
+import { isBetween, isDiskName } from "../cluster/replicated_disk.ts";
+
+export { VOLUMES_FOLDER };
+
+/** Followed by a volume's name, this is the device that Proxmox VE opens. */
+export const DEVICE_PREFIX = "/dev/mapper/pentad_";
+/** The type in `storage.cfg`, and the ID of the storage that `protect` creates. */
+export const STORAGE_TYPE = "pentad";
+/** The ID tells the type, so a guest's definition alone says which disks it needs. */
+export const STORAGE_ID = /^pentad(?:-[\w.-]{1,64})?$/;
+export const VOLUME_NAME = /^vm-(\d{1,9})-[\w.-]{1,80}$/;
+export const SNAPSHOT_NAME = /^\w[\w-]{0,63}$/;
+export const SNAPSHOTS_MAX = 128;
+export const SECTOR_BYTES = 512;
+
+export const PHASES = ["wanted", "expected", "sending", "held", "sent"] as const;
+const SNAPSHOT_STATES = ["taking", "complete", "deleting"] as const;
+const SNAPSHOT_ID = /^[0-9a-f]{12}$/;
+const BYTES_MAX = 60 * 1024;
+
+export interface Snapshot {
+  readonly name: string;
+  /** Random, so that what an interrupted attempt has left never passes for a later snapshot. */
+  readonly id: string;
+  /** The size that the volume had. */
+  readonly bytes: number;
+  readonly state: typeof SNAPSHOT_STATES[number];
+  /** The node that holds back the writes while the snapshot is being taken. */
+  readonly taker: string;
+  /** The nodes that have yet to take it, or to delete it. */
+  readonly awaited: readonly string[];
+  /** Why a node could not take it. */
+  readonly fault?: string | undefined;
+}
+
+/** A node's request that the other one let go of the volume. */
+export interface Claim {
+  readonly node: string;
+  /**
+   * `wanted`: only if nobody uses it. The others are the steps of a live migration to `node`
+   * (`mod/storage/volumes/DESIGN.md`).
+   */
+  readonly phase: typeof PHASES[number];
+}
+
+export interface Volume {
+  /** As Proxmox VE knows it, such as `vm-100-disk-0`. */
+  readonly name: string;
+  readonly storage: string;
+  /** The exact size that the guest sees. The disk may be larger. */
+  readonly bytes: number;
+  readonly snapshots: readonly Snapshot[];
+  readonly claim: Claim | null;
+  /** The ID of the snapshot that is being written back. Until then, the data is of no use. */
+  readonly rollback: string | null;
+  /** Null unless the volume was deleted: then the copies that are still to be removed, by node. */
+  readonly remains: Readonly<Record<string, string>> | null;
+}
+
+/** Returns the name of a volume's disk: its own, unless a disk cannot have that. */
+export function nameDisk(volume: string): string {
+  if (isDiskName(volume)) return volume;
+  return `${volume.replaceAll(".", "_").slice(0, 23)}-${crc32(encodeText(volume)).toString(16)}`;
+}
+
+/** Returns the disk of a volume ID such as `pentad:vm-100-disk-0`; null for other storages. */
+export function findDiskOfVolumeId(volumeId: string): string | null {
+  const [storage = "", name = ""] = volumeId.split(":");
+  return STORAGE_ID.test(storage) && VOLUME_NAME.test(name) ? nameDisk(name) : null;
+}
+
+/** Returns the ID of the guest that owns a volume. */
+export function parseVmid(volume: string): number {
+  return Number(VOLUME_NAME.exec(volume)?.[1]);
+}
+
+export function volumePath(disk: string): string {
+  return `${VOLUMES_FOLDER}/${disk}`;
+}
+
+/** Returns the disk whose volume the file at `path` describes; null for other files. */
+export function volumeAt(path: string): string | null {
+  const disk = path.slice(VOLUMES_FOLDER.length + 1);
+  return path === volumePath(disk) && isDiskName(disk) ? disk : null;
+}
+
+/** Returns null if the record is invalid. */
+export function parseVolume(bytes: Uint8Array): Volume | null {
+  if (bytes.length > BYTES_MAX) return null;
+  try {
+    const value: unknown = JSON.parse(decodeText(bytes) ?? "");
+    return isVolume(value) ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+export function printVolume(volume: Volume): Uint8Array {
+  return encodeText(`${JSON.stringify(volume)}\n`);
+}
+
+function isVolume(value: unknown): value is Volume {
+  const { name, storage, bytes, snapshots, claim, rollback, remains } = Object(value);
+  return matches(name, VOLUME_NAME) && matches(storage, STORAGE_ID) && isSize(bytes) &&
+    Array.isArray(snapshots) && snapshots.every(isSnapshot) &&
+    (claim === null || isClaim(claim)) &&
+    (rollback === null || matches(rollback, SNAPSHOT_ID)) &&
+    (remains === null || Object.values(remains).every((place) => typeof place === "string"));
+}
+
+function isSnapshot(value: unknown): value is Snapshot {
+  const { name, id, bytes, state, taker, awaited, fault = "" } = Object(value);
+  return matches(name, SNAPSHOT_NAME) && matches(id, SNAPSHOT_ID) && isSize(bytes) &&
+    SNAPSHOT_STATES.includes(state) && isNode(taker) && typeof fault === "string" &&
+    Array.isArray(awaited) && awaited.every(isNode);
+}
+
+function isClaim(value: unknown): value is Claim {
+  const { node, phase } = Object(value);
+  return isNode(node) && PHASES.includes(phase);
+}
+
+function isNode(value: unknown): boolean {
+  return typeof value === "string" && isNodeName(value);
+}
+
+function isSize(value: unknown): boolean {
+  return isBetween(value, SECTOR_BYTES) && Number(value) % SECTOR_BYTES === 0;
+}
+
+function matches(value: unknown, pattern: RegExp): boolean {
+  return typeof value === "string" && pattern.test(value);
+}

@@ -1,0 +1,172 @@
+/** One volume as this node sees it: its two records, its mapping and DRBD's state. @module */
+import {
+  ALREADY_WRITER,
+  PROMOTION,
+  type ReplicatedDisk,
+} from "../../base/cluster/replicated_disk.ts";
+import {
+  parseVmid,
+  parseVolume,
+  printVolume,
+  type Volume,
+  volumePath,
+} from "../../base/volumes/volume.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { definitionPath } from "../../ha/agents/vm/vm.ts";
+import { pause } from "../../host/linux/process/process_tracker.ts";
+import type { DrbdState, VolumeView } from "../../storage/mod.ts";
+import { must, run } from "../copies/programs.ts";
+import type { ReplicatedDisks } from "../copies/service.ts";
+import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
+import { type Extent, Mapping, type MappingFacts } from "./mappings.ts";
+
+/** How long a request waits for the other node. Proxmox VE aborts some of them after a minute. */
+export const PEER_MS = 25_000;
+const LOOK_MS = 20;
+
+export interface VolumeParts extends TreeParts {
+  readonly copies: Pick<ReplicatedDisks, "records" | "helper" | "settle">;
+}
+
+export class LocalVolume {
+  readonly parts: VolumeParts;
+  readonly diskName: string;
+  readonly mapping: Mapping;
+  /** The latest record that this node has applied. */
+  record: Volume;
+  /** The ID of the snapshot that a request on this node is taking. */
+  taking: string | null = null;
+
+  constructor(parts: VolumeParts, diskName: string, record: Volume) {
+    this.parts = parts;
+    this.diskName = diskName;
+    this.record = record;
+    this.mapping = new Mapping(record.name);
+  }
+
+  get self(): string {
+    return this.parts.copies.records.self;
+  }
+
+  get hasCopy(): boolean {
+    return this.parts.copies.records.read(this.diskName).disk?.nodes.includes(this.self) === true;
+  }
+
+  /** Throws unless this node has a copy. */
+  get disk(): ReplicatedDisk {
+    const { disk } = this.parts.copies.records.read(this.diskName);
+    if (disk?.nodes.includes(this.self)) return disk;
+    throw this.unready(`${this.self} has no copy`);
+  }
+
+  get peer(): string {
+    return this.disk.nodes.find((node) => node !== this.self) ?? "";
+  }
+
+  /** The device of this node's copy. */
+  get place(): string {
+    return this.disk.devices[this.self] ?? "";
+  }
+
+  /** The part of DRBD's device that the guest sees. */
+  get extent(): Extent {
+    return { device: `/dev/drbd${this.disk.minor}`, bytes: this.record.bytes };
+  }
+
+  get drbd(): DrbdState | null {
+    return this.parts.copies.records.states.of(this.diskName);
+  }
+
+  /** Adds what is in memory to the facts about the mapping. */
+  view(facts: MappingFacts, isOverdue = false): VolumeView {
+    const { self, record: { claim, name }, parts: { runtime, copies } } = this;
+    const { isPrimary = false, isPeerPrimary = false, isReached = false } = this.drbd ?? {};
+    const { config } = runtime.node;
+    const owner =
+      runtime.spec.members.map((member) => member.name).find((node) =>
+        (["vm", "ct"] as const).some((kind) =>
+          config.stat(definitionPath(node, parseVmid(name), kind)) !== null
+        )
+      ) ?? null;
+    const isCurrent = copies.records.read(this.diskName).disk?.current.includes(self) === true;
+    const isQuorate = config.view().quorate;
+    return {
+      ...facts,
+      self,
+      claim,
+      owner,
+      isQuorate,
+      isCurrent,
+      isPrimary,
+      isPeerPrimary,
+      isReached,
+      isOverdue,
+    };
+  }
+
+  /** `change` may be called again with a newer record, and returns null to change nothing. */
+  async edit(reason: string, change: (record: Volume) => Partial<Volume> | null): Promise<void> {
+    const edit = (bytes: Uint8Array) => {
+      const record = parseVolume(bytes);
+      const changed = record && change(record);
+      return record && changed && printVolume({ ...record, ...changed });
+    };
+    const path = volumePath(this.diskName);
+    await editFile(this.parts, { path, edit, reason: `volume ${this.record.name}: ${reason}` });
+  }
+
+  /** Returns null once this node is the writer; otherwise why it is not, which may pass. */
+  async promote(): Promise<string | null> {
+    if (this.drbd === null) return this.disk.faults[this.self] ?? "its copy is not set up yet";
+    const { code } = await run(this.parts.copies.helper, PROMOTION, this.diskName);
+    if (code !== 0 && code !== ALREADY_WRITER) return `the copy on ${this.self} is not current`;
+    const promotion = await run("drbdsetup", "primary", String(this.disk.minor));
+    return promotion.code === 0 ? null : promotion.said;
+  }
+
+  async demote(): Promise<void> {
+    const minor = this.drbd?.minor ?? null;
+    if (minor !== null) await run("drbdsetup", "secondary", String(minor));
+  }
+
+  /** Returns false if the volume is in use here. */
+  async release(): Promise<boolean> {
+    if (!await this.mapping.remove()) return false;
+    await this.demote();
+    return true;
+  }
+
+  /** True if the copies on `nodes` have every write. Asks DRBD, because its events may lag. */
+  async isInSync(nodes = this.disk.nodes): Promise<boolean> {
+    const [own, other] = (await must("drbdsetup", "dstate", String(this.disk.minor))).trim().split(
+      "/",
+    );
+    return nodes.every((node) =>
+      this.disk.current.includes(node) && (node === this.self ? own : other) === "UpToDate"
+    );
+  }
+
+  /** Throws unless the copies on `nodes` have every write. `purpose` names what needs them. */
+  async expectInSync(purpose: string, nodes = this.disk.nodes): Promise<void> {
+    if (await this.isInSync(nodes)) return;
+    throw this.unready(`${purpose} needs a current copy on ${nodes.join(" and on ")}`);
+  }
+
+  unready(why: string): ProblemError {
+    return new ProblemError("storage.volume-unready", `${this.record.name}: ${why}`);
+  }
+
+  busy(why: string): ProblemError {
+    return new ProblemError("storage.volume-busy", `${this.record.name}: ${why}`);
+  }
+}
+
+/** Waits for a condition on what is in memory; returns false if the time has run out. */
+export async function waitUntil(isMet: () => boolean, limitMs = PEER_MS): Promise<boolean> {
+  const deadline = performance.now() + limitMs;
+  while (!isMet()) {
+    if (performance.now() > deadline) return false;
+    await pause(LOOK_MS);
+  }
+  return true;
+}

@@ -1,0 +1,101 @@
+/** The device-mapper devices through which guests use their volumes. @module */
+import { DEVICE_PREFIX, SECTOR_BYTES } from "../../base/volumes/volume.ts";
+import type { MappingState } from "../../storage/mod.ts";
+import { must, run } from "../copies/programs.ts";
+
+const PREFIX = DEVICE_PREFIX.slice("/dev/mapper/".length);
+/** udev would read the device, which may block. Its name exists already. */
+const NO_UDEV = "--noudevsync";
+/** Has dmsetup create or remove the name if udev has not. */
+const VERIFY = "--verifyudev";
+
+export interface MappingFacts {
+  readonly mapping: MappingState;
+  readonly isOpen: boolean;
+}
+
+/** The first `bytes` of a device. */
+export interface Extent {
+  readonly device: string;
+  readonly bytes: number;
+}
+
+/** Keeps no state, because a guest's cleanup removes mappings without the daemon. */
+export class Mapping {
+  readonly #name: string;
+
+  constructor(volume: string, snapshot?: string) {
+    this.#name = `${PREFIX}${volume}${snapshot === undefined ? "" : `@${snapshot}`}`;
+  }
+
+  async inspect(): Promise<MappingFacts> {
+    const columns = ["--columns", "--noheadings", "--options", "suspended,open,blkdevs_used"];
+    const { code, output, errors } = await run("dmsetup", "info", ...columns, this.#name);
+    if (code !== 0 && !errors.includes("does not exist")) throw new Error(errors.trim());
+    if (code !== 0) return { mapping: "none", isOpen: false };
+    const [state, opens, below = ""] = output.trim().split(":");
+    const isSuspended = state === "Suspended";
+    const isOpen = Number(opens) > 0;
+    if (below === "") return { mapping: "failed", isOpen };
+    if (below.includes("loop")) return { mapping: isSuspended ? "held" : "standby", isOpen };
+    return { mapping: isSuspended ? "paused" : "active", isOpen };
+  }
+
+  async create(extent: Extent, ...options: readonly string[]): Promise<void> {
+    // LVM does not scan a device with such a UUID, so it neither hangs on a suspended one nor
+    // activates a guest's volume group.
+    const uuid = `LVM-pentad${crypto.randomUUID().replaceAll("-", "")}`;
+    const table = formatTable(extent);
+    await must(
+      "dmsetup",
+      "create",
+      VERIFY,
+      this.#name,
+      "--uuid",
+      uuid,
+      ...options,
+      "--table",
+      table,
+    );
+  }
+
+  /** DRBD has claimed the device of the copy, so only a loop device can be put on it. */
+  async createStandby({ device, bytes }: Extent): Promise<void> {
+    const options = ["--find", "--show", "--read-only", "--direct-io=on"];
+    await run("modprobe", "loop");
+    const loop = (await must("losetup", ...options, device)).trim();
+    // A loop device that is in use is detached when its last user has gone.
+    await this.create({ device: loop, bytes }).finally(() => run("losetup", "--detach", loop));
+  }
+
+  /** Sends waiting and later requests to `extent`. */
+  async redirect(extent: Extent): Promise<void> {
+    await must("dmsetup", "reload", this.#name, "--table", formatTable(extent));
+    await this.resume();
+  }
+
+  /** Writes out and drops the host's cache, and then keeps all requests waiting. */
+  async suspend(): Promise<void> {
+    await must("blockdev", "--flushbufs", `/dev/mapper/${this.#name}`);
+    await must("dmsetup", "suspend", NO_UDEV, this.#name);
+  }
+
+  async resume(): Promise<void> {
+    await must("dmsetup", "resume", NO_UDEV, this.#name);
+  }
+
+  /** Closes the device below, and fails waiting and later requests. */
+  async fail(): Promise<void> {
+    await must("dmsetup", "wipe_table", NO_UDEV, "--force", "--nolockfs", this.#name);
+  }
+
+  /** Returns false if the mapping stays open. udev opens it briefly after each writer. */
+  async remove(): Promise<boolean> {
+    const { code } = await run("dmsetup", "remove", VERIFY, "--retry", this.#name);
+    return code === 0 || (await this.inspect()).mapping === "none";
+  }
+}
+
+function formatTable({ device, bytes }: Extent): string {
+  return `0 ${bytes / SECTOR_BYTES} linear ${device} 0`;
+}

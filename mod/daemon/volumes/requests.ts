@@ -1,0 +1,53 @@
+/** Serves one request for a volume. @module */
+import type { VolumeCall } from "../../api/node/volume_calls.ts";
+import { resize } from "./growth.ts";
+import type { LocalVolume } from "./local_volume.ts";
+import { Mapping } from "./mappings.ts";
+import { expectGuest, reportProgress } from "./migration.ts";
+import { acquire } from "./ownership.ts";
+import { removeVolume } from "./removal.ts";
+import {
+  checkRollback,
+  deleteSnapshot,
+  finishRollback,
+  openSnapshot,
+  rollBack,
+  takeSnapshot,
+} from "./snapshots.ts";
+
+export async function serveCall(volume: LocalVolume, call: VolumeCall): Promise<void> {
+  // These two must work without a quorum, for a guest that runs or stops.
+  if (call.verb !== "activate" && call.verb !== "deactivate") await volume.parts.member.barrier();
+  switch (call.verb) {
+    case "activate":
+      if (call.snapshot !== undefined) return await openSnapshot(volume, call.snapshot);
+      return await activate(volume, call.incoming === true);
+    case "deactivate":
+      if (call.snapshot === undefined) return void await volume.release();
+      return void await new Mapping(volume.record.name, call.snapshot).remove();
+    case "migration":
+      return await reportProgress(volume, call.phase);
+    case "resize":
+      await activate(volume);
+      return await resize(volume, call.size_bytes);
+    case "snapshot":
+      await activate(volume);
+      return await takeSnapshot(volume, call.snapshot, call.local === true);
+    case "rollback":
+      return void await (call.dry_run ? checkRollback : rollBack)(volume, call.snapshot);
+    case "delete-snapshot":
+      return await deleteSnapshot(volume, call.snapshot);
+    case "delete":
+      return await removeVolume(volume);
+  }
+}
+
+async function activate(volume: LocalVolume, isIncoming = false): Promise<void> {
+  const facts = await volume.mapping.inspect();
+  if (facts.mapping === "active") return;
+  // A migration also activates volumes that the guest does not use, such as those of its snapshots.
+  if (isIncoming && volume.drbd?.isPeerPrimary) return await expectGuest(volume);
+  await acquire(volume);
+  await finishRollback(volume);
+  await volume.mapping.create(volume.extent);
+}

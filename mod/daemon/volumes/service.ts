@@ -1,0 +1,170 @@
+/**
+ * The volumes of Proxmox VE's storages on this node: serves the plugin's requests, and does what the
+ * other node asks for in their records. Does nothing in a cluster without volumes.
+ *
+ * @module
+ */
+import type { VolumeCall } from "../../api/node/volume_calls.ts";
+import {
+  nameDisk,
+  parseVolume,
+  volumeAt,
+  volumePath,
+  VOLUMES_FOLDER,
+} from "../../base/volumes/volume.ts";
+import { messageOf } from "../../base/problem/message_of.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { touches } from "../../base/tree_paths.ts";
+import type { Fact } from "../../streams.ts";
+import type { Recorder } from "../recorder/event_log.ts";
+import { LocalVolume, type VolumeParts } from "./local_volume.ts";
+import { Handover } from "./migration.ts";
+import { hasRemains, removeRemains } from "./removal.ts";
+import { serveCall } from "./requests.ts";
+import { listPending, settleSnapshot } from "./snapshots.ts";
+
+const AGAIN_MS = 1000;
+
+interface Parts extends VolumeParts {
+  readonly recorder: Pick<Recorder, "write">;
+}
+
+interface Entry {
+  readonly volume: LocalVolume;
+  readonly handover: Handover;
+  /** For whatever changes the mapping or DRBD's role. */
+  readonly device: Queue;
+  /** For work in the pool, which a request in the other queue may be waiting for. */
+  readonly pool: Queue;
+  lastFault: string;
+}
+
+export class Volumes {
+  readonly #parts: Parts;
+  readonly #entries = new Map<string, Entry>();
+  #timer: ReturnType<typeof setInterval> | undefined;
+  #isClosed = false;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Called for every fact (notification) that the node's runtime emits. */
+  onFact(fact: Fact): void {
+    if (fact.fact !== "config.applied") return;
+    if (touches(fact, VOLUMES_FOLDER)) {
+      const files = fact.whole
+        ? this.#parts.runtime.node.config.list(VOLUMES_FOLDER) ?? []
+        : fact.changes;
+      const disks = files.flatMap(({ path }) => volumeAt(path) ?? []);
+      for (const disk of new Set([...disks, ...fact.whole ? this.#entries.keys() : []])) {
+        this.#load(disk);
+      }
+    } else if (!touches(fact, "nodes/")) return;
+    if (this.#entries.size > 0) queueMicrotask(() => this.look());
+  }
+
+  async call(name: string, call: VolumeCall): Promise<void> {
+    if (!this.#entries.has(nameDisk(name))) await this.#parts.member.barrier();
+    const entry = this.#entries.get(nameDisk(name));
+    if (entry?.volume.record.name !== name || entry.volume.record.remains !== null) {
+      if (call.verb === "deactivate" || call.verb === "delete") return;
+      throw new ProblemError("storage.no-volume", `there is no volume "${name}"`);
+    }
+    await entry.device.run(() => serveCall(entry.volume, call)).catch((error) => {
+      entry.handover.doubt();
+      throw error instanceof ProblemError ? error : entry.volume.unready(messageOf(error));
+    });
+  }
+
+  /** Starts whatever is due. Called when a record, a guest's definition or DRBD's state changes. */
+  look(): void {
+    if (this.#isClosed || this.#entries.size === 0) return;
+    const { quorate } = this.#parts.runtime.node.config.view();
+    for (const entry of this.#entries.values()) {
+      const { volume, handover, device, pool } = entry;
+      const report = (error: unknown) => this.#report(entry, error);
+      if (handover.isDue(quorate)) device.offer(() => handover.advance().catch(report));
+      const isPending = volume.record.remains === null
+        ? listPending(volume).length > 0
+        : hasRemains(volume);
+      if (quorate && isPending) pool.offer(() => this.#settlePool(volume).catch(report));
+    }
+  }
+
+  /** Lets go of the unused volumes, because nobody will answer a claim. */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    clearInterval(this.#timer);
+    await Promise.allSettled([...this.#entries.values()].map(async ({ volume, device }) => {
+      if (!volume.drbd?.isPrimary) return;
+      const { mapping, isOpen } = await volume.mapping.inspect();
+      if (!isOpen && !device.isBusy) await volume.release();
+      // A guest must not wait for the next daemon.
+      else if (mapping === "paused") await device.run(() => Promise.resolve());
+    }));
+  }
+
+  #load(disk: string): void {
+    const bytes = this.#parts.runtime.node.config.read(volumePath(disk));
+    const record = bytes && parseVolume(bytes);
+    const known = this.#entries.get(disk);
+    if (record === null) return void this.#entries.delete(disk);
+    if (known !== undefined) return void (known.volume.record = record);
+    const volume = new LocalVolume(this.#parts, disk, record);
+    const handover = new Handover(volume);
+    this.#entries.set(disk, {
+      volume,
+      handover,
+      device: new Queue(),
+      pool: new Queue(),
+      lastFault: "",
+    });
+    if (!this.#isClosed) this.#timer ??= setInterval(() => this.look(), AGAIN_MS);
+  }
+
+  async #settlePool(volume: LocalVolume): Promise<void> {
+    // Nothing is deleted on the word of an old tree.
+    await this.#parts.member.barrier();
+    if (this.#entries.get(volume.diskName)?.volume !== volume) return;
+    if (hasRemains(volume)) return await removeRemains(volume);
+    for (const snapshot of listPending(volume)) await settleSnapshot(volume, snapshot);
+  }
+
+  /** The work is tried again, so neither a repeated fault nor the lack of a majority is logged. */
+  #report(entry: Entry, error: unknown): void {
+    const text = `volume ${entry.volume.record.name}: ${messageOf(error)}`;
+    if (error instanceof ProblemError || this.#isClosed || text === entry.lastFault) return;
+    entry.lastFault = text;
+    this.#parts.recorder.write({ stream: "storage", text, routine: false, code: null });
+  }
+}
+
+/** Runs jobs one at a time. */
+class Queue {
+  #last: Promise<unknown> = Promise.resolve();
+  #length = 0;
+  #hasOffer = false;
+
+  get isBusy(): boolean {
+    return this.#length > 0;
+  }
+
+  run(job: () => Promise<void>): Promise<void> {
+    this.#length++;
+    const result = this.#last.then(job).finally(() => this.#length--);
+    this.#last = result.catch(() => {});
+    return result;
+  }
+
+  /** Adds a job that never rejects, unless an offered one is still waiting. */
+  offer(job: () => Promise<void>): void {
+    if (this.#hasOffer) return;
+    this.#hasOffer = true;
+    this.run(() => {
+      this.#hasOffer = false;
+      return job();
+    });
+  }
+}

@@ -1,0 +1,87 @@
+/** `volume add`: a replicated disk in two thin pools, with the record of a volume. Pure. @module */
+import * as z from "zod";
+import {
+  nameDisk,
+  printVolume,
+  STORAGE_ID,
+  VOLUME_NAME,
+  volumePath,
+} from "../../base/volumes/volume.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { beginDisk, type NewDisk, startDisk, undoDisk } from "../disks/add.ts";
+import { diskIn, membersOf, nodeName } from "../disks/stored.ts";
+import { type Cluster, operation } from "../operation.ts";
+import { volumeSize } from "./stored.ts";
+
+const MIB = 1024 ** 2;
+
+export const VOLUME_ADD = operation({
+  name: "volume add",
+  method: "POST",
+  path: "/v1/volumes",
+  summary: "Creates an empty volume for a storage of Proxmox VE",
+  input: () => ({
+    name: z.string().regex(VOLUME_NAME),
+    storage: z.string().regex(STORAGE_ID),
+    size_bytes: volumeSize(),
+    pool: z.string().regex(/^[\w+.-]+\/[\w+.-]+$/).max(120).meta({
+      description: "Such as pve/data",
+    }),
+    nodes: z.array(nodeName()).max(64).optional().meta({ description: "By default, both members" }),
+  }),
+  result: () => z.strictObject({ disk: z.string() }),
+  problems: ["cli.usage", "storage.disk-exists", "storage.no-copy", "storage.volume-unready"],
+  // Proxmox VE gives up after a minute.
+  timeoutS: 50,
+  subject: ({ name }) => name,
+  locks: ({ name }) => [`disk ${nameDisk(name)}`],
+  *begin({ name, storage, size_bytes: bytes, pool, nodes }, cluster) {
+    const disk = nameDisk(name);
+    const pair = nodes ?? membersOf(cluster);
+    checkNodes(pair, storage, cluster);
+    if (cluster.files.read(volumePath(disk)) !== null) {
+      throw new ProblemError("storage.disk-exists", `the volume "${name}" already exists`);
+    }
+    const size = `${Math.ceil(bytes / MIB)}M`;
+    const state = yield* beginDisk(
+      { name: disk, size, from: pool, nodes: pair, resource: false },
+      cluster,
+    );
+    const volume = {
+      name,
+      storage,
+      bytes,
+      snapshots: [],
+      claim: null,
+      rollback: null,
+      remains: null,
+    };
+    cluster.files.write(volumePath(disk), printVolume(volume));
+    return { state, progress: "setting up the copies" };
+  },
+  steps: {
+    next(added: NewDisk, cluster) {
+      const step = diskIn(cluster.files, added.name).isNew ? startDisk(added, cluster) : null;
+      return step !== null && "wait" in step ? step : { result: { disk: added.name } };
+    },
+    undo(added, cluster) {
+      const step = undoDisk(added, cluster);
+      if ("result" in step) return { result: { disk: added.name } };
+      cluster.files.remove(volumePath(added.name));
+      return step;
+    },
+  },
+});
+
+function checkNodes(nodes: readonly string[], storage: string, { status }: Cluster): void {
+  if (nodes.length !== 2) {
+    const why = `the storage needs exactly two nodes: run pvesm set ${storage} --nodes NODE,NODE`;
+    throw new ProblemError("storage.volume-unready", why);
+  }
+  const away = status.nodes.find(({ name, state }) =>
+    nodes.includes(name) && !["online", "maintenance"].includes(state)
+  );
+  if (away === undefined) return;
+  const why = `a new volume needs both nodes, but ${away.name} is ${away.state}`;
+  throw new ProblemError("storage.volume-unready", why);
+}

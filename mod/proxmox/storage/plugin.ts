@@ -1,0 +1,270 @@
+/**
+ * The storage plugin for Proxmox VE. It decides nothing: each method is a request to the daemon.
+ * `mod/storage/volumes/DESIGN.md` describes what happens there.
+ *
+ * @module
+ */
+import {
+  DEVICE_PREFIX,
+  SNAPSHOT_NAME,
+  STORAGE_ID,
+  STORAGE_TYPE,
+  VOLUME_NAME,
+} from "../../base/volumes/volume.ts";
+import { MIGRATION_DIRECTORY, PLUGIN_PACKAGE } from "../guests/migration_calls.ts";
+
+/** The newest version of the interface that was tested. */
+const API_VERSION = 15;
+
+const CLIENT = String.raw`
+my $json = JSON::PP->new->utf8;
+
+sub fail {
+    my ($problem) = @_;
+    my $title = $problem->{title} // 'Cannot create the volume';
+    die "$title: $problem->{why}. Fix: $problem->{remedy} [$problem->{code}]\n";
+}
+
+# Waits for a daemon that restarts, as the rest of Proxmox VE does.
+sub connect_daemon {
+    for (1 .. 50) {
+        my $socket = IO::Socket::UNIX->new(Peer => $SOCKET);
+        return $socket if $socket;
+        last if $!{EACCES};
+        select(undef, undef, undef, 0.2);
+    }
+    die "Cannot reach pentad on $SOCKET. Fix: run systemctl status pentad\n";
+}
+
+sub request {
+    my ($method, $path, $body) = @_;
+    my $socket = connect_daemon();
+    my $text = $body ? $json->encode($body) : '';
+    my $length = length($text);
+    print $socket "$method /v1/$path HTTP/1.0\r\nHost: pentad\r\nContent-Length: $length\r\n\r\n$text";
+    my $reply = do { local $/; <$socket> } // '';
+    my ($status, $content) = $reply =~ /\AHTTP\S+ (\d+).*?\r\n\r\n(.+)\z/s
+        or die "pentad stopped before it had answered. Fix: try again\n";
+    my $answer = $json->decode($content);
+    fail($answer) if $status >= 400;
+    return $answer;
+}
+
+sub call {
+    my ($volume, $verb, %body) = @_;
+    __PACKAGE__->parse_volname($volume);
+    delete $body{snapshot} if !$body{snapshot};
+    request('POST', "volumes/$volume/$verb", \%body);
+    return 1;
+}
+
+sub volumes { return @{ request('GET', 'volumes')->{volumes} }; }
+`;
+
+const DECLARATION = String.raw`
+sub api {
+    my $version = PVE::Storage::APIVER();
+    return $version < ${API_VERSION} ? $version : ${API_VERSION};
+}
+
+sub type { return '${STORAGE_TYPE}'; }
+
+sub plugindata {
+    return {
+        content => [{ images => 1, rootdir => 1 }, { images => 1, rootdir => 1 }],
+        format => [{ raw => 1 }, 'raw'],
+        'sensitive-properties' => {},
+    };
+}
+
+sub properties { return {}; }
+
+sub options {
+    my %optional = map { $_ => { optional => 1 } } qw(nodes shared disable content bwlimit);
+    return { vgname => { fixed => 1 }, thinpool => { fixed => 1 }, %optional };
+}
+
+# Otherwise a migration would copy each volume onto itself, and then delete it.
+sub check_config {
+    my ($class, @arguments) = @_;
+    return { %{ $class->SUPER::check_config(@arguments) }, shared => 1 };
+}
+
+sub on_add_hook {
+    my ($class, $id, $config) = @_;
+    die "the ID of this storage must be pentad, or start with pentad-\n" if $id !~ /${STORAGE_ID.source}/;
+    $class->status($id, $config) if !$config->{nodes} || $config->{nodes}{ PVE::INotify::nodename() };
+    return;
+}
+
+sub activate_storage { return 1; }
+
+sub status {
+    my ($class, $id, $config) = @_;
+    my $pool = "$config->{vgname}/$config->{thinpool}";
+    my @command = (qw(lvs --noheadings --nosuffix --units b -o), 'segtype,lv_size,data_percent', $pool);
+    my $line = '';
+    PVE::Tools::run_command(\@command, noerr => 1, outfunc => sub { $line .= shift }, errfunc => sub { });
+    my ($total, $percent) = $line =~ /thin-pool\s+(\d+)\s*([\d.]*)/
+        or die "this host has no thin pool $pool\n";
+    my $used = int($total * ($percent || 0) / 100);
+    return ($total + 0, $total - $used, $used, 1);
+}
+
+sub volume_has_feature {
+    my ($class, $config, $feature, $id, $volume, $snapshot) = @_;
+    return $feature eq 'copy' || (!$snapshot && $feature =~ /^(snapshot|sparseinit)$/) ? 1 : undef;
+}
+
+sub volume_qemu_snapshot_method { return 'storage'; }
+`;
+
+const VOLUMES = String.raw`
+sub parse_volname {
+    my ($class, $volume) = @_;
+    my ($name, $vmid) = $volume =~ /(${VOLUME_NAME.source})/
+        or die "'$volume' is not the name of a volume, such as vm-100-disk-0\n";
+    return ('images', $name, $vmid, undef, undef, undef, 'raw');
+}
+
+sub filesystem_path {
+    my ($class, $config, $volume, $snapshot) = @_;
+    my ($type, $name, $vmid) = $class->parse_volname($volume);
+    my $path = '${DEVICE_PREFIX}' . $name . ($snapshot ? '@' . $snapshot : '');
+    return wantarray ? ($path, $vmid, $type) : $path;
+}
+
+sub qemu_blockdev_options {
+    my ($class, $config, $id, $volume, $machine, $options) = @_;
+    my $path = $class->filesystem_path($config, $volume, $options->{'snapshot-name'});
+    return { driver => 'host_device', filename => $path };
+}
+
+sub list_images {
+    my ($class, $id, $config, $vmid, $wanted) = @_;
+    my %is_wanted = map { $_ => 1 } @{ $wanted // [] };
+    my @images = map {
+        +{ volid => "$id:$_->{name}", format => 'raw', size => $_->{size_bytes}, vmid => $_->{vmid} }
+    } grep { $_->{storage} eq $id && !$_->{deleted} } volumes();
+    return [grep { $wanted ? $is_wanted{ $_->{volid} } : !$vmid || $_->{vmid} == $vmid } @images];
+}
+
+# All storages of this type share their names.
+sub find_free_diskname {
+    my ($class, $id, $config, $vmid) = @_;
+    my %is_taken = map { $_->{name} => 1 } volumes();
+    my $number = 0;
+    $number++ while $is_taken{"vm-$vmid-disk-$number"};
+    return "vm-$vmid-disk-$number";
+}
+
+sub alloc_image {
+    my ($class, $id, $config, $vmid, $format, $volume, $kib) = @_;
+    die "this storage has only the format raw\n" if $format ne 'raw';
+    $volume ||= $class->find_free_diskname($id, $config, $vmid);
+    die "the name must start with vm-$vmid-\n" if ($class->parse_volname($volume))[2] != $vmid;
+    my $operation = request('POST', 'volumes', {
+        name => $volume,
+        storage => $id,
+        size_bytes => 512 * POSIX::ceil(2 * $kib),
+        pool => "$config->{vgname}/$config->{thinpool}",
+        $config->{nodes} ? (nodes => [sort keys %{ $config->{nodes} }]) : (),
+    });
+    until ($operation->{ended_at}) {
+        select(undef, undef, undef, 0.2);
+        $operation = request('GET', "operations/$operation->{id}");
+    }
+    fail($operation->{problem}) if $operation->{problem};
+    return $volume;
+}
+
+sub free_image {
+    my ($class, $id, $config, $volume) = @_;
+    request('DELETE', 'volumes/' . ($class->parse_volname($volume))[1]);
+    return;
+}
+
+sub volume_size_info {
+    my ($class, $config, $id, $volume) = @_;
+    my ($image) = @{ $class->list_images($id, $config, undef, ["$id:$volume"]) }
+        or die "there is no volume '$id:$volume'\n";
+    return wantarray ? ($image->{size}, 'raw', 0, undef) : $image->{size};
+}
+
+sub volume_resize {
+    my ($class, $config, $id, $volume, $bytes) = @_;
+    return call($volume, 'resize', size_bytes => $bytes + 0);
+}
+
+# pentad leaves a ticket on the target of a live migration until QEMU has started there.
+sub activate_volume {
+    my ($class, $id, $config, $volume, $snapshot) = @_;
+    my $vmid = ($class->parse_volname($volume))[2];
+    my @tickets = glob("${MIGRATION_DIRECTORY}/$vmid.ticket.*[0-9]");
+    return call($volume, 'activate', snapshot => $snapshot, incoming => @tickets ? \1 : \0);
+}
+
+sub map_volume {
+    my ($class, $id, $config, $volume, $snapshot) = @_;
+    $class->activate_volume($id, $config, $volume, $snapshot);
+    return scalar($class->filesystem_path($config, $volume, $snapshot));
+}
+
+sub deactivate_volume {
+    my ($class, $id, $config, $volume, $snapshot) = @_;
+    return call($volume, 'deactivate', snapshot => $snapshot);
+}
+
+# For the task of a live migration. Returns the function to call once the memory has been sent.
+sub begin_migration {
+    my ($class, $vmid) = @_;
+    my @claimed = map { $_->{name} } grep { $_->{vmid} == $vmid && $_->{claim} } volumes();
+    call($_, 'migration', phase => 'sending') for @claimed;
+    return sub { call($_, 'migration', phase => 'sent') for @claimed };
+}
+`;
+
+const SNAPSHOTS = String.raw`
+# A container's backup reads its snapshot at once, and must work while the other host is off.
+sub volume_snapshot {
+    my ($class, $config, $id, $volume, $snapshot) = @_;
+    return call($volume, 'snapshot', snapshot => $snapshot, local => $snapshot eq 'vzdump' ? \1 : \0);
+}
+
+sub volume_rollback_is_possible {
+    my ($class, $config, $id, $volume, $snapshot) = @_;
+    return call($volume, 'rollback', snapshot => $snapshot, dry_run => \1);
+}
+
+sub volume_snapshot_rollback {
+    my ($class, $config, $id, $volume, $snapshot) = @_;
+    return call($volume, 'rollback', snapshot => $snapshot);
+}
+
+sub volume_snapshot_delete {
+    my ($class, $config, $id, $volume, $snapshot) = @_;
+    die "'$snapshot' is not the name of a snapshot\n" if $snapshot !~ /${SNAPSHOT_NAME.source}/;
+    request('DELETE', 'volumes/' . ($class->parse_volname($volume))[1] . "/snapshots/$snapshot");
+    return;
+}
+`;
+
+/** Returns the Perl module for a daemon whose API listens on `socket`. */
+export function renderPlugin(socket: string): string {
+  return `# pentad writes this file. Changes are lost.
+package ${PLUGIN_PACKAGE};
+
+use strict;
+use warnings;
+use base 'PVE::Storage::Plugin';
+use IO::Socket::UNIX;
+use JSON::PP ();
+use POSIX ();
+use PVE::INotify;
+use PVE::Tools;
+
+my $SOCKET = '${socket.replace(/['\\]/g, "\\$&")}';
+${CLIENT}${DECLARATION}${VOLUMES}${SNAPSHOTS}
+1;
+`;
+}

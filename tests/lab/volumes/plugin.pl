@@ -1,0 +1,17 @@
+# Calls one method of the storage plugin, with the arguments in Proxmox VE's order, and prints the
+# result. Run it with -T, as pvedaemon runs. STORAGE and CONFIG stand for the storage's ID and settings.
+use strict;
+use warnings;
+use JSON::PP;
+
+BEGIN { $INC{'PVE/Storage/Plugin.pm'} = __FILE__ }
+sub PVE::Storage::Plugin::check_config { return $_[2] }
+sub PVE::Storage::APIVER { return 11 }
+
+%ENV = (PATH => '/usr/sbin:/usr/bin:/sbin:/bin');
+require '/lab/PentadPlugin.pm';
+my %values = (STORAGE => 'pentad', CONFIG => { vgname => 'pve', thinpool => 'data' });
+my ($method, @arguments) = map { $values{$_} // (/(.*)/)[0] } @ARGV;
+my @result = PVE::Storage::Custom::PentadPlugin->$method(@arguments);
+@result = $result[0]->() && () if ref($result[0]) eq 'CODE';
+print encode_json(\@result);

@@ -1,0 +1,211 @@
+/** The storage plugin for Proxmox VE against real daemons, DRBD and thin pools. */
+import assert from "node:assert/strict";
+import { DEVICE_PREFIX } from "../../../mod/base/volumes/volume.ts";
+import { MIGRATION_DIRECTORY } from "../../../mod/proxmox/guests/migration_calls.ts";
+import { VOLUME_FUNCTIONS } from "../../../mod/proxmox/storage/release_commands.ts";
+import { labMissing } from "../../../scripts/lab/missing.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+import { isSkipped, programsMissing } from "../../support/skip.ts";
+import { BEGIN_SECONDS } from "../forming.ts";
+import type { LabNode } from "../lab_node.ts";
+import { Site } from "../protect/site.ts";
+import { DEVICE, LabStorage, VOLUME } from "./storage.ts";
+
+const NAME = "volumes have one writer, and their copies and snapshots stay equal";
+const missing = labMissing() ?? programsMissing("drbdadm", "systemctl", "lvs", "thin_delta");
+const MIB = 1024 ** 2;
+const STEPS = [allocate, rollBackElsewhere, migrate, fillPool, cutInSnapshot, cutInRollback, free];
+
+Deno.test({
+  name: NAME,
+  ignore: isSkipped(NAME, missing),
+  sanitizeOps: false,
+  sanitizeResources: false,
+  fn: () =>
+    Site.use(async (site) => {
+      const storage = await LabStorage.create(site, 100);
+      for (const step of STEPS) {
+        await step(storage, ...site.nodes);
+        site.tell(step.name);
+      }
+    }),
+});
+
+async function allocate(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
+  const { site } = storage;
+  assert.deepEqual(await storage.call(first, "alloc_image", 100, "raw", "", 16 * 1024), [VOLUME]);
+  const long = "vm-100-state-a-snapshot-with-a-very-long-name";
+  await storage.call(second, "alloc_image", 100, "raw", long, 528);
+  await storage.call(second, "activate_volume", long);
+  assert.equal(
+    Number((await site.run(second, `blockdev --getsize64 ${DEVICE_PREFIX}${long}`)).out),
+    528 * 1024,
+  );
+  await storage.call(first, "free_image", long);
+  assert.deepEqual(await storage.call(second, "list_images"), [
+    [{ volid: `pentad:${VOLUME}`, format: "raw", size: 16 * MIB, vmid: 100 }],
+  ]);
+  const [total, , used] = await storage.call(first, "status");
+  assert.ok(total === 100 * MIB && Number(used) < MIB);
+  await assert.rejects(storage.call(first, "alloc_image", 100, "raw", VOLUME, 4), /already exists/);
+  await assert.rejects(first.ask("DELETE", `/v1/disks/${VOLUME}`), /remove it in Proxmox VE/);
+}
+
+async function rollBackElsewhere(
+  storage: LabStorage,
+  first: LabNode,
+  second: LabNode,
+): Promise<void> {
+  const before = await storage.write(first, 1, 4);
+  await storage.call(first, "volume_snapshot", VOLUME, "small");
+  await storage.call(first, "volume_resize", VOLUME, 32 * MIB);
+  await storage.site.run(first, `cmp -i 16M:0 -n 16M ${DEVICE} /dev/zero`);
+  await storage.site.run(first, `blkdiscard -o 1M -l 1M ${DEVICE}`);
+  await storage.expectCopies(await storage.write(first, 3, 15));
+  await storage.call(second, "activate_volume", VOLUME, "small");
+  assert.equal(await storage.sum(second, `${DEVICE}@small`), before);
+  await storage.call(second, "volume_snapshot_rollback", VOLUME, "small");
+  await storage.expectCopies(before);
+}
+
+/** Each `sleep` stands for a QEMU that has the volume open. */
+async function migrate(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
+  const { site } = storage;
+  const open =
+    `exec 3<> ${DEVICE}; sleep infinity < /dev/null > /dev/null 2>&1 & echo $! > /run/guest.pid`;
+  const write = `dd if=/dev/urandom of=${DEVICE} bs=4k count=1 oflag=direct`;
+  await site.run(
+    first,
+    "for each in nodes nodes/h1 nodes/h2 nodes/h1/qemu-server nodes/h2/qemu-server; do " +
+      "pentad config mkdir $each; done; echo | pentad config set nodes/h1/qemu-server/100.conf",
+  );
+  const before = await storage.write(first, 0, 1);
+  await site.run(first, open);
+  await assert.rejects(
+    storage.call(second, "activate_volume", VOLUME),
+    /in use on h1.*pentad protect vm:100/,
+  );
+  await site.run(second, `mkdir ${MIGRATION_DIRECTORY}; touch ${MIGRATION_DIRECTORY}/100.ticket.1`);
+  await storage.call(second, "activate_volume", VOLUME);
+  await site.run(second, `rm -r ${MIGRATION_DIRECTORY}; ${open}`);
+  assert.equal(await storage.sum(second), before);
+  await assert.rejects(site.run(second, write));
+  const last = await storage.write(first, 0, 1);
+  await storage.sendMemory(first);
+  const waiting = storage.sum(second);
+  await site.run(
+    first,
+    "pentad config rm nodes/h1/qemu-server/100.conf; echo | pentad config set nodes/h2/qemu-server/100.conf",
+  );
+  assert.equal(await waiting, last);
+  await site.run(second, write);
+  await assert.rejects(site.run(first, write), /Input\/output error/);
+  const after = await storage.sum(second);
+  for (const node of site.nodes) {
+    const kill =
+      `set +e; id=100; ${VOLUME_FUNCTIONS}unblock_volumes; kill $(cat /run/guest.pid); release_volumes`;
+    await site.run(node, kill);
+  }
+  assert.equal((await site.run(second, "drbdsetup role 200")).out.trim(), "Secondary/Secondary");
+  await site.run(first, "pentad config rm nodes/h2/qemu-server/100.conf");
+  await storage.expectCopies(after);
+}
+
+async function fillPool(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
+  const { site } = storage;
+  const [, room] = await storage.call(first, "status");
+  await site.run(
+    first,
+    `lvchange --errorwhenfull y pve/data; lvcreate -V 100M -T pve/data -n other
+    head -c ${Number(room) - MIB} /dev/zero | dd of=/dev/pve/other bs=1M conv=fsync`,
+  );
+  const full = /h1: .*at least 90 % full/;
+  await assert.rejects(storage.call(second, "volume_snapshot", VOLUME, "late"), full);
+  await assert.rejects(storage.call(second, "volume_resize", VOLUME, 64 * MIB), full);
+  await assert.rejects(storage.call(second, "alloc_image", 100, "raw", "", 1024), full);
+  // The writer's own pool overflows, and then it loses power.
+  const written = await storage.write(first, 0, 16);
+  await first.host.cut();
+  await site.whole();
+  await site.run(first, "lvremove -y pve/other");
+  await storage.expectCopies(written);
+}
+
+/** A stand-in for `program` that never ends makes sure that the power fails in the middle. */
+async function cutDuring(
+  site: Site,
+  node: LabNode,
+  program: string,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  await site.run(
+    node,
+    `printf '%s\\n' '#!/bin/sh' 'touch /run/reached; exec sleep infinity' > /disk/stuck
+    chmod +x /disk/stuck; mount --bind /disk/stuck $(command -v ${program})`,
+  );
+  const failure = assert.rejects(work());
+  await until(
+    `${program} runs`,
+    BEGIN_SECONDS,
+    async () => (await site.try(node, "test -e /run/reached")).code === 0,
+  );
+  await node.host.cut();
+  await failure;
+}
+
+async function cutInSnapshot(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
+  const { site } = storage;
+  const before = await storage.write(first, 0, 1);
+  await storage.call(first, "volume_snapshot", VOLUME, "good");
+  await cutDuring(site, second, "lvm", () => storage.call(first, "volume_snapshot", VOLUME, "cut"));
+  await storage.write(first, 2, 2);
+  await assert.rejects(
+    storage.call(first, "volume_snapshot", VOLUME, "alone"),
+    /needs a current copy on h1 and on h2/,
+  );
+  await assert.rejects(
+    storage.call(first, "volume_snapshot_rollback", VOLUME, "cut"),
+    /has no snapshot "cut"/,
+  );
+  await storage.call(first, "volume_snapshot", VOLUME, "vzdump");
+  await storage.call(first, "volume_snapshot_delete", VOLUME, "vzdump");
+  await storage.call(first, "volume_snapshot_rollback", VOLUME, "good");
+  await site.whole();
+  await storage.expectCopies(before);
+}
+
+/** The rollback has copied the first blocks when it comes to those that it must discard. */
+async function cutInRollback(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
+  const { site } = storage;
+  await storage.call(second, "activate_volume", VOLUME, "small");
+  const small = await storage.sum(second, `${DEVICE}@small`);
+  await site.run(first, "blkdiscard -f -l 1M /dev/drbd200");
+  await cutDuring(
+    site,
+    first,
+    "blkdiscard",
+    () => storage.call(first, "volume_snapshot_rollback", VOLUME, "small"),
+  );
+  await second.until(
+    "h2 goes on alone",
+    ({ nodes, quorate }) => quorate && nodes.some(({ state }) => state !== "online"),
+    BEGIN_SECONDS,
+  );
+  await storage.call(second, "activate_volume", VOLUME);
+  assert.equal(await storage.sum(second), small);
+  await site.whole();
+  await storage.expectCopies(small);
+}
+
+async function free(storage: LabStorage, first: LabNode): Promise<void> {
+  await storage.call(first, "free_image", VOLUME);
+  await until(
+    "the record is gone",
+    BEGIN_SECONDS,
+    async () => (await first.ask("GET", "/v1/volumes")).volumes.length === 0,
+  );
+  for (const node of storage.site.nodes) {
+    const { out } = await storage.site.run(node, "lvs; dmsetup ls; losetup; ls /etc/drbd.d");
+    assert.doesNotMatch(out, /vm-+100|dm-\d/);
+  }
+}

@@ -1,0 +1,90 @@
+/** A lab pair with thin pools, on which the storage plugin is called as Proxmox VE calls it. @module */
+import assert from "node:assert/strict";
+import { DEVICE_PREFIX } from "../../../mod/base/volumes/volume.ts";
+import { renderPlugin } from "../../../mod/proxmox/storage/plugin.ts";
+import { must, until } from "../../../scripts/lab/shell.ts";
+import { BEGIN_SECONDS } from "../forming.ts";
+import type { LabNode } from "../lab_node.ts";
+import type { Site } from "../protect/site.ts";
+
+export const VOLUME = "vm-100-disk-0";
+export const DEVICE = `${DEVICE_PREFIX}${VOLUME}`;
+
+const PERL = "perl -T -I /lab/perl /lab/plugin.pl";
+/** Proxmox VE passes the settings first to these methods, and the ID first to the others. */
+const CONFIG_FIRST = /^volume_/;
+
+export class LabStorage {
+  readonly site: Site;
+
+  private constructor(site: Site) {
+    this.site = site;
+  }
+
+  /** Gives each host the pool `pve/data`, which comes back after a power cut. */
+  static async create(site: Site, poolMiB: number): Promise<LabStorage> {
+    const { share } = site.lab;
+    const here = import.meta.dirname;
+    await Deno.writeTextFile(`${share}/PentadPlugin.pm`, renderPlugin("/run/pentad/api.sock"));
+    await must("cp", "-r", `${here}/plugin.pl`, `${here}/../../proxmox/stand_ins/perl`, share);
+    const script = `
+echo 'activation { udev_sync=0 udev_rules=0 verify_udev_operations=1 monitoring=0 }' > /etc/lvm/lvmlocal.conf
+truncate -s ${poolMiB + 64}M /disk/pve
+sed -i '2i modprobe -a loop dm_mod dm-thin-pool; losetup --find --direct-io=on /disk/pve' /disk/boot.sh
+modprobe -a loop dm_mod dm-thin-pool
+vgcreate pve $(losetup --find --show --direct-io=on /disk/pve)
+lvcreate --type thin-pool -L ${poolMiB}M -n data pve; sync`;
+    await Promise.all(site.nodes.map((node) => site.run(node, script)));
+    return new LabStorage(site);
+  }
+
+  /** Rejects with the plugin's message if the method dies. */
+  async call(
+    node: LabNode,
+    method: string,
+    ...rest: readonly (string | number)[]
+  ): Promise<unknown[]> {
+    const storage = CONFIG_FIRST.test(method) ? "CONFIG STORAGE" : "STORAGE CONFIG";
+    const words = rest.map((each) => `'${each}'`).join(" ");
+    return JSON.parse((await this.site.run(node, `${PERL} ${method} ${storage} ${words}`)).out);
+  }
+
+  /** Takes both steps that the plugin adds to the task of a live migration. */
+  async sendMemory(source: LabNode): Promise<void> {
+    await this.site.run(source, `${PERL} begin_migration 100`);
+  }
+
+  /** Writes random data to the volume, and returns the checksum of all of it. */
+  async write(node: LabNode, offsetMiB: number, mib: number): Promise<string> {
+    await this.call(node, "activate_volume", VOLUME);
+    await this.site.run(
+      node,
+      `dd if=/dev/urandom of=${DEVICE} bs=1M seek=${offsetMiB} count=${mib} conv=fsync`,
+    );
+    return await this.sum(node);
+  }
+
+  async sum(node: LabNode, device = DEVICE, options = ""): Promise<string> {
+    const script =
+      `test -b ${device}; dd if=${device} bs=1M iflag=direct,count_bytes ${options} | md5sum`;
+    return (await this.site.run(node, script)).out;
+  }
+
+  /** Waits until both copies are current, and checks that each has these contents. */
+  async expectCopies(sum: string): Promise<void> {
+    const [first] = this.site.nodes;
+    await until("both copies are current", BEGIN_SECONDS, async () => {
+      const { out } = await this.site.try(first, "drbdsetup dstate 200");
+      const { current } = await first.ask("GET", `/v1/disks/${VOLUME}`);
+      return out.trim() === "UpToDate/UpToDate" && current.length === 2;
+    });
+    const [bytes] = await this.call(first, "volume_size_info", VOLUME);
+    for (const node of this.site.nodes) {
+      assert.equal(
+        await this.sum(node, `/dev/pve/pentad-${VOLUME}`, `count=${bytes}`),
+        sum,
+        node.name,
+      );
+    }
+  }
+}
