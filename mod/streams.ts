@@ -331,6 +331,8 @@ export type HaFact =
   | { readonly fact: "ha.empty"; readonly boot: BootId }
   /** No resource was running on this node when this daemon started. */
   | { readonly fact: "ha.clear" }
+  /** From `until` on, the mount must show no quorum: nothing would kill a guest that starts. */
+  | { readonly fact: "ha.writable"; readonly until: Instant }
   /** This daemon may exit: its restart has been announced, or cannot be. */
   | { readonly fact: "ha.restartable" }
   /** This daemon follows one that announced its restart, or that exited while HA was disarmed. */

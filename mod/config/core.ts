@@ -78,6 +78,8 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
   #leads = false;
   /** True once this node has failed. From then on, it only answers requests to its FUSE mount. */
   #ended = false;
+  /** When the mount becomes read-only even with a quorum; see `ha/ownership/DESIGN.md`. */
+  #writableUntil: Instant = NEVER;
 
   constructor(options: ConfigOptions, now: Instant) {
     const { self, spec, stored, seed } = options;
@@ -126,7 +128,9 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     });
     const parts = { raft: this.#raft, clients: this.#clients, replica: this.#replica };
     const hasCaughtUp = () => this.#standing.hasCaughtUp;
-    this.#mount = new MountSeat({ ...parts, frozen, hasCaughtUp, options }, now);
+    const readOnly = () =>
+      frozen() ?? (this.#raft.now < this.#writableUntil ? null : "no lease covers its guests");
+    this.#mount = new MountSeat({ ...parts, frozen: readOnly, hasCaughtUp, options }, now);
   }
 
   step(event: ConfigEvent, now: Instant): ConfigEffect[] {
@@ -439,6 +443,8 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
         return onTwin(this.#raft, fact.node, fact.twin !== null);
       case "heartbeat.member":
         return this.#mount.onMember(fact.health);
+      case "ha.writable":
+        return void (this.#writableUntil = fact.until);
       case "ha.empty":
         return this.#leaving.onEmpty();
       case "storage.witness":

@@ -42,6 +42,7 @@ import { ExpiringAddresses, isExpiringFrame } from "./node/expiring_addresses.ts
 import { Guard } from "./node/lease.ts";
 import { Predecessor } from "./node/predecessor.ts";
 import { StatusReports } from "./node/reports.ts";
+import { StandingRecord } from "./ownership/standing_record.ts";
 import { despiteCarrier } from "./readiness/carrier.ts";
 import { ClusterReadiness } from "./readiness/readiness.ts";
 import { currentSizes } from "./load/current_sizes.ts";
@@ -91,6 +92,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   readonly #arming: Arming;
   readonly #duty: Duty;
   readonly #agent: Agent;
+  readonly #standing: StandingRecord;
   readonly #predecessor: Predecessor;
   readonly #manager: Manager;
   readonly #board: ResourceBoard;
@@ -170,7 +172,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #dcWords: { readonly text: string; readonly because: Reason } | null = null;
 
   constructor(options: HaOptions, now: Instant) {
-    const { self, boot, spec, wall, hasSharedDisks = false } = options;
+    const { self, boot, spec, hasSharedDisks = false } = options;
     this.#context = new HaContext(self, boot, { spec, now });
     this.#usages = new Usages(this.#context);
     this.#checks = new HealthChecks(this.#context, this.#files.sections);
@@ -180,23 +182,13 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#arming = new Arming(this.#context);
     const watched = { files: this.#files, lease: this.#lease, arming: this.#arming };
     this.#duty = new Duty(this.#context, watched);
+    this.#standing = new StandingRecord(this.#context, watched);
     this.#retries = new Retries(this.#context);
     this.#restarts = new Restarts(this.#context, (node) => this.#healths.get(node) ?? null);
     this.#agent = new Agent(this.#context, this.#checks, this.#restarts);
     this.#predecessor = new Predecessor(this.#context);
     this.#board = new ResourceBoard(this.#context, this.#retries);
-    let ids = 0;
-    this.#clerk = {
-      // A request ID is the incarnation's random ID plus a counter, so it is unique across
-      // restarts.
-      nextId: () => {
-        const low = (Number.parseInt(boot.slice(8), 16) + ++ids) % 2 ** 32;
-        return requestId(boot.slice(0, 8) + low.toString(16).padStart(8, "0"));
-      },
-      author: () => `ha@${this.#context.name(self)}`,
-      base: () => this.#position?.applied ?? 0,
-      time: () => wall.at(this.#context.now),
-    };
+    this.#clerk = this.#makeClerk(options);
     this.#manager = new Manager(this.#context, this.#files, this.#clerk);
     this.#departure = new Departure(this.#context, this.#files, this.#clerk);
     this.#restart = new Restart(this.#context, watched, this.#clerk);
@@ -204,6 +196,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#reports = new StatusReports(this.#context, {
       ...watched,
       agent: this.#agent,
+      standing: this.#standing,
       departure: this.#departure,
       restart: this.#restart,
       health,
@@ -240,6 +233,21 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     });
   }
 
+  #makeClerk({ self, boot, wall }: HaOptions): Clerk {
+    let ids = 0;
+    return {
+      // A request ID is the incarnation's random ID plus a counter, so it is unique across
+      // restarts.
+      nextId: () => {
+        const low = (Number.parseInt(boot.slice(8), 16) + ++ids) % 2 ** 32;
+        return requestId(boot.slice(0, 8) + low.toString(16).padStart(8, "0"));
+      },
+      author: () => `ha@${this.#context.name(self)}`,
+      base: () => this.#position?.applied ?? 0,
+      time: () => wall.at(this.#context.now),
+    };
+  }
+
   step(event: HaEvent, now: Instant): HaEffect[] {
     const isRoutine = this.#isRoutine(event, now) && now < this.#workAt();
     const isRound = now >= this.#roundAt;
@@ -272,6 +280,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     // logs its decisions only when the transaction's outcome arrives, just afterwards, and the log
     // must show that a node is dead before it shows that the node is being powered on again.
     if (event.kind !== "fact" || event.fact.fact !== "config.applied") this.#fencing.tend();
+    this.#standing.tend({ isCurrent: this.#isCurrent, isRound });
     this.#arming.pet(this.#lease.held, this.#lease.until);
     return this.#context.take();
   }
@@ -291,6 +300,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       return this.#agent.monitors.confirms(event.tag, event.health, now) && !this.#checks.hasDoubts;
     }
     if (event.kind === "done") return this.#agent.confirms(event);
+    if (event.kind === "guests-recorded") return this.#standing.confirms(event);
     if (event.kind !== "fact") return false;
     const { fact } = event;
     if (fact.fact === "heartbeat.lease") {
@@ -352,7 +362,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#departure.tend(this.#agent.ready && this.#agent.empty, this.#agent.sends);
     this.#drainIfAsked();
     this.#followNeed();
-    const isEmpty = () => this.#agent.ready && this.#agent.empty;
+    const isEmpty = () => this.#isEmpty;
     this.#restart.tend({ isFresh: this.#isFresh, isQuorate: this.#quorate, isEmpty });
     if (!this.#retries.isIdle) this.#retries.tend(this.#files, this.#gate());
     if (this.#restarts.forgive(() => this.#evidence())) this.#rest.onChange(now);
@@ -429,6 +439,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       files: this.#files,
       guard: this.#lease,
       duty: this.#duty,
+      listsGuests: this.#standing.listsGuests,
       arming: this.#arming,
       board: this.#board,
       fencing: this.#fencing,
@@ -503,16 +514,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         return this.#agent.onMonitored(event.tag, health, definitions);
       }
       case "listed":
-        if (event.running.length === 0 && !this.#agent.ready) {
-          this.#context.tell({ fact: "ha.clear" });
-          this.#arming.release();
-        }
-        if (event.running.length > 0) {
-          this.#predecessor.onEnded();
-          if (!this.#agent.ready) this.#restart.onAdopted();
-        }
-        this.#board.uptimes.onListed(event.ages);
-        return this.#agent.onListed(event);
+        return this.#onListed(event);
+      case "guests-recorded":
+        return this.#standing.onRecorded(event);
       case "exited":
         return this.#agent.onExited(event.id, event.how, definitions);
       case "lost":
@@ -534,6 +538,24 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       case "fence-device":
         return this.#fencing.onEnd(event.tag, event.result);
     }
+  }
+
+  #onListed(event: Extract<HaEvent, { readonly kind: "listed" }>): void {
+    if (event.running.length > 0 || event.standing === "inherited") {
+      this.#predecessor.onEnded();
+      if (!this.#agent.ready) this.#restart.onAdopted();
+    } else if (!this.#agent.ready) {
+      this.#context.tell({ fact: "ha.clear" });
+      this.#arming.release();
+    }
+    this.#standing.onListed(event);
+    this.#board.uptimes.onListed(event.ages);
+    this.#agent.onListed(event);
+  }
+
+  /** True if nothing runs here that must end with the lease. */
+  get #isEmpty(): boolean {
+    return this.#agent.ready && this.#agent.empty && !this.#standing.listsGuests;
   }
 
   /**
@@ -758,14 +780,14 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (!this.#lease.held || !this.#agent.ready || this.#departure.draining) return;
     const mayStart = () =>
       !this.#restart.isPending && isAssignedAny(this.#files.status, this.#context.self);
-    this.#arming.follow(!this.#agent.empty || mayStart());
+    this.#arming.follow(!this.#agent.empty || mayStart() || this.#standing.needsWatchdog);
   }
 
   #onLapse(because: Reason): void {
     this.#context.say("lease expired", because);
     // Kill all resources first, and only then publish that the lease has lapsed.
     this.#killAll();
-    if (this.#agent.ready && this.#agent.empty) this.#arming.close();
+    if (this.#isEmpty) this.#arming.close();
     const { until } = this.#lease;
     this.#context.tell({ fact: "ha.guard", state: "lapsed", until, because });
     this.#barrierTag = null;
@@ -785,6 +807,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
 
   #killAll(): void {
     if (this.#killTag !== null) return;
+    this.#standing.onKill();
     this.#killTag = this.#context.tag();
     this.#context.do({ kind: "kill-all", tag: this.#killTag });
   }
@@ -801,6 +824,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       );
     }
     this.#agent.onKilled();
+    this.#standing.onKilled();
     this.#lease.clean();
     if (!this.#lease.held) this.#arming.close();
     this.#context.tell({ fact: "ha.empty", boot: this.#context.boot });
@@ -873,7 +897,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       this.#sampling = true;
       this.#context.do({ kind: "sample" });
     }
-    if (this.#lease.dirty) this.#killAll();
+    if (this.#lease.dirty || this.#standing.isClosing) this.#killAll();
     const asked = this.#barrierTag !== null || this.#barrierTenure === this.#lease.tenure;
     if (this.#needsBarrier && !asked) this.#askBarrier();
     this.#handOver();
@@ -905,6 +929,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (!this.#departure.draining || this.#reports.leaving || busy) return;
     if (this.#agent.runsHooks) return;
     if (this.#quorate && !this.#departure.isSettled(this.#knowledge.present)) return;
+    // The shutdown marker also vouches for the guests that pentad has not started.
+    if (this.#standing.close()) this.#killAll();
+    if (this.#standing.isClosing) return;
     this.#reports.leaving = true;
     this.#manager.resign();
     this.#arming.close();

@@ -61,7 +61,10 @@ export type HaEvent =
     readonly pinsGuests?: true;
     /** True if this host's driver moves the definitions of guests; see `ownership/DESIGN.md`. */
     readonly transfersGuests?: true;
+    /** Set if this host keeps a standing record; `inherited` if an earlier daemon's lists guests. */
+    readonly standing?: "empty" | "inherited";
   }
+  | { readonly kind: "guests-recorded"; readonly tag: number; readonly failure: string | null }
   /** A resource's main process has exited unexpectedly. */
   | { readonly kind: "exited"; readonly id: ResourceId; readonly how: string }
   /** A resource without a process, such as an address, has been removed from the host. */
@@ -160,6 +163,13 @@ export type HaEffect =
    */
   | { readonly kind: "look"; readonly tag: number; readonly spec: StartSpec }
   | { readonly kind: "list" }
+  /** Makes the standing record list these guests. The result is a `guests-recorded` event. */
+  | {
+    readonly kind: "record-guests";
+    readonly tag: number;
+    readonly boot: BootId;
+    readonly guests: readonly ResourceId[];
+  }
   /** Changes the resources whose needs are checked; `version` is that of `ha/resources.cfg`. */
   | {
     readonly kind: "inspect";

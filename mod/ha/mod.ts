@@ -62,6 +62,7 @@ export {
 } from "./fencing/agent_traits.ts";
 export { type FenceDeviceView, fenceProofMs } from "./fencing/view.ts";
 export type { HaEffect, HaEvent, HaOptions } from "./events.ts";
+export { findStranded } from "./manager/disarmed_plan.ts";
 export type { Shown } from "./manager/resource_view.ts";
 export {
   type ManagerStatus,

@@ -291,6 +291,7 @@ class Teller {
       case "ha.node-fail":
       case "ha.drained":
       case "ha.parted":
+      case "ha.recovered-stopped":
       case "ha.frozen":
       case "ha.thawed":
       case "ha.adopted":

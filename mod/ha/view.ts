@@ -48,6 +48,8 @@ export interface HaView {
     readonly left: string | null;
   };
   readonly armed: boolean;
+  /** True if this node's standing record lists guests, which may run in any state. */
+  readonly listsGuests: boolean;
   /** Whether HA is armed, disarmed or being armed again, cluster-wide. */
   readonly mode: Mode;
   readonly isPaddingOff: boolean;
@@ -119,6 +121,7 @@ export function viewOf(parts: {
   readonly files: HaFiles;
   readonly guard: Guard;
   readonly duty: Duty;
+  readonly listsGuests: boolean;
   readonly arming: Arming;
   readonly board: ResourceBoard;
   readonly fencing: Fencing;
@@ -134,6 +137,7 @@ export function viewOf(parts: {
     epoch: lock?.epoch ?? 0,
     guard: { held, suspended: suspended || duty.waits, until, left },
     armed: arming.armed,
+    listsGuests: parts.listsGuests,
     mode,
     isPaddingOff: files.isPaddingOff,
     watchdog: arming.identity,

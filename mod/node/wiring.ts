@@ -35,6 +35,7 @@ export const HEARD_BY: Readonly<Record<Fact["fact"], readonly StreamName[]>> = {
   "ha.guard": ["storage"],
   "ha.empty": ["storage", "config"],
   "ha.clear": ["storage"],
+  "ha.writable": ["config"],
   "ha.restartable": [],
   "ha.restarted": ["storage"],
   "ha.departed": ["heartbeat"],

@@ -46,7 +46,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
   ],
   [
     nameTests("daemon/shadow", "adopt", "adopt_units", "pacemaker", "proxmox_host", "keepalived"),
-    nameTests("daemon/proxmox", "guests", "hand_over", "adoption"),
+    nameTests("daemon/proxmox", "guests", "standing", "hand_over", "adoption"),
   ],
 ];
 

@@ -54,6 +54,7 @@ const HEAVY_LABS = ["tests/lab/protect", "tests/lab/upgrade", "tests/lab/volumes
 export const WAITING = [
   "daemon/shadow/adopt",
   "daemon/proxmox/guests",
+  "daemon/proxmox/standing",
   "daemon/failures/drill",
   "daemon/shadow/adopt_units",
   "daemon/failures/frozen_disk",

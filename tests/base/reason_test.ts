@@ -53,6 +53,7 @@ const ELSEWHERE: readonly ReasonCode[] = [
 /** Scenarios have no Proxmox VE hosts. The same simulator runs those in stories of their own. */
 const PROXMOX_STORIES = `${ROOT}tests/proxmox/moves`;
 const IN_PROXMOX_STORIES: readonly ReasonCode[] = [
+  "ha.recovered-stopped",
   "ha.transferring",
   "ha.uncovered",
   "ha.transfer-error",

@@ -1,6 +1,8 @@
 /** `/v1/ha/arm` and `/v1/ha/disarm`: leave and enter cluster-wide maintenance. @module */
 import { COMMANDS_FILE } from "../../base/tree_paths.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { encodeText } from "../../base/codec/bytes.ts";
+import { findStranded, parseStatus, STATUS_FILE } from "../../ha/mod.ts";
 import { mustRest, REARM_FILE } from "../../operations/cluster/ha_mode.ts";
 import { statusOf } from "../operations/settled_status.ts";
 import { addCommand } from "../../operations/files/commands.ts";
@@ -22,7 +24,10 @@ export const haModeRoutes: readonly Route[] = [
       // Disarming requires all nodes and resources to be in a stable state. Skip that check if HA
       // is already disarmed, or if there is no quorum, in which case disarming fails anyway.
       if (status.config.writable && status.ha.mode !== "disarmed") {
-        mustRest(await statusOf(call.node));
+        const { resources, ...rest } = await statusOf(call.node);
+        const decisions = parseStatus(encodeText(readText(call, STATUS_FILE)));
+        const stranded = new Set<string>(decisions && findStranded(decisions));
+        mustRest({ ...rest, resources: resources.filter(({ id }) => !stranded.has(id)) });
       }
       await orderMode(call, "disarm");
       return done(202);

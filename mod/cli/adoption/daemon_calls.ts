@@ -93,6 +93,23 @@ export async function enterMaintenance(cli: Cli, names: readonly string[]): Prom
   }
 }
 
+export async function confirmDead(cli: Cli, names: readonly string[]): Promise<void> {
+  for (const name of names) {
+    await untilDone(cli, async () => {
+      const { nodes, ha } = await cli.client.get<StatusDocument>("/v1/status");
+      // An earlier attempt may have disarmed HA, and a host may have died before it joined.
+      if (ha.mode === "disarmed" || !nodes.some((node) => node.name === name)) return { done: "" };
+      try {
+        await post(cli, `/v1/nodes/${name}/confirm-dead`, {});
+        return { done: "" };
+      } catch (error) {
+        if (!isProblem(error, "ha.not-dead")) throw error;
+        return { now: (error as ProblemError).problem.why };
+      }
+    });
+  }
+}
+
 export async function setMode(cli: Cli, mode: "armed" | "disarmed"): Promise<void> {
   let orderedAt = -Infinity;
   await untilDone(cli, async () => {

@@ -63,6 +63,7 @@ export function localHost(cli: Cli): Host {
     untilWhole: (nodes) => daemon.untilWhole(cli, nodes),
     setWitness: (witness) => daemon.setWitness(cli, witness),
     enterMaintenance: (nodes) => daemon.enterMaintenance(cli, nodes),
+    confirmDead: (names) => daemon.confirmDead(cli, names),
     setMode: (mode) => daemon.setMode(cli, mode),
     readPentad: () => readPentad(cli),
     writePentad: (changes) => daemon.writeTree(cli, changes),

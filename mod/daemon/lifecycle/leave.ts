@@ -63,7 +63,7 @@ export function drain(runtime: NodeRuntime, how: ShutdownHow = "stop"): Promise<
  */
 export async function goInOrder(node: GoingNode, how: ShutdownHow): Promise<boolean> {
   const { runtime, membership } = node;
-  if (how !== "restart" || isEmpty(runtime)) {
+  if (how !== "restart" || (isEmpty(runtime) && !runtime.node.ha.view().listsGuests)) {
     await drain(runtime, how);
     return false;
   }

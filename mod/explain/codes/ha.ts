@@ -133,6 +133,11 @@ export const HA: Explanations = {
     "a rule or node maintenance requires the virtual machine to move",
     NORMAL,
   ],
+  "ha.recovered-stopped": [
+    "the definition of a stopped guest has moved to a host on which it can be started",
+    "its host has died, is cut off, or was shut down",
+    NORMAL,
+  ],
   "ha.no-node": [
     "the resource has to wait, because every node is ruled out",
     "nodes that are down or in maintenance, strict rules, or failures on all nodes",
@@ -361,7 +366,7 @@ export const HA: Explanations = {
   ],
   "ha.uncovered": [
     "the guest waits for its silent host, because the end of a lease kills only guests that pentad knows",
-    "the guest was stopped, ignored, starting or newly added when its host fell silent",
+    "the guest was ignored, hibernated or newly added when its host fell silent, or that host has an older version",
     "bring the host back; if it is off, run pentad node confirm-dead NODE",
   ],
   "ha.transfer-error": [

@@ -9,6 +9,7 @@ import type {
   Held,
   ProcessHealth,
   ProcessPort,
+  Undo,
 } from "../../host/ports.ts";
 import type { Action, FormerManager } from "./action.ts";
 import type { Arrival, MigrationGround, MigrationTarget, TransferOrder } from "./migration.ts";
@@ -131,6 +132,8 @@ export interface KindDriver<Of extends Action = Action> {
   readonly migration?: MigrationDriver<Of>;
   /** Present, in place of `migration`, for guests whose host moves their definitions itself. */
   readonly transfers?: TransferDriver<Of>;
+  /** Present if the host can start guests by itself: the cleanup step of the standing record. */
+  readonly standingStep?: (guests: readonly ResourceId[]) => Undo;
 }
 
 /** Makes resources expire with the lease. */

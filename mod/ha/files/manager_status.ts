@@ -84,6 +84,8 @@ export interface NodeEntry {
   readonly boot?: BootId;
   /** Set if the node moves the definitions of its guests itself; see `ownership/DESIGN.md`. */
   readonly transfersGuests?: true;
+  /** Set if such a node keeps a standing record, which older versions do not. */
+  readonly listsGuests?: true;
   /** The reason for the node's state; null if the state never changed. */
   readonly why: Reason | null;
 }
@@ -132,6 +134,8 @@ export interface ServiceEntry {
    * `ownership/coverage.ts`.
    */
   readonly covered?: true;
+  /** The node whose standing record must list the guest: `node`, or else its owner. */
+  readonly listedOn?: NodeId;
   /** Nodes on which the resource failed since it last ran successfully. */
   readonly tried: readonly NodeId[];
   /**
@@ -367,6 +371,7 @@ export function parseStatus(bytes: Uint8Array): ManagerStatus | null {
       ...(value.unguarded === true && isBoot(value.restart) && { restart: bootId(value.restart) }),
       ...(isBoot(value.boot) && { boot: bootId(value.boot) }),
       ...(value.transfersGuests === true && { transfersGuests: true }),
+      ...(value.listsGuests === true && { listsGuests: true }),
       why: reasonIn(value.why),
     });
   }
@@ -390,6 +395,7 @@ export function parseStatus(bytes: Uint8Array): ManagerStatus | null {
       ...(isCount(value.live) && { live: value.live }),
       ...(isCount(value.transfer) && { transfer: value.transfer }),
       ...(value.covered === true && { covered: true }),
+      ...(isNode(value.listedOn) && { listedOn: nodeId(value.listedOn) }),
       tried: tried.map((each) => nodeId(each)),
       ...(barred.length > 0 && { barred }),
       ...((isCount(value.ending) || value.ending === "release") && { ending: value.ending }),

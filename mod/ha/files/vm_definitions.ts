@@ -123,7 +123,10 @@ export class Machines {
       // its definition to confirm that it is not running there.
       const isGiven = state === "stopped" && target !== null;
       const isStarted = entry.state === "started" && from !== null && from !== entry.node;
-      if (!(isGiven ? entry.target === null : isStarted) || file.node === node) continue;
+      const isRecovered = state === "stopped" && entry.state === "stopped" && from !== null &&
+        next.nodes.get(from)?.state === "dead";
+      const isDue = isGiven ? entry.target === null : isStarted || isRecovered;
+      if (!isDue || file.node === node) continue;
       if (!isGiven && (from === null || file.node !== nameOf(spec, from))) continue;
       const to = definitionPath(node, guest.vmid, guest.kind);
       const folder = DEFINITION_FOLDERS[guest.kind];

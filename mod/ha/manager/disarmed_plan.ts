@@ -5,13 +5,14 @@
  * @module
  */
 import { memberOf, nameOf } from "../../base/cluster/cluster.ts";
-import type { NodeId } from "../../base/id.ts";
+import type { NodeId, ResourceId } from "../../base/id.ts";
 import { type Reason, reason } from "../../base/reason.ts";
 import type { Command } from "../files/commands.ts";
 import type { Mode } from "../files/mode.ts";
 import { entriesOf } from "../instances/entries.ts";
+import { isGuestId } from "../kinds.ts";
 import type { Plan, Situation } from "./plan_input.ts";
-import type { NodeEntry } from "../files/manager_status.ts";
+import type { ManagerStatus, NodeEntry } from "../files/manager_status.ts";
 
 /** Returns why HA cannot be disarmed now; null if it can. */
 export function unsettled(situation: Situation): string | null {
@@ -25,12 +26,26 @@ export function unsettled(situation: Situation): string | null {
     }
     if (entry.shutdown !== null) return `node ${name} is shutting down`;
   }
+  const stranded = findStranded(status);
   for (const [id, entry] of status.services) {
+    if (stranded.has(id)) continue;
     for (const { state, live } of entriesOf(entry)) {
       if (MOVING.has(state) || live !== undefined) return `${id} is in state ${state}`;
     }
   }
   return null;
+}
+
+/**
+ * Returns the guests that no node can take from a Proxmox VE host that is confirmed dead, such as
+ * those with local volumes. They may wait for ever, so they must not keep HA from being disarmed.
+ */
+export function findStranded({ nodes, services }: ManagerStatus): ReadonlySet<ResourceId> {
+  const stranded = [...services].filter(([id, { state, node }]) => {
+    const host = node === null ? undefined : nodes.get(node);
+    return state === "recovery" && isGuestId(id) && host?.transfersGuests && host.confirmed;
+  });
+  return new Set(stranded.map(([id]) => id));
 }
 
 const MOVING: ReadonlySet<string> = new Set(["fence", "recovery", "relocate", "request_stop"]);

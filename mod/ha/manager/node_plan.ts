@@ -14,6 +14,7 @@ import { type DeathProof, isHeard } from "../../streams.ts";
 import { type Evidence, isLost, proofOf } from "./death.ts";
 import { isGuardedAgain, UNKNOWN } from "./disarmed_plan.ts";
 import { entriesOf } from "../instances/entries.ts";
+import { readRecordState } from "../ownership/standing_record.ts";
 import type { Situation } from "./plan_input.ts";
 import { isAwaited, withRestart } from "./restart_plan.ts";
 import type { NodeEntry } from "../files/manager_status.ts";
@@ -31,7 +32,8 @@ export function planNodes(
     if (next === null) continue;
     const changed = old !== undefined && old.state !== next.state;
     const why = changed ? whyNode(situation, member, next) : next.why;
-    nodes.set(member.id, { ...withTransfers(situation, member.id, next), why });
+    const noted = withRecord(situation, member.id, withTransfers(situation, member.id, next));
+    nodes.set(member.id, { ...noted, why });
     if (changed && why !== null) say(`node ${member.name}=${told(next)}`, why);
   }
   // A removed member may still run resources, so its entry is kept as long as anything depends on
@@ -49,6 +51,14 @@ function withTransfers({ news }: Situation, node: NodeId, entry: NodeEntry): Nod
   if (told === null) return entry;
   const { transfersGuests: _before, ...rest } = entry;
   return told.postponed === undefined ? rest : { ...rest, transfersGuests: true };
+}
+
+/** Likewise records whether it keeps a standing record. */
+function withRecord({ present }: Situation, node: NodeId, entry: NodeEntry): NodeEntry {
+  const report = entry.transfersGuests || entry.listsGuests ? present(node) : null;
+  if (report === null) return entry;
+  const { listsGuests: _before, ...rest } = entry;
+  return readRecordState(report) === null ? rest : { ...rest, listsGuests: true };
 }
 
 /**

@@ -38,8 +38,9 @@ import {
   wantedMove,
 } from "./moves.ts";
 import { choose } from "./placement.ts";
-import { isUncovered, restsOnKeeper, withCoverage } from "../ownership/coverage.ts";
+import { mayOutlive, withCoverage } from "../ownership/coverage.ts";
 import { sentWhileStopped, startOf } from "../ownership/leaving.ts";
+import { recoverStopped } from "../ownership/stopped_guests.ts";
 import {
   followedAway,
   isTransferredBy,
@@ -266,13 +267,19 @@ class Planner {
    */
   #resting(id: ResourceId, old: ServiceEntry): ServiceEntry {
     const sent = sentWhileStopped(this.#situation, this.#draft, { id, old });
-    if (sent === null || sent.next === old) return old;
+    if (sent === null || sent.next === old) return this.#recoverStopped(id, old);
     if (sent.next.node !== old.node && this.#moved++ >= MACHINE_MOVES_MAX) return old;
     const { node: target } = sent.next;
     const isGiven = target !== null && sent.next.target === null;
     const turn = isGiven && offlineTransfer(this.#situation, this.#draft, { id, old, target });
     const { next, because } = turn || sent;
     return this.#say(id, next, because);
+  }
+
+  #recoverStopped(id: ResourceId, old: ServiceEntry): ServiceEntry {
+    const turn = recoverStopped(this.#situation, this.#draft, { id, old });
+    if (turn === null || turn.because === null) return turn?.next ?? old;
+    return this.#moved++ < MACHINE_MOVES_MAX ? this.#say(id, turn.next, turn.because) : old;
   }
 
   #begun(id: ResourceId, old: ServiceEntry): ServiceEntry {
@@ -633,8 +640,8 @@ class Planner {
     }
     const { node, name } = owner;
     const { nodes } = this.#draft;
-    const isInDoubt = proof !== null && restsOnKeeper(proof, nodes.get(node));
-    if (node === old.node && isInDoubt && isUncovered(nodes, id, old)) {
+    const isInDoubt = proof !== null && mayOutlive(this.#situation, nodes, { id, old, proof });
+    if (node === old.node && isInDoubt) {
       // A missing reason may have been omitted from a large status, and is not logged again.
       if (old.why === null || old.why.code === "ha.uncovered") return old;
       return this.#say(id, old, reason("ha.uncovered", { id, node: name }));

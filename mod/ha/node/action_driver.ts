@@ -28,12 +28,13 @@ import type { Failure } from "../agents/ocf/ocf.ts";
 import { noReload } from "../agents/reload.ts";
 import type { HaEffect, HaEvent } from "../events.ts";
 import { isGuest, kindOf, KINDS } from "../kinds.ts";
+import { StandingDriver } from "../ownership/standing_driver.ts";
 import type { HostInspector, InspectionPorts } from "../readiness/inspection.ts";
 import { InspectorDriver } from "../readiness/inspector_driver.ts";
 
 type Kind =
   | ("sample" | "start" | "stop" | "monitor" | "look" | "list" | "kill-all" | "guard-until")
-  | ("hook" | "record-stage" | "reload")
+  | ("hook" | "record-stage" | "record-guests" | "reload")
   | ("inspect" | "reinspect" | "prepare" | "unprepare" | "prepare-stop")
   | ("receive" | "hand-over" | "transfer" | "call-off" | "resume");
 export type ActionEffect = Extract<HaEffect, { readonly kind: Kind }>;
@@ -82,6 +83,7 @@ export class ActionDriver {
   /** Also stops resources of which nothing was recorded, because they have only processes. */
   readonly #exec: ExecDriver;
   readonly #inspector: InspectorDriver;
+  readonly #standing: StandingDriver | undefined;
   /** True if the host has its own driver for guests, which does not depend on pmxcfs. */
   readonly #hasGuestDriver: boolean;
   /**
@@ -101,6 +103,8 @@ export class ActionDriver {
       KINDS.map((kind) => [kind.name, own?.get(kind.name) ?? kind.driver(ports)]),
     );
     this.#hasGuestDriver = own?.has("vm") === true;
+    const standingStep = own?.get("vm")?.standingStep;
+    this.#standing = standingStep && new StandingDriver(ports.process, standingStep);
     this.#exec = this.#drivers.get("exec") as ExecDriver;
     this.#inspector = new InspectorDriver(ports, feed, ports.inspector);
     ports.process.onExit((id, how) => {
@@ -172,10 +176,10 @@ export class ActionDriver {
         return this.#hook(effect);
       case "record-stage":
         return processes.recordStage(effect.id, effect.stage);
-      case "kill-all": {
-        const { tag } = effect;
-        return this.killAll((failure) => feed({ kind: "done", tag, failure }));
-      }
+      case "record-guests":
+        return this.#recordGuests(effect);
+      case "kill-all":
+        return this.killAll((failure) => feed({ kind: "done", tag: effect.tag, failure }));
       case "guard-until":
         return this.#guard(effect);
       default:
@@ -317,6 +321,12 @@ export class ActionDriver {
     });
   }
 
+  #recordGuests(effect: Extract<HaEffect, { readonly kind: "record-guests" }>): void {
+    this.#standing?.record(effect, (failure) => {
+      this.#feed({ kind: "guests-recorded", tag: effect.tag, failure });
+    });
+  }
+
   #list(): void {
     this.#ports.process.list((running, hasPmxcfs) => {
       this.#feed(this.#listed(running, hasPmxcfs));
@@ -324,7 +334,8 @@ export class ActionDriver {
     });
   }
 
-  #listed(running: readonly ResourceId[], hasPmxcfs = false): HaEvent {
+  #listed(found: readonly ResourceId[], hasPmxcfs = false): HaEvent {
+    const { running = found, standing } = this.#standing?.inherit(found) ?? {};
     const stages = this.#ports.process.stages();
     const sums = this.#sumsOf(running);
     const ages = this.#ports.process.readAges?.(running);
@@ -333,6 +344,7 @@ export class ActionDriver {
       running,
       sums,
       ...(ages && { ages }),
+      ...(standing && { standing }),
       ...(stages.size > 0 && { stages }),
     } as const;
     if (this.#drivers.get("vm")?.transfers !== undefined) {

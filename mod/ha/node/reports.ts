@@ -18,7 +18,8 @@ import type { HaContext } from "../context.ts";
 import type { HaFiles } from "../files/ha_files.ts";
 import type { Guard } from "./lease.ts";
 import { decodeNews, encodeNews, type MigrationNews } from "../migration_wire.ts";
-import { locksOf } from "../files/resources.ts";
+import type { StandingRecord } from "../ownership/standing_record.ts";
+import { locksOf, RESOURCES_MAX } from "../files/resources.ts";
 import { isProblemCode, type ProblemCode, PROBLEMS } from "../../base/problem/problem.ts";
 import { reason } from "../../base/reason.ts";
 import { decodeFailure, decodeReport, encodeReport, type Failure, type Report } from "../wire.ts";
@@ -29,6 +30,7 @@ export interface StatusReportParts {
   readonly lease: Guard;
   readonly arming: Arming;
   readonly agent: Agent;
+  readonly standing: StandingRecord;
   readonly departure: Departure;
   readonly restart: Restart;
   readonly health: (node: NodeId) => MemberHealth | null;
@@ -139,8 +141,9 @@ export class StatusReports {
   last(): Uint8Array | null {
     if (!this.#parts.agent.ready) return null;
     this.leaving = true;
+    const record = this.#parts.standing.reported;
     const { version: _version, ...report } = this.#own();
-    return encodeReport({ ...report, services: [] });
+    return encodeReport({ ...report, services: record === null ? [] : [record] });
   }
 
   /** Returns what an online node has reported about live migrations in its current incarnation. */
@@ -195,7 +198,8 @@ export class StatusReports {
     const { version: _version, ...report } = this.#own();
     const { status, departure, watchdog, services } = report;
     const states = services.map((each) => `${each.id}=${each.state}`).join();
-    const text = `${status} ${departure} ${watchdog} ${states}`;
+    const record = this.#parts.standing.reported?.why;
+    const text = `${status} ${departure} ${watchdog} ${record} ${states}`;
     const changed = text !== this.#said;
     if (!anyway && !changed && !this.#isOwed) return;
     this.#isOwed = false;
@@ -277,7 +281,9 @@ export class StatusReports {
   }
 
   #own(): Report {
-    const { files, lease, arming, agent, departure, restart } = this.#parts;
+    const { files, lease, arming, agent, departure, restart, standing } = this.#parts;
+    const services = agent.services();
+    const record = services.length < RESOURCES_MAX ? standing.reported : null;
     const isUnguarded = files.mode === "disarmed" || lease.suspended || restart.isPending;
     return {
       version: 1,
@@ -287,7 +293,7 @@ export class StatusReports {
       // Report `disarmed` until HA is armed again and this node has resumed its lease, so that the
       // other nodes do not rely on its watchdog before then. A restart keeps its mark in this way.
       watchdog: isUnguarded ? "disarmed" : arming.report,
-      services: agent.services(),
+      services: record === null ? services : [...services, record],
     };
   }
 }

@@ -99,6 +99,8 @@ export interface Host {
   untilWhole(nodes: readonly string[]): Promise<void>;
   setWitness(witness: WitnessRequest): Promise<void>;
   enterMaintenance(nodes: readonly string[]): Promise<void>;
+  /** Vouches that these nodes are off, so that no guest waits for them. */
+  confirmDead(nodes: readonly string[]): Promise<void>;
   /** Changes the mode of pentad's HA, and waits until all nodes that are online have followed. */
   setMode(mode: "armed" | "disarmed"): Promise<void>;
   /** Asks the daemon if it has a quorum; otherwise reads its database. */

@@ -43,7 +43,7 @@ export async function planRevert(survey: Survey, dead: readonly string[]): Promi
   const hasBegun = nodes.some(({ isHalted }) => isHalted);
   return {
     steps: [
-      ...stopPentad(survey),
+      ...stopPentad(survey, dead),
       // Once the cluster is dissolved, nothing would remember a host that had only begun to join.
       ...dissolve(joiners),
       ...isAdopted ? [returnTree(survey, staying)] : [],
@@ -107,14 +107,17 @@ function undoing(name: HostStepName, nodes: readonly Node[]): readonly Step[] {
   return onEach(begun, { name, does }, ({ host }) => host.undo(name));
 }
 
-function stopPentad({ nodes }: Survey): readonly Step[] {
+function stopPentad({ nodes }: Survey, dead: readonly string[]): readonly Step[] {
   // Without a quorum HA cannot be disarmed; `halt` then deals with each node's lease.
   const manager = nodes.filter(({ daemon }) => daemon?.isQuorate && daemon.resources.length > 0);
   return [
     ...onEach(
       manager.slice(0, 1),
       { name: "disarm", does: "disarm pentad's HA, which releases the watchdogs" },
-      ({ host }) => host.setMode("disarmed"),
+      async ({ host }) => {
+        if (dead.length > 0) await host.confirmDead(dead);
+        await host.setMode("disarmed");
+      },
     ),
     ...undoing("serve", nodes),
     ...onEach(

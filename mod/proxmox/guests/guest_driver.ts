@@ -17,7 +17,7 @@ import { VmDisks } from "../../ha/agents/vm/replicated_disks.ts";
 import type { ProcessHealth } from "../../host/ports.ts";
 import { GuestChecks } from "./checks.ts";
 import { type GuestSpec, HostGuests, type ReadTree } from "./host_guests.ts";
-import { killStep } from "./kill_commands.ts";
+import { killStep, standingStep } from "./kill_commands.ts";
 import { GuestMigration, type MachineState } from "./migration.ts";
 import { GuestPresence } from "./presence.ts";
 import { GuestStart } from "./start.ts";
@@ -47,6 +47,9 @@ export class GuestDriver implements KindDriver<GuestAction> {
       unhalt: (spec, done) => void this.host.askQemu(spec, "cont").then(done),
     });
   }
+
+  readonly standingStep = (guests: readonly ResourceId[]) =>
+    standingStep(guests, this.host.ports.process.places.path);
 
   start(spec: Starting<GuestAction>, done: Done): void {
     this.#checks.forget(spec.id);

@@ -5,17 +5,21 @@
  *
  * @module
  */
+import type { ResourceId } from "../../base/id.ts";
+import { vmidOf } from "../../ha/files/vm_definitions.ts";
+import { LIMIT_VARIABLE } from "../../host/linux/process/cleanup_records.ts";
 import type { Undo } from "../../host/ports.ts";
 import { type Guest, pveEnvironment } from "./pve_calls.ts";
 
 const KILL_MS = 10_000;
+/** More than the keeper allows a step, so that the step can tell who runs it. */
+const STANDING_MS = 60_000;
 
 /**
- * Shell functions. `busy GROUP…` and `empty GROUP…` test and kill control groups. `end_tasks TYPES`
- * kills this host's tasks of these types for the guest, which it recognizes by their process title.
+ * Shell functions. `busy GROUP…` and `empty GROUP…` test and kill control groups. `end_tasks PATTERN`
+ * kills this host's tasks whose `TYPE:VMID` matches, which it recognizes by their process title.
  */
-const COMMON = String.raw`id=$1
-roots="/sys/fs/cgroup /sys/fs/cgroup/unified"
+const COMMON = String.raw`roots="/sys/fs/cgroup /sys/fs/cgroup/unified"
 busy() {
   for root in $roots; do for group; do
     if grep -qs '^populated 1' "$root/$group/cgroup.events"; then return 0; fi
@@ -30,7 +34,7 @@ empty() {
 end_tasks() {
   while
     found=
-    for file in $(grep -lsazE "^task UPID(:[^:]*){4}:($1):$id:" /proc/[0-9]*/cmdline); do
+    for file in $(grep -lsazE "^task UPID(:[^:]*){4}:($1):" /proc/[0-9]*/cmdline); do
       pid=$(basename "$(dirname "$file")")
       [ "/proc/$pid/ns/net" -ef /proc/self/ns/net ] || continue
       [ "$(head -c 5 "$file")" = "task " ] || continue
@@ -46,7 +50,8 @@ end_tasks() {
  * QEMU is identified as Proxmox VE does it: its command line names the PID file that names it. The
  * scope also contains its helpers, and a QEMU that has not written that file yet.
  */
-const KILL_VM = COMMON + String.raw`end_qemu() {
+const KILL_VM = String.raw`id=$1
+end_qemu() {
   pid=$(cat "/run/qemu-server/$id.pid" 2>/dev/null)
   case $pid in ""|*[!0-9]*) return ;; esac
   grep -qsaxzE "(/var)?/run/qemu-server/$id\.pid" "/proc/$pid/cmdline" || return
@@ -54,7 +59,7 @@ const KILL_VM = COMMON + String.raw`end_qemu() {
   while grep -qs '^State:.[^ZX]' "/proc/$pid"/task/*/status; do sleep 0.05; done
 }
 end_qemu
-end_tasks 'qmstart|qmrollback'
+end_tasks "(qmstart|qmrollback):$id"
 while busy "qemu.slice/$id.scope"; do empty "qemu.slice/$id.scope"; sleep 0.05; done
 end_qemu
 exit 0`;
@@ -64,13 +69,13 @@ exit 0`;
  * which need `/etc/pve`; it must end too, because it keeps the container's volumes mounted. Stopping
  * the unit cancels a start that systemd has queued.
  */
-const KILL_CT = COMMON +
-  String.raw`units="pve-container@$id.service pve-container-debug@$id.service"
+const KILL_CT = String.raw`id=$1
+units="pve-container@$id.service pve-container-debug@$id.service"
 listens() { grep -q " @/var/lib/lxc/$id/command$" /proc/net/unix; }
 centiseconds() { read -r uptime rest </proc/uptime; echo "$uptime" | tr -d .; }
 has_unit() { systemctl is-active $units 2>/dev/null | grep -qxE 'active|(de)?activating'; }
 empty "lxc/$id"
-end_tasks 'vzstart|vzreboot'
+end_tasks "(vzstart|vzreboot):$id"
 rm -f "/var/lib/lxc/$id/reboot"
 systemctl stop --no-block $units 2>/dev/null
 hooks_end=$(($(centiseconds) + 200))
@@ -87,11 +92,61 @@ while listens || busy "lxc/$id" "lxc.monitor/$id" || has_unit; do
 done
 exit 0`;
 
+/**
+ * Kills all tasks that change the guests, and the backup jobs, whose titles name no guest. Then it
+ * kills those guests of which there is a trace: the watchdog leaves no time for hundreds of others.
+ *
+ * A daemon of an older version takes the record for a removed resource, and stops it. That must not
+ * kill the guests that it has just adopted; it is the only caller that allows the full time.
+ */
+const KILL_LISTED = String.raw`[ "$${LIMIT_VARIABLE}" != ${STANDING_MS} ] || exit 0
+${COMMON}
+kill_vm() (${KILL_VM})
+kill_ct() (${KILL_CT})
+has_group() {
+  for root in $roots; do for group; do [ ! -e "$root/$group" ] || return 0; done; done
+  return 1
+}
+end_tasks "((qm|vz)[^:]*|move_volume|resize):($(echo $1 $2 | tr ' ' '|'))|vzdump:"
+end_tasks() { :; }
+kills=
+for id in $1; do
+  [ -e "/run/qemu-server/$id.pid" ] || has_group "qemu.slice/$id.scope" || continue
+  kill_vm "$id" & kills="$kills $!"
+done
+[ -z "$2" ] || traces=$(
+  systemctl list-units --full --plain --no-legend 'pve-container*@*' 2>/dev/null
+  grep -F ' @/var/lib/lxc/' /proc/net/unix
+)
+for id in $2; do
+  case $traces in
+    *"@$id.service"*|*"/lxc/$id/command"*) ;;
+    *) has_group "lxc/$id" "lxc.monitor/$id" || continue ;;
+  esac
+  kill_ct "$id" & kills="$kills $!"
+done
+for pid in $kills; do wait "$pid" || exit; done`;
+
+/** Returns the cleanup step of the standing record, which kills all these guests. */
+export function standingStep(
+  guests: readonly ResourceId[],
+  path: string,
+): Undo & { undo: "command" } {
+  const listVmids = (kind: Guest["kind"]) =>
+    guests.filter((id) => id.startsWith(`${kind}:`)).flatMap((id) => vmidOf(id) ?? []).join(" ");
+  return {
+    undo: "command",
+    command: ["/bin/sh", "-c", KILL_LISTED, "sh", listVmids("vm"), listVmids("ct")],
+    environment: { ...pveEnvironment(path), [LIMIT_VARIABLE]: "" },
+    timeoutMs: STANDING_MS,
+  };
+}
+
 /** Returns the cleanup step that kills a guest; `path` is where programs are searched for. */
 export function killStep({ kind, vmid }: Guest, path: string): Undo & { undo: "command" } {
   return {
     undo: "command",
-    command: ["/bin/sh", "-c", kind === "vm" ? KILL_VM : KILL_CT, "sh", String(vmid)],
+    command: ["/bin/sh", "-c", COMMON + (kind === "vm" ? KILL_VM : KILL_CT), "sh", String(vmid)],
     environment: pveEnvironment(path),
     timeoutMs: KILL_MS,
   };

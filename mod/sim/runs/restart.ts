@@ -23,7 +23,7 @@ export function restartDaemon({ world }: SimCluster, node: SimNode, startMs?: Mi
     node.startMs = startMs ?? null;
     node.host.stopDaemon();
   };
-  if (busyOn(ha.view(), node.id).length === 0) {
+  if (busyOn(ha.view(), node.id).length === 0 && !ha.view().listsGuests) {
     runtime.onDrained(end);
     return runtime.request({ request: "ha.shutdown", tag: TAG, how: "restart" });
   }

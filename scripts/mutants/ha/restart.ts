@@ -16,8 +16,8 @@ export const RESTART_MUTANTS: readonly Mutant[] = [
   {
     name: "idle watchdog: it is stopped once the resource has started",
     file: "ha/core.ts",
-    find: "follow(!this.#agent.empty || mayStart())",
-    put: "follow(this.#agent.empty && mayStart())",
+    find: "follow(!this.#agent.empty || mayStart()",
+    put: "follow(this.#agent.empty && mayStart()",
     shape: STORIES,
     only: "idle-node-is-not-reset",
     seeds: 1,

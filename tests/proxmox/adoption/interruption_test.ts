@@ -167,6 +167,7 @@ Deno.test("a dead host is left out, and its old config.db cannot win", async () 
   assertComplete(model, "revert", "");
   assert.deepEqual(corosyncNames(a), ["a"]);
   assert.ok(a.pmxcfs.version > b.pmxcfs.version);
+  assert.deepEqual(model.confirmed, ["b"]);
 });
 
 Deno.test("a second run repairs a host, and neither copies nor disarms", async () => {

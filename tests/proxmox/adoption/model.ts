@@ -60,6 +60,8 @@ export class Model {
   readonly harms: string[] = [];
   /** The paths of the acknowledged writes. */
   readonly written: string[] = [];
+  /** The hosts whose death was confirmed. */
+  readonly confirmed: string[] = [];
   /** The number of changing calls after which the command is killed. */
   callsLeft = Infinity;
   #clusters = 0;
@@ -168,6 +170,7 @@ export class Model {
         need(names.every((each) => this.#isQuorate(this.machine(each))), "a host does not vote"),
       setWitness: () => void (this.#writable(machine).cluster.hasWitness = true),
       enterMaintenance: (names: readonly string[]) => this.#maintain(machine, names),
+      confirmDead: (names: readonly string[]) => void this.confirmed.push(...names),
       setMode: (mode: string) =>
         this.write(machine, "ha/disarmed", mode === "armed" ? undefined : encodeText(mode)),
       readPentad: () => ({ order: [1, machine.pentad?.version], tree: machine.pentad?.tree }),

@@ -1,6 +1,8 @@
 /** The keeper's commands, on hosts where neither a daemon nor `/etc/pve` can help. */
 import assert from "node:assert/strict";
-import { killStep } from "../../../mod/proxmox/guests/kill_commands.ts";
+import { resourceId } from "../../../mod/base/id.ts";
+import { LIMIT_VARIABLE, UNDO_LIMIT_MS } from "../../../mod/host/linux/process/cleanup_records.ts";
+import { killStep, standingStep } from "../../../mod/proxmox/guests/kill_commands.ts";
 import type { Guest } from "../../../mod/proxmox/guests/pve_calls.ts";
 import { PveHosts, pveHostsMissing } from "../../daemon/proxmox/pve_hosts.ts";
 import { pause } from "../../support/local_cluster.ts";
@@ -44,6 +46,41 @@ Deno.test({
     for (const gate of gates) gate.release();
     await Promise.all(rollbacks);
     assert.deepEqual(pve.journal(102), ["pve2 boot"]);
+  } finally {
+    await pve.close();
+    await hosts.close();
+  }
+});
+
+Deno.test({
+  name: "the standing record ends the listed guests and their tasks, but not in a mere stop",
+  ignore: isSkipped("kills of guests", await pveHostsMissing()),
+}, async () => {
+  const hosts = await PveHosts.make({ names: ["pve1"] });
+  const pve = await StandIns.install(hosts);
+  const listed = ["vm:100", "ct:101", "vm:102", "vm:103", "ct:104"].map(resourceId);
+  const { command, timeoutMs } = standingStep(listed, "");
+  const kill = (limitMs: number) =>
+    hosts.must(0, "env", `${LIMIT_VARIABLE}=${limitMs}`, ...command);
+  const listRunning = () => [100, 101, 103, 1000].filter((vmid) => pve.pidOf(0, vmid) !== null);
+  try {
+    await hosts.must(0, "touch", "/etc/pve-stand-in/without-ipc");
+    for (const id of [...listed, "vm:1000", "vm:1020"]) await pve.define(0, id);
+    for (const vmid of ["100", "1000"]) await hosts.must(0, "qm", "start", vmid);
+    await hosts.must(0, "pct", "start", "101");
+    const gates = ["qmrollback", "vzdump", "qmstart"].map((type) => pve.hold(0, type));
+    const tasks = ["qm rollback 102 memory", "vzdump 103", "qm start 1020"]
+      .map((line) => hosts.run(0, ...line.split(" ")));
+    while (!gates.every((gate) => gate.isReached())) await pause(50);
+
+    await kill(timeoutMs);
+    assert.deepEqual(listRunning(), [100, 101, 103, 1000]);
+    await kill(UNDO_LIMIT_MS);
+    assert.deepEqual(listRunning(), [1000]);
+    promised(!pve.hasTask(0, "qmrollback") && !pve.hasTask(0, "vzdump"), "their tasks are gone");
+    for (const gate of gates) gate.release();
+    await Promise.all(tasks);
+    assert.deepEqual([pve.journal(102), pve.journal(1020)], [[], ["pve1 boot"]]);
   } finally {
     await pve.close();
     await hosts.close();

@@ -50,14 +50,43 @@ Deno.test("a running guest that its host had no time to adopt waits for that hos
   assert.equal(pve.boots.get(NEW), 1);
 });
 
-Deno.test("a guest that runs although it should be stopped waits for a confirmation", () => {
+Deno.test("a stopped guest of a host with an older version waits for a confirmation", () => {
   const { pve, a, b } = pair();
+  a.isOlder = true;
+  a.node.host.powerCut(500);
+  pve.wait(1000);
+  pve.untilSettled(VM, a);
+  stop(pve);
+  pve.want(VM, { state: "started" });
+  pve.untilSettled(VM, a);
   stop(pve);
   pve.startUnsupervised(VM, a);
   cutAndStart(pve, a);
   a.node.host.powerCut(null);
   pve.admin.order("confirm-dead nodeA");
   pve.untilSettled(VM, b);
+});
+
+Deno.test("a guest that its host cannot list is not covered", () => {
+  const { pve, a } = pair();
+  pve.admin.write(a.pathOf(NEW), "memory: 64\n");
+  pve.wait(500);
+  pve.startUnsupervised(NEW, a);
+  a.isRunFull = true;
+  pve.want(NEW, { state: "stopped" });
+  pve.wait(2000);
+  assert.equal(a.isQuorate, false);
+  cutAndStart(pve, a, NEW);
+});
+
+Deno.test("a hibernated machine waits for its host, which could resume it", () => {
+  const { pve, a } = pair();
+  stop(pve);
+  pve.admin.write(a.pathOf(VM), "lock: suspended\nmemory: 64\n");
+  pve.wait(500);
+  pve.setCable(a, true);
+  pve.wait(TAKEOVER_MS);
+  assert.equal(pve.owner(VM), a);
 });
 
 Deno.test("a guest that was started while it was ignored is not taken over", () => {
@@ -80,6 +109,23 @@ Deno.test("a guest that was started while HA was disarmed is not covered", () =>
   assert.deepEqual([a.keeps(VM), pve.entry(VM)?.covered], [false, undefined]);
   pve.admin.order("arm");
   pve.untilSettled(VM, a);
+});
+
+Deno.test("a host that returns while HA is disarmed has no covered guests", () => {
+  const { pve, a } = pair();
+  pve.want(VM, { state: "disabled" });
+  pve.wait(1000);
+  pve.setCable(a, true);
+  pve.wait(TAKEOVER_MS);
+  pve.admin.order("disarm");
+  pve.wait(1000);
+  pve.setCable(a, false);
+  pve.wait(5000);
+  pve.startUnsupervised(VM, a);
+  pve.setCable(a, true);
+  pve.wait(5000);
+  pve.admin.order("arm");
+  cutAndStart(pve, a);
 });
 
 Deno.test("a guest that was migrated while it was ignored is not taken over", () => {
@@ -128,18 +174,17 @@ Deno.test("a guest stays covered while its host is away, and in a takeover", () 
 
 Deno.test("a guest is not called protected before it is covered", () => {
   const { pve, a } = pair();
-  const verdicts = new Set<string>();
-  stop(pve);
-  pve.want(VM, { state: "started" });
-  for (let ms = 0; ms < 3000; ms++) {
-    pve.wait(1);
-    if (pve.entry(VM)?.covered) break;
-    if (pve.runners(VM).length > 0) verdicts.add(verdictOn(a));
-  }
-  assert.deepEqual([...verdicts].filter((each) => !each.includes("request_start")), [
-    "vm:100 is not known to be protected: nodeA is not yet known to have adopted vm:100",
-  ]);
+  pve.want(VM, { state: "ignored" });
   pve.wait(1000);
+  a.isRunFull = true;
+  pve.want(VM, { state: "started" });
+  pve.wait(2000);
+  assert.equal(
+    verdictOn(a),
+    "vm:100 is not known to be protected: nodeA is not yet known to have adopted vm:100",
+  );
+  a.isRunFull = false;
+  pve.wait(2000);
   assert.doesNotMatch(verdictOn(a), /not/);
 });
 

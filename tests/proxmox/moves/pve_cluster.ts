@@ -31,6 +31,8 @@ export class PveCluster implements TaskWorld {
   readonly tasks: MigrationTask[] = [];
   /** How often each guest was booted, rather than resumed. */
   readonly boots = new Map<ResourceId, number>();
+  /** How often Proxmox VE has started a guest by itself. */
+  ownStarts = 0;
   isDeaf = false;
   /** Whether SSH still works to a host whose heartbeats are cut off. */
   hasOwnSshNetwork = false;
@@ -147,6 +149,17 @@ export class PveCluster implements TaskWorld {
     if (home !== null) site.disks.setPath(host.node.host.index, home, isCut ? "failing" : "ok");
   }
 
+  /** Ends a host's daemon in order, for `ms`. The host stays on, and with it what Proxmox VE runs. */
+  stopDaemon({ node }: PveHost, ms: number, how: "stop" | "reboot" = "stop"): void {
+    const { runtime } = node;
+    runtime?.onDrained(() => {
+      if (node.incarnation !== runtime) return;
+      node.startMs = ms;
+      node.host.stopDaemon();
+    });
+    runtime?.request({ request: "ha.shutdown", tag: "host", how });
+  }
+
   wait(ms: number): void {
     this.world.runUntil(this.world.now + ms);
     this.assertSound();
@@ -189,8 +202,12 @@ export class PveCluster implements TaskWorld {
 
   /** Starts a guest as Proxmox VE does without HA, or in a rollback with memory. */
   startUnsupervised(id: ResourceId, host: PveHost): void {
-    this.#unsupervised.add(id);
-    this.run(host, id);
+    this.ownStarts++;
+    const { covered, listedOn } = this.entry(id) ?? {};
+    if (covered && listedOn === host.node.id && !host.lists(id)) {
+      this.#checks.fail("a covered guest starts only while it is listed", `${id} on ${host.name}`);
+    }
+    this.run(host, id, true);
   }
 
   /** Migrates a guest as Proxmox VE does if it is not an HA resource. */
@@ -249,7 +266,7 @@ export class PveCluster implements TaskWorld {
     this.#renames.add(`${id} ${to}`);
   }
 
-  run(host: PveHost, id: ResourceId): void {
+  run(host: PveHost, id: ResourceId, isUnsupervised = this.#unsupervised.has(id)): void {
     const process = host.guests.get(id);
     const fail = (rule: string) => this.#checks.fail(rule, `${id} on ${host.name}`);
     this.note(`${host.name} ${process === undefined ? "boots" : "resumes"} ${id}`);
@@ -257,7 +274,7 @@ export class PveCluster implements TaskWorld {
     if (process?.state === "paused" && process.memoryOf !== this.runsOf(id)) {
       fail("outdated memory is never resumed");
     }
-    if (!host.keeps(id) && !this.#unsupervised.has(id)) fail("a guest runs under the keeper");
+    if (!host.keeps(id) && !isUnsupervised) fail("a guest runs under the keeper");
     if (process === undefined) {
       this.boots.set(id, (this.boots.get(id) ?? 0) + 1);
       host.guests.set(id, { state: "running", memoryOf: -1 });
@@ -290,6 +307,9 @@ export class PveCluster implements TaskWorld {
       const isExpected = this.#renames.delete(`${id} ${owner}`);
       if (!written && isExpected || fact.whole) continue;
       const state = written && parseStatus(written)?.nodes.get(former.node.id)?.state;
+      if (former.guests.get(id)?.state === "running" || former.rollbacks.has(id)) {
+        this.#checks.fail("nothing is left of a guest that is taken over", path);
+      }
       if (state !== "dead") this.#checks.fail("only a takeover renames a definition", path);
     }
   }

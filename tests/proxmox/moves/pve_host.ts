@@ -52,9 +52,19 @@ export interface Task {
 }
 
 const KILL: Undo = { undo: "command", command: ["kill"], environment: {}, timeoutMs: 1 };
+const KILL_LISTED = "kill-listed";
 const START_MS = 300;
 const WRITE_MS = 5000;
 let requests = 0;
+
+function standingStep(guests: readonly ResourceId[]): Undo {
+  return { undo: "command", command: [KILL_LISTED, ...guests], environment: {}, timeoutMs: 1 };
+}
+
+function listedIn(step: Undo): readonly ResourceId[] {
+  const [program, ...guests] = step.undo === "command" ? step.command : [];
+  return program === KILL_LISTED ? guests as ResourceId[] : [];
+}
 
 export class PveHost {
   readonly node: SimNode;
@@ -63,6 +73,12 @@ export class PveHost {
   readonly tickets = new Map<ResourceId, string>();
   /** The tasks that pentad has started, with those that wait for them. */
   readonly tasks = new Map<ResourceId, Task[]>();
+  /** The rollback that is working on each guest. */
+  readonly rollbacks = new Map<ResourceId, symbol>();
+  /** If set, the next daemon keeps no standing record, like that of an older version. */
+  isOlder = false;
+  /** If set, the standing record cannot be written. */
+  isRunFull = false;
   /** The guests that fail to start here. */
   readonly broken = new Set<ResourceId>();
   /** Rises when the host goes down, which ends its SSH sessions. */
@@ -93,6 +109,16 @@ export class PveHost {
   /** True if the keeper would kill the guest. */
   keeps(id: ResourceId): boolean {
     return this.#cleanups.get(id)?.includes(KILL) === true;
+  }
+
+  /** True if the standing record lists the guest. */
+  lists(id: ResourceId): boolean {
+    return [...this.#cleanups.values()].flat().some((step) => listedIn(step).includes(id));
+  }
+
+  /** True if Proxmox VE finds a quorum, and may write to the tree. */
+  get isQuorate(): boolean {
+    return this.node.runtime?.node.config.virtualFiles.members().cluster.quorate === 1;
   }
 
   pathOf(id: ResourceId): string {
@@ -142,31 +168,35 @@ export class PveHost {
   };
 
   /** Carries out the cleanup steps when the keeper kills a resource, which the simulator omits. */
-  #recording(port: DriverPorts["process"]): ProcessPort {
-    const hold = (held: Held, done: (why: string | null) => void) =>
-      port.hold(held, (why) => {
+  #recording(shared: DriverPorts["process"]): ProcessPort {
+    const port = { hold: shared.hold.bind(shared), amend: shared.amend.bind(shared) };
+    const isRefused = ({ id }: Held) => this.isRunFull && id.startsWith("guests:");
+    // The action driver writes the standing record through the same port.
+    shared.hold = (held, done) =>
+      isRefused(held) ? done("No space left on device") : port.hold(held, (why) => {
         const proc = why === null ? this.node.host.processes.get(held.id) : null;
         if (proc !== null) this.#cleanups.set(held.id, held.undo);
         proc?.onGone.unshift(() => this.#onGone(held.id, proc.killed));
         if (why === null && proc === null) return done("Everything is being killed");
         done(why);
       });
-    const amend = (held: Held) => {
-      if (port.note(held.id) !== null) this.#cleanups.set(held.id, held.undo);
+    shared.amend = (held) => {
+      if (isRefused(held)) throw new Error("No space left on device");
+      if (shared.note(held.id) !== null) this.#cleanups.set(held.id, held.undo);
       port.amend(held);
     };
     // The simulator's stop would end the record, too.
     const stop: ProcessPort["stop"] = (id, _graceMs, done) => {
       this.#killTasks(id);
-      this.#later(port, id, () => done(null, false));
+      this.#later(shared, id, () => done(null, false));
     };
     const undo: ProcessPort["undo"] = (id, done) =>
-      port.undo(id, () => {
+      shared.undo(id, () => {
         this.#cleanUp(id);
         done(null);
       });
-    const own: Partial<ProcessPort> = { hold, amend, stop, undo };
-    return new Proxy(port, {
+    const own: Partial<ProcessPort> = { stop, undo };
+    return new Proxy(shared, {
       get(target, name: keyof ProcessPort) {
         const member = own[name] ?? target[name];
         return typeof member === "function" ? member.bind(target) : member;
@@ -184,8 +214,12 @@ export class PveHost {
 
   #cleanUp(id: ResourceId): void {
     for (const step of this.#cleanups.get(id) ?? []) {
-      if (step === KILL) this.guests.delete(id);
-      else if (step.undo === "command") this.#script(step.command.slice(1));
+      const killed = step === KILL ? [id] : listedIn(step);
+      for (const guest of killed) {
+        this.guests.delete(guest);
+        this.rollbacks.delete(guest);
+      }
+      if (killed.length === 0 && step.undo === "command") this.#script(step.command.slice(1));
     }
   }
 
@@ -196,7 +230,7 @@ export class PveHost {
   #onOff(): void {
     this.boots++;
     for (const id of [...this.tasks.keys()]) this.#killTasks(id);
-    for (const each of [this.guests, this.tickets, this.#cleanups]) each.clear();
+    for (const each of [this.guests, this.tickets, this.rollbacks, this.#cleanups]) each.clear();
   }
 
   #script([, , name, files = "", argument = ""]: readonly string[]): number {
@@ -236,6 +270,7 @@ export class PveHost {
     });
     return {
       transfers,
+      ...(!this.isOlder && { standingStep }),
       start,
       find: ({ id }, done) => look(id, (state) => done(state ? null : once(NOT_FOUND))),
       stop: ({ id }, _graceMs, done) => undoHeld(port, id, done),
@@ -246,6 +281,7 @@ export class PveHost {
       },
       monitor: (spec, done) =>
         look(spec.id, (state) => {
+          if (this.rollbacks.has(spec.id)) return done({ state: "running" });
           // LXC does not say why a container has ended.
           const orderly = spec.action.kind === "ct" && { isOrderly: true as const };
           if (state === undefined) return done({ state: "stopped", ...orderly });

@@ -60,7 +60,7 @@ export class MigrationTask implements Task {
     const runs = from.guests.has(id);
     const text = from.definition(id);
     if (text === null) return this.#fail("the configuration file does not exist");
-    if (text.includes("lock:")) return this.#fail("VM is locked");
+    if (text.includes("lock:") || from.rollbacks.has(id)) return this.#fail("VM is locked");
     if (runs && !isLive) return this.#fail("can't migrate running VM without --online");
     if (!this.#world.reaches(from, to)) return this.#fail("Can't connect to destination address");
     this.#targetBoots = to.boots;

@@ -1,6 +1,7 @@
 /**
- * One random run: moves of all sorts among power cuts, cut cables and dying daemons. In the end
- * every guest must run again. `deno run -A random_run.ts FIRST COUNT` plays many seeds.
+ * One random run: moves of all sorts among power cuts, cut cables and dying daemons, while
+ * Proxmox VE starts guests by itself. In the end every guest must run again.
+ * `deno run -A random_run.ts FIRST COUNT` plays many seeds.
  *
  * @module
  */
@@ -8,25 +9,31 @@ import { resourceId } from "../../../mod/base/id.ts";
 import { Prng } from "../../../mod/base/prng.ts";
 import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
 import { CT, PveCluster, VM } from "./pve_cluster.ts";
+import { rollBack } from "./pve_rollback.ts";
 
 const IDS = [VM, CT, resourceId("vm:102"), resourceId("vm:103")];
 const ROUNDS = 12;
 /** Longer than the pause before a guest in `error` is tried again. */
 const SETTLE_MS = 900_000;
 
-/** Plays one seed, and throws if a rule is broken. Returns the number of migration tasks. */
-export function playRandomRun(seed: number): number {
+/** Plays one seed, and throws if a rule is broken. Returns the cluster. */
+export function playRandomRun(seed: number): PveCluster {
   const prng = new Prng(seed);
   const pve = new PveCluster(seed, IDS, prng.chance(0.5) ? 2 : 3);
   pve.hasOwnSshNetwork = prng.chance(0.5);
   pve.isDeaf = prng.chance(0.5);
+  const endRollbacks = keepRollingBack(pve, prng);
   for (let round = 0; round < ROUNDS; round++) {
     pve.stepMs = pick(prng, [[20, 200], [20, 600], [20, 3000]] as const);
     order(pve, prng);
+    if (prng.chance(0.5)) {
+      pve.want(pick(prng, IDS), { state: pick(prng, ["started", "stopped"]) });
+    }
     pve.wait(pick(prng, [100, 400, 1500, 4000]) * prng.fraction());
     if (prng.chance(0.8)) inject(pve, prng);
     pve.wait(8000 * prng.fraction());
   }
+  endRollbacks();
   pve.wait(12_000);
   pve.note("> all is repaired");
   pve.stepMs = [20, 200];
@@ -34,11 +41,26 @@ export function playRandomRun(seed: number): number {
   for (const id of IDS) pve.want(id, { state: "started" });
   pve.wait(2000);
   pve.until("every guest is back", () => IDS.every((id) => pve.isSettled(id)), SETTLE_MS);
-  return pve.tasks.length;
+  return pve;
 }
 
 function pick<T>(prng: Prng, items: readonly T[]): T {
   return prng.pick(items) as T;
+}
+
+/** Tries rollbacks at any time, mostly of guests that are down. Returns what ends that. */
+function keepRollingBack(pve: PveCluster, prng: Prng): () => void {
+  const pauseMs = pick(prng, [50, 500, 5000]);
+  let isOver = false;
+  const attempt = () => {
+    if (isOver) return;
+    const [id, host] = [pick(prng, IDS), pick(prng, pve.hosts)];
+    const startMs = pick(prng, [10, 1000, 10_000]) * prng.fraction();
+    if (!host.guests.has(id) || prng.chance(0.02)) rollBack(pve, { id, host, startMs });
+    pve.world.after(pauseMs * prng.fraction(), attempt);
+  };
+  attempt();
+  return () => isOver = true;
 }
 
 function order(pve: PveCluster, prng: Prng): void {
@@ -69,6 +91,14 @@ function inject(pve: PveCluster, prng: Prng): void {
     crash: () => node.host.crashDaemon(),
     restart: () => restartDaemon(pve.cluster, node),
     pause: () => node.host.pauseDaemon(ms / 2),
+    hang: () => node.host.hang(ms),
+    shutdown: () => pve.stopDaemon(host, ms),
+    disarm: () => meanwhile((isOn) => pve.admin.order(isOn ? "disarm" : "arm")),
+    flap: () => {
+      meanwhile((isCut) => pve.setCable(host, isCut));
+      pve.world.after(ms / 2, () => pve.setCable(host, false));
+      pve.world.after(ms / 2 + ms / 8 * prng.fraction(), () => pve.setCable(host, true));
+    },
     ssh: () => meanwhile((isBroken) => pve.isSshBroken = isBroken),
     stop: () => meanwhile((isOn) => pve.want(id, { state: isOn ? "stopped" : "started" })),
     ignore: () => meanwhile((isOn) => pve.want(id, { state: isOn ? "ignored" : "started" })),
@@ -85,15 +115,17 @@ function inject(pve: PveCluster, prng: Prng): void {
 
 if (import.meta.main) {
   const [first = 1, count = 1] = Deno.args.map(Number);
-  let tasks = 0;
+  let [tasks, starts] = [0, 0];
   for (let seed = first; seed < first + count; seed++) {
     try {
-      tasks += playRandomRun(seed);
+      const pve = playRandomRun(seed);
+      tasks += pve.tasks.length;
+      starts += pve.ownStarts;
     } catch (error) {
       const text = String(error);
       console.log(`seed ${seed}: ${count === 1 ? text : text.split("\n")[0]}`);
       Deno.exitCode = 1;
     }
   }
-  console.log(`${count} seeds, ${tasks} migration tasks`);
+  console.log(`${count} seeds, ${tasks} migration tasks, ${starts} starts without pentad`);
 }

@@ -25,7 +25,7 @@ const KILL_MS = 2000;
  * The environment variable that tells an OCF agent its timeout. Agents use it to decide when to
  * stop waiting and use force, so it must be the actual limit.
  */
-const LIMIT_VARIABLE = "OCF_RESKEY_CRM_meta_timeout";
+export const LIMIT_VARIABLE = "OCF_RESKEY_CRM_meta_timeout";
 
 /**
  * The error that is reported if the directory of cleanup records is unreadable, in which case no

@@ -1,0 +1,72 @@
+/** The standing record with real daemons and keepers, and stand-ins for Proxmox VE's programs. */
+import assert from "node:assert/strict";
+import { StandIns } from "../../proxmox/stand_ins/stand_ins.ts";
+import { promised } from "../../support/promised.ts";
+import { isSkipped } from "../../support/skip.ts";
+import { GuestHost } from "./guest_host.ts";
+import { PveHosts, pveHostsMissing } from "./pve_hosts.ts";
+
+const IDS = ["vm:100", "vm:101", "ct:102"];
+
+function untilCovered(host: GuestHost, node: number): Promise<void> {
+  return host.until(`node ${node} covers the guests`, async () => {
+    const { services } = JSON.parse(await host.must("cat /etc/pve/ha/manager_status"));
+    return IDS.every((id) => services[id]?.covered && services[id].listedOn === node);
+  });
+}
+
+Deno.test({
+  name: "stopped guests leave a host whose daemon has died or stopped, and nothing of them stays",
+  ignore: isSkipped("guests on Proxmox VE hosts", await pveHostsMissing()),
+}, async () => {
+  const hosts = await PveHosts.make({ names: ["pve1", "pve2"], disk: true, watchdog: "process" });
+  const pve = await StandIns.install(hosts);
+  const [first, second] = [new GuestHost(hosts, pve, 0), new GuestHost(hosts, pve, 1)];
+  try {
+    await hosts.form();
+    await hosts.cluster.turnOffPadding();
+    for (const id of [...IDS, "vm:103"]) await first.define(id);
+    await first.must("pct start 102");
+    await first.must("qm start 103");
+    for (const id of IDS) await first.add(id, { state: "stopped" });
+    await untilCovered(second, 1);
+    await first.must("qm rollback 100 memory");
+    const gate = pve.hold(0, "qmrollback");
+    const rollback = first.refuses("qm rollback 101 memory", /unexpected status/);
+    await first.until("the rollback is under way", gate.isReached);
+
+    await first.node.crash();
+    await untilCovered(second, 2);
+    promised(pve.pidOf(0, 100) === null && pve.pidOf(0, 102) === null, "the guests are gone");
+    promised(!pve.hasTask(0, "qmrollback"), "no task is left that would start a guest");
+    assert.notEqual(pve.pidOf(0, 103), null, "a guest without HA runs on");
+    await rollback;
+    await second.must("qm start 101");
+    await second.hasDone("vm:101", "boot");
+
+    await first.node.start();
+    await hosts.untilServing(0);
+    await first.untilStatus("it is a standby", ({ protection }) => protection?.protected === true);
+    await second.must("qm rollback 100 memory");
+    await second.node.stop();
+    promised(pve.pidOf(1, 100) === null, "the guest has ended before its host's daemon");
+    await untilCovered(first, 1);
+    await first.must("qm start 100");
+    await first.hasDone("vm:100", "boot", "boot");
+    assert.deepEqual(pve.journal(100), ["pve1 boot", "pve2 boot", "pve1 boot"]);
+
+    // What `adopt --revert --dead` asks of the daemon, with a guest that cannot leave the dead host.
+    const path = pve.pathOf(1, "vm:104");
+    await hosts.must(0, "sh", "-c", `echo "scsi0: local:104/vm-104-disk-0.raw" >${path}`);
+    await first.add("vm:104");
+    await first.is("vm:104", "fence", /without pentad/);
+    await first.send("POST", "/v1/nodes/pve2/confirm-dead");
+    await first.is("vm:104", "recovery");
+    await first.is("vm:101", "started");
+    await first.send("POST", "/v1/ha/disarm");
+    await first.untilStatus("HA is disarmed", ({ ha }) => ha.mode === "disarmed");
+  } finally {
+    await pve.close();
+    await hosts.close();
+  }
+});
