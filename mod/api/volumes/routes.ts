@@ -1,7 +1,8 @@
 /** The routes of the storage plugin for Proxmox VE. Creating a volume is an operation. @module */
 import * as z from "zod";
 import { parseVmid, PHASES, SNAPSHOT_NAME } from "../../base/volumes/volume.ts";
-import { listVolumes, volumeSize } from "../../operations/volumes/stored.ts";
+import { volumeSize } from "../../operations/volumes/add.ts";
+import { listVolumes } from "../../operations/volumes/stored.ts";
 import type { VolumeCall } from "../node/volume_calls.ts";
 import { groundOf } from "../operations/attempt.ts";
 import { DONE, done, json, type Route, route } from "../route.ts";

@@ -3,6 +3,7 @@ import * as z from "zod";
 import {
   nameDisk,
   printVolume,
+  SECTOR_BYTES,
   STORAGE_ID,
   VOLUME_NAME,
   volumePath,
@@ -11,7 +12,6 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { beginDisk, type NewDisk, startDisk, undoDisk } from "../disks/add.ts";
 import { diskIn, membersOf, nodeName } from "../disks/stored.ts";
 import { type Cluster, operation } from "../operation.ts";
-import { volumeSize } from "./stored.ts";
 
 const MIB = 1024 ** 2;
 
@@ -84,4 +84,8 @@ function checkNodes(nodes: readonly string[], storage: string, { status }: Clust
   if (away === undefined) return;
   const why = `a new volume needs both nodes, but ${away.name} is ${away.state}`;
   throw new ProblemError("storage.volume-unready", why);
+}
+
+export function volumeSize() {
+  return z.int().min(SECTOR_BYTES).max(2 ** 50).multipleOf(SECTOR_BYTES);
 }

@@ -1,9 +1,7 @@
 /** The records of volumes in a draft. Pure. @module */
-import * as z from "zod";
 import {
   parseVolume,
   printVolume,
-  SECTOR_BYTES,
   type Volume,
   volumeAt,
   volumePath,
@@ -36,10 +34,6 @@ export const VOLUME_KIND: RecordKind<Volume> = {
   howToRefill: () => "restore its guest from a backup",
   revived: () => [],
 };
-
-export function volumeSize() {
-  return z.int().min(SECTOR_BYTES).max(2 ** 50).multipleOf(SECTOR_BYTES);
-}
 
 /** Returns null if the disk is no volume, or the record is damaged. */
 export function readVolume(files: Pick<Draft, "read">, disk: string): Volume | null {
