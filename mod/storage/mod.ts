@@ -113,6 +113,7 @@ export {
   type HandoverStep,
   hasSwitched,
   type MappingState,
+  needsHandover,
   type VolumeView,
   whyNotActivate,
 } from "./volumes/handover.ts";

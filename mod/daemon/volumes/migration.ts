@@ -1,7 +1,13 @@
 /** Carries out the steps of `storage/volumes/handover.ts` on this host. @module */
 import { parseVmid } from "../../base/volumes/volume.ts";
 import { readSmallText } from "../../host/linux/fs/off_thread.ts";
-import { advanceMigration, chooseStep, type HandoverStep, hasSwitched } from "../../storage/mod.ts";
+import {
+  advanceMigration,
+  chooseStep,
+  type HandoverStep,
+  hasSwitched,
+  needsHandover,
+} from "../../storage/mod.ts";
 import { run } from "../copies/programs.ts";
 import { type LocalVolume, waitUntil } from "./local_volume.ts";
 import type { MappingFacts } from "./mappings.ts";
@@ -29,8 +35,10 @@ export async function reportProgress(
   volume: LocalVolume,
   phase: "sending" | "sent",
 ): Promise<void> {
+  const { mapping, isOpen } = await volume.mapping.inspect();
+  if (!needsHandover({ claim: volume.record.claim, isOpen })) return;
   const { self, peer } = volume;
-  const [{ mapping }, isInSync] = await Promise.all([volume.mapping.inspect(), volume.isInSync()]);
+  const isInSync = await volume.isInSync();
   await volume.edit(`its guest's memory is ${phase === "sent" ? "" : "being "}sent`, (record) => {
     const claim = advanceMigration({ self, mapping, claim: record.claim }, phase, isInSync);
     if (claim !== null) return { claim };

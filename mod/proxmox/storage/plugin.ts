@@ -218,9 +218,9 @@ sub deactivate_volume {
 # For the task of a live migration. Returns the function to call once the memory has been sent.
 sub begin_migration {
     my ($class, $vmid) = @_;
-    my @claimed = map { $_->{name} } grep { $_->{vmid} == $vmid && $_->{claim} } volumes();
-    call($_, 'migration', phase => 'sending') for @claimed;
-    return sub { call($_, 'migration', phase => 'sent') for @claimed };
+    my @names = map { $_->{name} } grep { $_->{vmid} == $vmid && !$_->{deleted} } volumes();
+    call($_, 'migration', phase => 'sending') for @names;
+    return sub { call($_, 'migration', phase => 'sent') for @names };
 }
 `;
 

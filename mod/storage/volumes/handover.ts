@@ -85,6 +85,14 @@ export function whyNotActivate(view: VolumeView): string | null {
 }
 
 /**
+ * True if a live migration away from this node must hand the volume over, or fail. The claim alone
+ * does not tell: the target writes none if it finds a mapping that is left from an earlier stay.
+ */
+export function needsHandover({ claim, isOpen }: Pick<VolumeView, "claim" | "isOpen">): boolean {
+  return isOpen || (claim !== null && claim.phase !== "wanted");
+}
+
+/**
  * Returns the claim with which the source lets a migration go on; null if it must fail. `isInSync`
  * is DRBD's present word that both copies have every write.
  */
