@@ -73,3 +73,5 @@ export {
 export { type DatabasePlan, drawDatabase } from "./databases/plan.ts";
 export { playDatabase } from "./databases/run.ts";
 export { printLingering } from "./host/lingering.ts";
+export { drawVolumes } from "./volumes/plan.ts";
+export { playVolumes } from "./volumes/run.ts";

@@ -18,6 +18,7 @@ const FURTHER_SERIES: readonly Series[] = [
   { name: "reboots with replicated disks", command: "sim/copies.ts --reboots", count: 10 },
   { name: "early takeovers of replicated disks", command: "sim/copies.ts --recovery", count: 10 },
   { name: "databases", command: "sim/databases.ts", count: 15 },
+  { name: "live migrations of volumes", command: "sim/volumes.ts", count: 500 },
   { name: "health checks", command: "sim/checks.ts", count: 10 },
   { name: "addresses that expire", command: "sim/addresses.ts", count: 14 },
   { name: "crowds, on 3 nodes and on 2 and witness", command: "sim.ts --usual --crowd", count: 20 },

@@ -52,6 +52,7 @@ import { SCHEDULED_MUTANTS } from "./scheduled_copies.ts";
 import { SNAPSHOT_MUTANTS } from "./snapshot.ts";
 import { STORAGE_MUTANTS } from "./storage.ts";
 import { VM_DISK_MUTANTS } from "./vm_disks.ts";
+import { VOLUME_MUTANTS } from "./proxmox/volumes.ts";
 
 /** All mutants, in the order in which they run. */
 export const MUTANTS: readonly Mutant[] = [
@@ -308,6 +309,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RUNNER_MUTANTS,
   ...DISK_OPERATION_MUTANTS,
   ...VM_DISK_MUTANTS,
+  ...VOLUME_MUTANTS,
   ...DATABASE_MUTANTS,
   ...DRILL_MUTANTS,
   ...DRILL_OPERATION_MUTANTS,

@@ -27,6 +27,7 @@ export interface Mutant {
   readonly simulator?:
     | "sim/disks.ts"
     | "sim/copies.ts"
+    | "sim/volumes.ts"
     | "sim/checks.ts"
     | "sim/databases.ts";
   /** The simulator catches the mutant within this many seeds. */

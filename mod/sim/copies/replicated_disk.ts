@@ -283,14 +283,14 @@ function textOf(drbd: DrbdHost): string {
   ].join(" ");
 }
 
-function questionOf(drbd: DrbdHost, { target }: DrbdPair) {
+export function questionOf(drbd: DrbdHost, { target }: DrbdPair) {
   if (drbd.isAsking) return "fence-peer";
   if (drbd.mayCopy !== false) return null;
   return drbd === target ? "before-resync-target" : "before-resync-source";
 }
 
 /** Returns the lines that `drbdsetup events2` would print for the current state of `drbd`. */
-function eventsOf(drbd: DrbdHost, { target }: DrbdPair): string {
+export function eventsOf(drbd: DrbdHost, { target }: DrbdPair): string {
   if (!drbd.isUp) return "";
   const { isPrimary, isFrozen, isConnected, isStandAlone, isSplit, own, peer, mayCopy } = drbd;
   const isCopying = mayCopy !== null || peer === "Inconsistent" || own === "Inconsistent";

@@ -1,0 +1,89 @@
+/** Mutants: deliberate mistakes in the handover of a volume. @module */
+import type { Mutant } from "../mutant.ts";
+
+const file = "storage/volumes/handover.ts";
+const SEEDS = { file, shape: [], simulator: "sim/volumes.ts", seeds: 1000 } as const;
+/** For the rules that another one backs up, or that few seeds reach. */
+const TABLE = { file, shape: "tests/storage/volumes/handover_test.ts", seeds: 1 };
+
+export const VOLUME_MUTANTS: readonly Mutant[] = [
+  {
+    name: "handover: a volume is handed over only if the target has claimed it",
+    ...{ file, shape: "tests/storage/volumes/stories_test.ts", seeds: 1 },
+    find: "return isOpen || (claim",
+    put: "return (claim",
+  },
+  {
+    name: "handover: a volume is handed over before the rename",
+    ...SEEDS,
+    find: 'claim?.phase === "sent" && owner === claim.node',
+    put: 'claim?.phase === "sent"',
+  },
+  {
+    name: "handover: a volume is reported as held while it still reads past DRBD",
+    ...SEEDS,
+    find: 'mapping === "held" ? "acknowledge" : "hold"',
+    put: '"acknowledge"',
+  },
+  {
+    name: "handover: a volume is sent to an old copy",
+    ...SEEDS,
+    find: " || !isInSync) return",
+    put: ") return",
+  },
+  {
+    name: "handover: a volume keeps its guest waiting for ever",
+    ...SEEDS,
+    find: " || view.isOverdue) return",
+    put: ") return",
+  },
+  {
+    name: "handover: a volume is handed over at a takeover",
+    ...TABLE,
+    find: 'claim?.phase === "sent" && owner',
+    put: "claim !== null && owner",
+  },
+  {
+    name: "handover: a volume is sent before the target holds it",
+    ...TABLE,
+    find: 'claim.phase === (phase === "sending" ? "expected" : "held")',
+    put: 'claim.phase !== "wanted"',
+  },
+  {
+    name: "handover: a volume is activated for a process that had lost it",
+    ...TABLE,
+    find: "if (view.isOpen) return",
+    put: "if (false) return",
+  },
+  {
+    name: "handover: a volume is taken from a guest that is arriving",
+    ...TABLE,
+    find: "if (hasSwitched(view)) return",
+    put: "if (false) return",
+  },
+  {
+    name: "handover: a volume is taken from a guest whose copy is not connected",
+    ...SEEDS,
+    find: "return view.isReached ? null",
+    put: "return true ? null",
+  },
+  {
+    name: "handover: a volume is surrendered to any claim",
+    ...SEEDS,
+    find: "if (hasSwitched(view) || mapping",
+    put: "if (claim !== null || mapping",
+  },
+  {
+    name: "handover: a volume stays held without a claim",
+    ...TABLE,
+    find: "if (claim?.node !== self || view.isOverdue)",
+    put: "if (claim?.node !== self) return null;\n  if (view.isOverdue)",
+  },
+  {
+    name: "handover: both ends continue alone",
+    ...SEEDS,
+    file: "storage/copies/judge.ts",
+    find: "return { first: only(copies, self, now), answer: ANSWERS.goOn };",
+    put: "return { first: null, answer: ANSWERS.goOn };",
+  },
+];

@@ -1,0 +1,16 @@
+/** Simulated live migrations that once went wrong, and that few seeds reach. */
+import assert from "node:assert/strict";
+import { playVolumes } from "../../../mod/sim/volumes/run.ts";
+
+Deno.test("a guest does not migrate back to a mapping that is left from its earlier stay", () => {
+  const aim = { side: "source", migration: 1, delayMs: 0, lastsMs: 60_000 } as const;
+  const faults = [
+    { ...aim, fault: "stray", moment: "held" },
+    { ...aim, fault: "link", moment: "sent" },
+    { ...aim, fault: "lag", moment: "renamed" },
+  ] as const;
+  for (let seed = 1; seed <= 30; seed++) {
+    const plan = { seed, migrations: 2, tpm: "none", lingers: false, faults } as const;
+    assert.deepEqual(playVolumes(plan).violations, [], `seed ${seed}`);
+  }
+});
