@@ -384,6 +384,8 @@ function copyFields() {
       description: "Virtual machines that failed their latest test boot from the disk copy on " +
         "another node",
     }),
+    drive_faults: z.array(z.strictObject({ code: z.string(), what: z.string(), fix: z.string() }))
+      .optional().meta({ description: "Of the guests of Proxmox VE on replicated disks" }),
     replicas: z.array(z.strictObject({ id: z.string(), node: z.string(), as_of: z.string() }))
       .optional().meta({ description: "The copies that Proxmox VE's replication has made" }),
     scheduled_copies: scheduledCopies(),

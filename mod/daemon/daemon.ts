@@ -290,6 +290,7 @@ export class Daemon implements RunningNode {
       recordFaults: this.#running ? recordFaults(this.#running.runtime.node.config) : [],
       newAddresses: this.#running?.addresses.status() ?? [],
       failedBoots: this.#bootTests.failed,
+      driveFaults: this.#running?.proxmox?.drives.faults ?? [],
       replicas: this.#running?.proxmox?.inspector.replicas() ?? [],
       stateDiskWaitMs: this.#directories.stateDiskWaitMs,
       logFlood: this.#directories.flood,

@@ -41,6 +41,8 @@ const OTHERS: Readonly<Record<string, string>> = {
   "ha.similar-names": "two resources have names that differ only in letter case",
   "ha.late-check": "the check of a resource needs a resource that starts later, and delays it",
   "ha.starting": "a resource has been started, and has not passed its first check yet",
+  "ha.cache-mode": "a guest's drive has a cache mode that does not suit a replicated disk",
+  "ha.unused-volume": "a guest on replicated volumes still has an unused local one",
   "ha.local-data": "a container's data would not follow it to another node",
   "ha.protected": "a resource survives the loss of its host",
   "ha.unprotected": "a resource would not survive the loss of its host",

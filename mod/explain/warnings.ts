@@ -649,12 +649,13 @@ function ofLocalData({ id, state, node, detail, standby = "" }: ResourceStatus):
 }
 
 /** Warns once about all guests on Proxmox VE hosts, because there may be hundreds. */
-function ofProxmoxGuests({ resources }: StatusDocument): Warning[] {
+function ofProxmoxGuests({ resources, drive_faults: faults = [] }: StatusDocument): Warning[] {
   const ids = resources
     .filter(({ wanted, detail }) => wanted === "started" && detail.startsWith(PROXMOX_GUEST))
     .map(({ id }) => id);
-  if (ids.length === 0) return [];
-  return [{
+  const drives = faults.map((each): Warning => ({ grade: "warn", ...each }));
+  if (ids.length === 0) return drives;
+  return [...drives, {
     grade: "warn",
     code: "ha.proxmox-guest",
     what: `${firstOf(ids, GUESTS_NAMED_MAX)} cannot be taken over or moved: Proxmox VE lets ` +

@@ -23,6 +23,7 @@ import type {
   DatabaseStatus,
   DeathStatus,
   DiskStatus,
+  DriveFault,
   FileFault,
   HaModeStatus,
   IncidentStatus,
@@ -80,6 +81,7 @@ export interface StatusHead {
   readonly services?: Overview["services"];
   readonly recordFaults?: readonly RecordFaultStatus[];
   readonly failedBoots?: readonly BootTestStatus[];
+  readonly driveFaults?: readonly DriveFault[];
   readonly replicas?: readonly ReplicaStatus[];
   /** Free space on the file system of the state directory; null if unknown. */
   readonly freeBytes?: number | null;
@@ -118,6 +120,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     services = [],
     recordFaults = [],
     failedBoots = [],
+    driveFaults = [],
     replicas = [],
   } = head;
   const document = {
@@ -138,6 +141,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(services.length > 0 && { services }),
     ...(recordFaults.length > 0 && { record_faults: recordFaults }),
     ...(failedBoots.length > 0 && { failed_boot_tests: failedBoots }),
+    ...(driveFaults.length > 0 && { drive_faults: driveFaults }),
     ...(replicas.length > 0 && { replicas }),
     ...lossyPaths(source),
     ...lowSpace(source),

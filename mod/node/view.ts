@@ -127,6 +127,8 @@ export interface StatusDocument {
    * none.
    */
   readonly failed_boot_tests?: readonly BootTestStatus[] | undefined;
+  /** What is wrong with the drives of guests on replicated disks; absent if nothing is. */
+  readonly drive_faults?: readonly DriveFault[] | undefined;
   /** The copies that Proxmox VE's replication has made; absent if there are none. */
   readonly replicas?: readonly ReplicaStatus[] | undefined;
   readonly ha: HaModeStatus;
@@ -601,6 +603,12 @@ export interface ServiceStatus {
   readonly used_percent?: number | undefined;
   /** Only the node that runs it knows this. */
   readonly disk?: DiskUsage | undefined;
+}
+
+export interface DriveFault {
+  readonly code: string;
+  readonly what: string;
+  readonly fix: string;
 }
 
 /** A copy of a guest's volumes on another node. */

@@ -7,6 +7,7 @@ import type { NodeId } from "../base/id.ts";
 import type { Settings } from "../base/settings.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Change, Fact } from "../streams.ts";
+import { DriveService } from "./drives/service.ts";
 import type { Dialect } from "./ha_files/dialect.ts";
 import { type HostParts, HostService } from "./host/service.ts";
 import { IpcThread, PMXCFS_PLACE } from "./ipc/ipc_thread.ts";
@@ -29,12 +30,14 @@ export interface ProxmoxParts extends Pick<HostParts, "drain" | "editText"> {
 
 /** Serves Proxmox VE for one run of a node. It is created before the node has read its database. */
 export class ProxmoxService {
+  readonly drives: DriveService;
   readonly #ipc: IpcThread;
   readonly #readiness: ReadinessService;
   readonly #host: HostService;
 
   constructor(parts: ProxmoxParts) {
     const { runtime, dialect, say } = parts;
+    this.drives = new DriveService(parts);
     this.#readiness = new ReadinessService(runtime);
     this.#host = new HostService(parts);
     this.#ipc = new IpcThread({
@@ -46,7 +49,10 @@ export class ProxmoxService {
           runtime,
           post,
           say,
-          onStorages: (each) => this.inspector.onStorages(each),
+          onStorages: (each) => {
+            this.inspector.onStorages(each);
+            this.drives.onStorages(each.active);
+          },
         }),
       say,
       onListening: (isListening) => this.inspector.onServed("ipc", isListening),
@@ -65,6 +71,7 @@ export class ProxmoxService {
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     this.#ipc.onFact(fact);
+    this.drives.onFact(fact);
     this.#readiness.onFact(fact);
     this.#host.onFact(fact);
   }
@@ -77,6 +84,7 @@ export class ProxmoxService {
 
   /** Called after the tree has been unmounted, and before the runtime stops. */
   close(): Promise<void> {
+    this.drives.close();
     this.#readiness.close();
     this.#host.close();
     return this.#ipc.close();

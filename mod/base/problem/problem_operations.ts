@@ -57,6 +57,12 @@ export const OPERATION_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.guest-task-failed": {
+    title: "Cannot complete the change to the guest",
+    remedy: "remove the cause, and run the command again; volumes that have moved stay there",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "operation.busy": {
     title: "Cannot start while another operation is open",
     remedy:

@@ -10,3 +10,9 @@ export function propertyIn(text: string, name: string): string | null {
   }
   return null;
 }
+
+/** The one value of a property string that may be written without its key, in any position. */
+export function mainValue(text: string, key: string): string | null {
+  return propertyIn(text, key) ?? text.split(",").find((part) => !part.includes("="))?.trim() ??
+    null;
+}

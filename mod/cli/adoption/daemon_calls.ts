@@ -4,12 +4,13 @@ import type { WitnessState } from "../../api/node/storage_node.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../explain/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
-import type { WitnessRequest } from "../../proxmox/adoption/host.ts";
+import type { GuestReturn, WitnessRequest } from "../../proxmox/adoption/host.ts";
 import { isSame, type Tree, type TreeChange } from "../../proxmox/adoption/tree.ts";
 import type { Cli } from "../cli.ts";
 import { configAddress } from "../client/client.ts";
 import { isProblem } from "../client/config_change.ts";
 import { readLines } from "../../base/text/lines.ts";
+import { runOperation } from "../client/operation.ts";
 import { untilDone, untilMode } from "../client/outcome.ts";
 import { localStatus } from "./local_facts.ts";
 
@@ -49,6 +50,17 @@ export function untilWhole(cli: Cli, names: readonly string[]): Promise<void> {
     if (late !== undefined) return `"${late}" does not vote; see pentad status`;
     return config.writable ? null : "the configuration cannot be changed";
   });
+}
+
+export async function unprotectGuest(
+  cli: Cli,
+  service: string,
+  how: "plan" | "run",
+): Promise<GuestReturn> {
+  const input = { service, plan_only: how === "plan" };
+  const call = { method: "POST", path: "/v1/unprotect", input, printsJson: true } as const;
+  const { result } = await runOperation<{ plan: string[]; pause_s: number }>(cli, call);
+  return { plan: result?.plan ?? [], mustStop: result?.pause_s !== 0 };
 }
 
 export async function newTicket(cli: Cli, node: string): Promise<string> {

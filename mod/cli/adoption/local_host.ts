@@ -69,6 +69,7 @@ export function localHost(cli: Cli): Host {
     writePentad: (changes) => daemon.writeTree(cli, changes),
     setServing: (on) => setServing(cli, on),
     watchdogObstacle: () => watchdogObstacle(PVE_HOST),
+    unprotect: (guest, how) => daemon.unprotectGuest(cli, guest, how),
     async halt() {
       // Half of a pair without a witness keeps its lease, but cannot disarm. The other half cannot
       // take over either, so the lease protects nothing.

@@ -613,6 +613,17 @@ export const HA: Explanations = {
     "a resource was added to ha/resources.cfg a second time, with different capitalization",
     "if one is a mistake, run pentad ha remove RESOURCE; otherwise rename it",
   ],
+  "ha.cache-mode": [
+    "with none or directsync, a page that the guest changes during a write can differ between " +
+    "the copies; with unsafe, a takeover loses confirmed writes",
+    "the drive's line sets that mode, or aio=native, which needs it",
+    "set cache=writethrough with the command that pentad status shows, and reboot the guest",
+  ],
+  "ha.unused-volume": [
+    "a takeover works, but each migration copies that volume, and fails after a takeover",
+    "a drive was moved without deleting its source",
+    "remove the unused disk in Proxmox VE, or replicate it too with pentad protect vm:ID",
+  ],
   "ha.local-data": [
     "the container is running, but on another node it would start without its data, or not at all",
     "a named volume, a volume that its image declares, or a directory that only one node has",

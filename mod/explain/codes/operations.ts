@@ -26,6 +26,10 @@ export const OPERATIONS: Explanations = {
     "a step of pentad protect or unprotect failed, and the steps before it were taken back",
     "a disk is full, another program writes to the data, or the service does not start",
   ],
+  "ha.guest-task-failed": [
+    "Proxmox VE could not move a volume, or stop or start the guest; its task has the whole log",
+    "a thin pool is full, a backup has locked the guest, or the guest ignores its power button",
+  ],
   "operation.busy": [
     "nothing was changed: two operations on the same thing could undo each other's work",
     "another administrator or script has started one, or an earlier command was interrupted and " +

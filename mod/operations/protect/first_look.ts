@@ -87,7 +87,11 @@ function* addPrefix(address: string): Asking<string> {
   return prefixes.length === 0 ? address : `${address}/${Math.max(...prefixes)}`;
 }
 
-function standbyOf({ standby }: ProtectRequest, source: string, cluster: Cluster): string {
+export function standbyOf(
+  { standby }: Pick<ProtectRequest, "standby">,
+  source: string,
+  cluster: Cluster,
+): string {
   const members = membersOf(cluster);
   const others = members.filter((name) => name !== source);
   const [only] = others;

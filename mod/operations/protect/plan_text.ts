@@ -11,7 +11,7 @@ const BASE_PAUSE_S = 3;
 /** The last copy looks at every file several times. */
 const FILES_PER_S = 15_000;
 /** A changed file is copied whole, at about half of what a gigabit link carries. */
-const BYTES_PER_S = 50e6;
+export const BYTES_PER_S = 50e6;
 
 export function outcomeSchema() {
   return z.strictObject({
@@ -42,9 +42,13 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     node: source,
     standby,
     plan: [...lines, ...service.notes ?? [], ...isRestarting(plan) ? [pause] : []],
-    plan_id: toHex(sha256(encodeText(JSON.stringify(essence)))).slice(0, 16),
+    plan_id: hashPlan(essence),
     pause_s: isRestarting(plan) ? pauseS : 0,
   };
+}
+
+export function hashPlan(essence: unknown): string {
+  return toHex(sha256(encodeText(JSON.stringify(essence)))).slice(0, 16);
 }
 
 /** `own` are the lines of the recipe. */

@@ -1,6 +1,7 @@
 /** `protect`: inspects every host, and then takes the tasks of the service's recipe. Pure. @module */
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { GUEST_ID } from "../../base/proxmox/drives.ts";
 import type { Asking } from "../calls.ts";
 import { placeText } from "../disks/definition.ts";
 import { diskName, membersOf, nodeName } from "../disks/stored.ts";
@@ -20,6 +21,7 @@ import { amend, planAmendment, recordProof } from "./amendment.ts";
 import { findActiveNode, findPlan, lookAgain, wantsChange } from "./change.ts";
 import { firstLook } from "./first_look.ts";
 import { growDisk } from "./group/extend.ts";
+import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
 import type { Needs } from "./needs.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import { isGrowing, isRestarting, type Plan, PROTECT_LOCK, type ProtectRequest } from "./plan.ts";
@@ -67,7 +69,7 @@ interface Working {
   readonly position: Position;
 }
 
-type State = Locating | Inspecting | Working;
+type State = Locating | Inspecting | Working | GuestState;
 
 export const PROTECT = operation({
   name: "protect",
@@ -78,7 +80,9 @@ export const PROTECT = operation({
     const paths = z.array(z.string().startsWith("/").max(PATH_MAX)).max(64).default([]);
     const keys = z.array(z.string().min(1).max(400)).max(64).optional();
     return {
-      service: z.string().min(1).max(PATH_MAX).meta({ description: "Such as a systemd unit" }),
+      service: z.string().min(1).max(PATH_MAX).meta({
+        description: "Such as a systemd unit, or vm:100",
+      }),
       with: z.array(z.string().min(1).max(256)).max(16).optional().meta({
         description: "Further units, which move with it",
       }),
@@ -118,6 +122,7 @@ export const PROTECT = operation({
     "ha.cannot-waive",
     "ha.hosts-unready",
     "ha.task-failed",
+    "ha.guest-task-failed",
     "ha.disarmed",
     "ha.exists",
     "ha.bad-file",
@@ -129,6 +134,7 @@ export const PROTECT = operation({
   subject: ({ service }) => service,
   locks: () => [PROTECT_LOCK],
   *begin(input, cluster): Asking<FirstStep<State, Outcome>> {
+    if (GUEST_ID.test(input.service)) return beginGuest("protect", input, cluster);
     const {
       plan_only: isPlanOnly = false,
       plan_id: agreed = null,
@@ -206,6 +212,7 @@ function* locate(state: Locating, cluster: Cluster): Asking<Step<State, Outcome>
 }
 
 function* next(state: State, cluster: Cluster): Asking<Step<State, Outcome>> {
+  if ("guest" in state) return yield* advanceGuest(state, cluster);
   if ("position" in state) {
     return settle(
       state.plan,
@@ -227,6 +234,7 @@ function* next(state: State, cluster: Cluster): Asking<Step<State, Outcome>> {
 }
 
 function* undo(state: State, cluster: Cluster): Asking<UndoStep<State, Outcome>> {
+  if ("guest" in state) return yield* undoGuest(state, cluster);
   if (!("position" in state)) return UNDONE;
   const step = yield* undoTasks(tasksOf(state.plan), state.position, cluster);
   return "isUndone" in step ? step : settle(state.plan, step, cluster);

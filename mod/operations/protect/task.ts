@@ -51,7 +51,11 @@ export function* lookForLines(script: string, ...args: readonly string[]): Askin
 }
 
 /** Starts a job on this node's host, or looks after the one that runs. There is no time limit. */
-export function* runJob({ service }: Plan, job: Job, cluster: Cluster): Asking<TaskStep> {
+export function* runJob(
+  { service }: { readonly service: { readonly name: string } },
+  job: Job,
+  cluster: Cluster,
+): Asking<TaskStep> {
   const state = yield* ask("runOnHost", { ...job, name: `${service.name}: ${job.name}` });
   if ("progress" in state) {
     return { wait: state.progress === "" ? job.name : `${job.name}: ${state.progress}` };

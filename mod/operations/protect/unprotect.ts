@@ -1,13 +1,22 @@
 /** `unprotect`: leaves a protected service as a plain one, on the node that runs it. Pure. @module */
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { GUEST_ID } from "../../base/proxmox/drives.ts";
 import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { diskIn } from "../disks/stored.ts";
-import { type Cluster, type FirstStep, operation, type Step, type Wait } from "../operation.ts";
+import {
+  type Cluster,
+  type FirstStep,
+  operation,
+  type Step,
+  type UndoStep,
+  type Wait,
+} from "../operation.ts";
 import { describeVolumes, measureTree } from "./directories.ts";
 import { isWanted, partsOfService, rootOf } from "./group/members.ts";
+import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
 import { mustPass } from "./preflight.ts";
@@ -25,10 +34,7 @@ import {
   undoTasks,
 } from "./task_list.ts";
 
-interface State {
-  readonly plan: Plan;
-  readonly position: Position;
-}
+type State = GuestState | { readonly plan: Plan; readonly position: Position };
 
 export const UNPROTECT = operation({
   name: "unprotect",
@@ -37,6 +43,9 @@ export const UNPROTECT = operation({
   summary: "Turns a service that was protected into a plain one, on the node that runs it",
   input: () => ({
     service: z.string().min(1).max(1024).meta({ description: "Its name, or as given to protect" }),
+    plan_only: z.boolean().optional().meta({
+      description: "End with the plan. Unlike dry_run, this inspects the host of a guest",
+    }),
     plan_id: z.string().max(64).optional().meta({
       description: "Refuse unless the plan is still the one with this ID",
     }),
@@ -46,13 +55,16 @@ export const UNPROTECT = operation({
     "ha.cannot-unprotect",
     "ha.cannot-protect",
     "ha.task-failed",
+    "ha.guest-task-failed",
     "ha.disarmed",
     "ha.bad-file",
   ],
   timeoutS: 600,
   subject: ({ service }) => service,
   locks: () => [PROTECT_LOCK],
-  *begin({ service, plan_id: agreed }, cluster): Asking<FirstStep<State, Outcome>> {
+  *begin(input, cluster): Asking<FirstStep<State, Outcome>> {
+    const { service, plan_id: agreed, plan_only: isPlanOnly } = input;
+    if (GUEST_ID.test(service)) return beginGuest("unprotect", input, cluster);
     mustBeArmed(cluster);
     const recorded = planFor(service, cluster);
     checkTasks(tasksOf(recorded), cluster);
@@ -61,16 +73,21 @@ export const UNPROTECT = operation({
       ? yield* inspect(recorded)
       : recorded;
     const [tasks, preview] = [tasksOf(plan), outcome(plan)];
+    if (isPlanOnly) return { result: preview };
     if (agreed === undefined) preview.plan.forEach((line) => cluster.note(line));
     else if (agreed !== preview.plan_id) throw refusal("it has moved since the plan was shown");
     const { position, progress } = moveTo(tasks[0] as Task);
     return { state: { plan, position }, progress, preview };
   },
   steps: {
-    *next({ plan, position }, cluster): Asking<Step<State, Outcome>> {
+    *next(state, cluster): Asking<Step<State, Outcome>> {
+      if ("guest" in state) return yield* advanceGuest(state, cluster);
+      const { plan, position } = state;
       return settle(plan, yield* runTasks(tasksOf(plan), position, cluster), cluster);
     },
-    *undo({ plan, position }, cluster) {
+    *undo(state, cluster): Asking<UndoStep<State, Outcome>> {
+      if ("guest" in state) return yield* undoGuest(state, cluster);
+      const { plan, position } = state;
       const step = yield* undoTasks(tasksOf(plan), position, cluster);
       return "isUndone" in step ? step : settle(plan, step, cluster);
     },

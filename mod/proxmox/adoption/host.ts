@@ -77,6 +77,11 @@ export interface PmxcfsContent {
 /** A place for the witness, as the API takes it. */
 export type WitnessRequest = { readonly place: unknown } | { readonly disks: readonly string[] };
 
+export interface GuestReturn {
+  readonly plan: readonly string[];
+  readonly mustStop: boolean;
+}
+
 export interface Host {
   look(): Promise<HostFacts>;
   apply(step: HostStepName): Promise<void>;
@@ -110,6 +115,8 @@ export interface Host {
   setServing(on: boolean): Promise<void>;
   watchdogObstacle(): Promise<Problem | null>;
 
+  /** Does what `pentad unprotect` does, or only plans it. Returns the plan. */
+  unprotect(guest: string, how: "plan" | "run"): Promise<GuestReturn>;
   /** Ends the daemon without stopping a guest, and keeps it from starting. */
   halt(): Promise<void>;
   /** Undoes {@link halt}. */

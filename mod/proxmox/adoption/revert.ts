@@ -6,6 +6,7 @@ import { parseSections } from "../../ha/mod.ts";
 import { hostStep, type HostStepName } from "../host/mod.ts";
 import { isTouched, refuse, taskFaults } from "./checks.ts";
 import { COROSYNC_CONF } from "./corosync_conf.ts";
+import { dropStorages, planPlainGuests } from "./plain_guests.ts";
 import { returnedTree } from "./returned_tree.ts";
 import { namesOf, newestOf, type Node, onEach, type Procedure, type Step } from "./survey.ts";
 import type { Survey } from "./survey.ts";
@@ -41,19 +42,21 @@ export async function planRevert(survey: Survey, dead: readonly string[]): Promi
   const own = parseSections(textIn(tree, RESOURCES_FILE)).sections
     .map(({ type, id }) => `${type}:${id}`).filter((id) => !isGuestId(id));
   const hasBegun = nodes.some(({ isHalted }) => isHalted);
+  const guests = await planPlainGuests(tree, staying);
+  const unmanaged = `Proxmox VE cannot manage ${own.join(", ")}; nothing will monitor them, or ` +
+    "start them after a reboot";
+  const risks = hasBegun ? [] : [...own.length > 0 ? [unmanaged] : [], ...guests.risks];
   return {
     steps: [
+      ...guests.steps,
       ...stopPentad(survey, dead),
       // Once the cluster is dissolved, nothing would remember a host that had only begun to join.
       ...dissolve(joiners),
       ...isAdopted ? [returnTree(survey, staying)] : [],
       ...dissolve(staying),
     ],
-    notes: isAdopted ? notesOn(tree, staying, dead) : [],
-    risk: own.length === 0 || hasBegun
-      ? null
-      : `Proxmox VE cannot manage ${own.join(", ")}; nothing will monitor them, or start them ` +
-        "after a reboot",
+    notes: isAdopted ? [...guests.notes, ...notesOn(tree, staying, dead)] : [],
+    risk: risks.join("; ") || null,
   };
 }
 
@@ -137,7 +140,7 @@ function returnTree({ nodes, joiners }: Survey, hosts: readonly Node[]): Step {
     const isKept = (path: string) =>
       guestOf(path) !== null &&
       kept.some(({ tree }) => [...guestsIn(tree).values()].includes(path));
-    const { tree } = returnedTree(filtered(pentad, (path) => !isKept(path)), hosts);
+    const { tree } = returnedTree(filtered(dropStorages(pentad), (path) => !isKept(path)), hosts);
     const version = Math.max(...nodes.map(({ pmxcfs }) => pmxcfs?.version ?? 0)) + VERSION_MARGIN;
     const authkey = tree.has(COROSYNC_CONF) ? await authkeyOf(hosts) : null;
     for (const { host } of hosts) await host.writePmxcfs({ version, tree, authkey });

@@ -19,4 +19,4 @@ export const SIGNALS = {
   stopping: `${SIGNALS_FOLDER}/stopping`,
 } as const;
 
-export const PLUGIN_FILE = "/usr/share/perl5/PVE/Storage/Custom/PentadPlugin.pm";
+export { PLUGIN_FILE } from "../../base/proxmox/storages.ts";

@@ -1,5 +1,6 @@
 /** Reads from a guest's definition what its host must have. @module */
-import { propertyIn } from "../../base/text/property_string.ts";
+import { CLOUD_INIT } from "../../base/proxmox/drives.ts";
+import { mainValue, propertyIn } from "../../base/text/property_string.ts";
 import { isOn, type MappingKind } from "./pve_settings.ts";
 
 export interface Volume {
@@ -32,7 +33,6 @@ export interface GuestNeeds {
 }
 
 const DRIVE = /^((ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+|rootfs|vmstate)$/;
-const CLOUD_INIT = /[:/](vm-\d+-)?cloudinit(\.\w+)?$/;
 
 export function needsOf(text: string): GuestNeeds {
   const settings = entriesOf(text);
@@ -96,10 +96,4 @@ function devicesOf(key: string, value: string): readonly Device[] {
   if (name !== null) return [{ kind: "mapping", of: kind, name }];
   const addresses = mainValue(value, "host")?.split(";") ?? [];
   return addresses.filter((each) => !/^spice$/i.test(each)).map((address) => ({ kind, address }));
-}
-
-/** The one value of a property string that may be written without its key, in any position. */
-export function mainValue(text: string, key: string): string | null {
-  return propertyIn(text, key) ?? text.split(",").find((part) => !part.includes("="))?.trim() ??
-    null;
 }

@@ -4,10 +4,10 @@
  *
  * @module
  */
-import { propertyIn } from "../../base/text/property_string.ts";
+import { mainValue, propertyIn } from "../../base/text/property_string.ts";
 import { needFile, needProgram } from "../../ha/readiness/files.ts";
 import type { GuestCheck } from "./guest_check.ts";
-import { type GuestSettings, mainValue } from "./guest_needs.ts";
+import type { GuestSettings } from "./guest_needs.ts";
 import type { DeviceReader, Topology } from "./host_devices.ts";
 import { isOn } from "./pve_settings.ts";
 

@@ -1,5 +1,8 @@
 /** Reads what Proxmox VE's files in the tree say about storages, replication and mappings. @module */
+import { isOn, sectionsOf, type Storage, storagesOf } from "../../base/proxmox/storages.ts";
 import { propertyIn } from "../../base/text/property_string.ts";
+
+export { isOn, type Storage };
 
 export const SETTINGS_FILES = [
   "storage.cfg",
@@ -8,28 +11,6 @@ export const SETTINGS_FILES = [
   "mapping/usb.cfg",
   "mapping/directory.cfg",
 ] as const;
-
-/** Proxmox VE treats these as shared, whatever their section says. */
-const SHARED_TYPES = "iscsi iscsidirect nfs cifs glusterfs rbd cephfs zfs drbd pbs".split(" ");
-/** The types that keep each volume in a file of a known name. */
-const FILE_TYPES = "dir nfs cifs glusterfs cephfs btrfs".split(" ");
-
-export interface Storage {
-  readonly id: string;
-  readonly type: string;
-  readonly isShared: boolean;
-  readonly isDisabled: boolean;
-  /** Null if all nodes may use it. */
-  readonly nodes: readonly string[] | null;
-  /** The kinds of content that it may hold; null if its type decides. */
-  readonly content: readonly string[] | null;
-  /** Null unless its volumes are files. */
-  readonly path: string | null;
-  /** Other directories for some kinds of content, as `KIND=DIRECTORY,…`. */
-  readonly contentDirs: string;
-  /** The ZFS pool; null for another type. */
-  readonly pool: string | null;
-}
 
 export interface ReplicationJob {
   readonly id: string;
@@ -46,13 +27,6 @@ export interface PveSettings {
   readonly jobs: ReadonlyMap<number, readonly ReplicationJob[]>;
   /** By kind and name, the property strings that say which device each node uses. */
   readonly mappings: Readonly<Record<MappingKind, ReadonlyMap<string, readonly string[]>>>;
-}
-
-interface Section {
-  /** Empty in the files of mappings. */
-  readonly type: string;
-  readonly id: string;
-  readonly lines: (readonly [key: string, value: string])[];
 }
 
 export function readSettings(
@@ -74,11 +48,6 @@ export function readSettings(
       directory: mappingsOf("directory"),
     },
   };
-}
-
-/** The forms in which Proxmox VE accepts a boolean. */
-export function isOn(value: string | null | undefined): boolean {
-  return /^(1|on|yes|true)$/i.test(value ?? "");
 }
 
 /** Returns a volume's file; null if its storage has none, or its name has an unknown form. */
@@ -108,32 +77,6 @@ export function jobFor(
   );
 }
 
-function storagesOf(text: string): ReadonlyMap<string, Storage> {
-  const storages = new Map(sectionsOf(text).map((section) => [section.id, storageOf(section)]));
-  // The storage `local` always exists, and on all nodes.
-  const written = storages.get("local");
-  const local = written?.type === "dir"
-    ? written
-    : storageOf({ type: "dir", id: "local", lines: [] });
-  return storages.set("local", { ...local, path: "/var/lib/vz", nodes: null });
-}
-
-function storageOf({ type, id, lines }: Section): Storage {
-  const values = new Map(lines);
-  const path = (values.get("path") ?? `/mnt/pve/${id}`).replace(/\/+$/, "");
-  return {
-    id,
-    type,
-    isShared: SHARED_TYPES.includes(type) || isOn(values.get("shared")),
-    isDisabled: isOn(values.get("disable")),
-    nodes: values.get("nodes")?.split(/[,;\s]+/) ?? null,
-    content: values.get("content")?.split(/[,;\s]+/) ?? null,
-    path: FILE_TYPES.includes(type) ? path : null,
-    contentDirs: values.get("content-dirs") ?? "",
-    pool: type === "zfspool" ? values.get("pool") ?? null : null,
-  };
-}
-
 function jobsOf(text: string): PveSettings["jobs"] {
   const jobs = sectionsOf(text).flatMap(({ id, lines }) => {
     const values = new Map(lines);
@@ -144,23 +87,4 @@ function jobsOf(text: string): PveSettings["jobs"] {
     return [{ id, source, target, isDisabled: isOn(values.get("disable")) }];
   });
   return Map.groupBy(jobs, ({ id }) => Number.parseInt(id));
-}
-
-/** As lenient as Proxmox VE: a section ends at an empty line, and a key without a value is a flag. */
-function sectionsOf(text: string): readonly Section[] {
-  const sections: Section[] = [];
-  let open: Section | null = null;
-  for (const line of text.split("\n").map((each) => each.trim())) {
-    if (line === "") open = null;
-    if (line === "" || line.startsWith("#")) continue;
-    const [word = "", ...rest] = line.split(/\s+/);
-    if (open !== null) open.lines.push([word, rest.join(" ") || "1"]);
-    else {
-      const colon = line.indexOf(":");
-      const type = line.slice(0, Math.max(0, colon)).toLowerCase();
-      open = { type, id: line.slice(colon + 1).trim(), lines: [] };
-      sections.push(open);
-    }
-  }
-  return sections;
 }

@@ -4,6 +4,8 @@
  *
  * @module
  */
+import { findDiskOfVolumeId, STORAGE_TYPE } from "../../base/volumes/volume.ts";
+import { PLUGIN_FILE } from "../../base/proxmox/storages.ts";
 import { DISK_LINKS } from "../../ha/agents/vm/disk_links.ts";
 import { factsAt, isProvided, needFile, needProgram } from "../../ha/readiness/files.ts";
 import type { GuestCheck } from "./guest_check.ts";
@@ -22,6 +24,7 @@ export function needVolume(check: GuestCheck, volume: Volume): void {
   }
   if (!isEnabled(check, storage)) return;
   if (check.subject.action.kind === "vm") needContentType(check, volume, storage);
+  if (storage.type === STORAGE_TYPE) return needReplicated(check, volume, storage);
   // A resource that starts earlier may mount a disk that moves with the guest.
   if (storage.path !== null && isProvided(check, storage.path)) return;
   const isAtHand = storage.isShared || volume.isShared || check.owner === check.node;
@@ -37,11 +40,14 @@ interface Stored {
   readonly name: string;
 }
 
-function isEnabled(check: GuestCheck, { id, isDisabled, nodes }: Storage): boolean {
+function isEnabled(check: GuestCheck, { id, type, isDisabled, nodes }: Storage): boolean {
   if (!isDisabled && (nodes === null || nodes.includes(check.node))) return true;
   const option = isDisabled ? "--disable 0" : `--nodes ${[...nodes ?? [], check.node].join()}`;
   const what = `the storage "${id}" is not enabled`;
-  check.lacks({ cause: "data-missing", what, remedy: `run pvesm set ${id} ${option}` });
+  const remedy = type === STORAGE_TYPE && !isDisabled
+    ? `nothing: only ${nodes?.join(" and ")} have its volumes`
+    : `run pvesm set ${id} ${option}`;
+  check.lacks({ cause: "data-missing", what, remedy });
   return false;
 }
 
@@ -103,6 +109,26 @@ function needDisk(check: GuestCheck, { key, source, isShared }: Volume): void {
   }
 }
 
+/** Whether this node's copy is current follows from the disk's record, as for any resource. */
+function needReplicated(check: GuestCheck, { source, role }: Volume, storage: Storage): void {
+  const { id, isShared } = storage;
+  if (role !== "generated" && !check.hasDisk(findDiskOfVolumeId(source) ?? "")) {
+    const remedy = `see the volumes with pvesm list ${id}`;
+    check.lacks({ cause: "data-missing", what: `${source} is missing`, remedy });
+  }
+  if (!isShared && check.owner !== check.node) {
+    const what =
+      `Proxmox VE takes the storage "${id}" for local, so no migration can put the guest`;
+    check.lacks({ cause: "definition", what, remedy: `run pvesm set ${id} --shared 1` });
+  }
+  const hasPlugin = needFile(check, PLUGIN_FILE, {
+    cause: "storage-unavailable",
+    what: "pentad's storage plugin is missing",
+    remedy: "run systemctl restart pentad",
+  });
+  if (hasPlugin && check.isActive(id) === false) unavailable(check, id);
+}
+
 function needPath(check: GuestCheck, { key, source, role, isShared }: Volume): void {
   if (isProvided(check, source)) return;
   const isAtHand = isShared || check.owner === check.node;
@@ -132,7 +158,7 @@ function needReplica(check: GuestCheck, { volume, storage: { id, pool }, name }:
   const job = jobFor(check.settings, check);
   if (pool === null || !volume.mayReplicate || job === undefined) {
     const remedy = pool === null
-      ? "move them to a shared storage with qm disk move or pct move-volume, or to a pentad disk"
+      ? `run pentad protect ${check.subject.action.kind}:ID`
       : job === undefined
       ? `replicate the guest with pvesr create-local-job VMID-0 ${check.node}, run on its own node`
       : "remove replicate=0 from the guest's volumes";

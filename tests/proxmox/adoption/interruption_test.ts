@@ -1,5 +1,6 @@
 /** Kills both directions after each of their calls, and completes either one afterwards. @module */
 import assert from "node:assert/strict";
+import { printVolume } from "../../../mod/base/volumes/volume.ts";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { planAdoption } from "../../../mod/proxmox/adoption/adoption.ts";
@@ -233,3 +234,52 @@ for (const [reason, make] of REFUSALS) {
     });
   });
 }
+
+const PLAIN_STORAGE = "lvmthin: local-lvm\n\tvgname pve\n";
+
+async function withVolume(definition = "scsi0: pentad:vm-100-disk-0\n"): Promise<Model> {
+  const model = proxmox(["a", "b"]);
+  await run(model, "adopt");
+  const [a, name] = [model.machine("a"), "vm-100-disk-0"];
+  const idle = { snapshots: [], claim: null, rollback: null, remains: null };
+  model.write(a, "storage.cfg", encodeText(`pentad: pentad\n\tshared 1\n\n${PLAIN_STORAGE}`));
+  model.write(
+    a,
+    `ha/volumes/${name}`,
+    printVolume({ ...idle, name, storage: "pentad", bytes: 512 }),
+  );
+  model.write(a, "nodes/a/qemu-server/100.conf", encodeText(definition));
+  return model;
+}
+
+Deno.test("the way back leaves guests on plain storage, wherever it is killed", async () => {
+  for (const isDead of [false, true]) {
+    for (let [calls, wasKilled] = [1, true]; wasKilled; calls++) {
+      const model = await withVolume();
+      model.machine("b").isDead = isDead;
+      wasKilled = await isKilled(model, "revert", calls);
+      await run(model, "revert");
+      const { tree } = model.machine("a").pmxcfs;
+      assert.equal(textIn(tree, "storage.cfg"), PLAIN_STORAGE);
+      assert.equal(
+        textIn(tree, "nodes/a/qemu-server/100.conf"),
+        "scsi0: local-lvm:vm-100-disk-0\n",
+      );
+      assert.deepEqual(model.harms, []);
+    }
+  }
+});
+
+Deno.test("the way back strands no volume, and stops no guest unasked", async () => {
+  await assert.rejects(plan(await withVolume(""), "revert"), /pvesm free pentad:vm-100-disk-0/);
+  const model = await withVolume("tpmstate0: pentad:vm-100-disk-0\n");
+  const { risk, steps } = await plan(model, "revert");
+  assert.equal(risk, "vm:100 is shut down while its volumes move");
+  model.machine("a").isDead = true;
+  await assert.rejects(plan(model, "revert", "b"), /vm:100 is still on "a": run mv/);
+  model.machine("a").isDead = false;
+  model.write(model.machine("a"), "ha/volumes/vm-300-disk-0", encodeText("{}"));
+  await assert.rejects(carryOut(steps, () => {}), /vm-300-disk-0 is still on/);
+  for (const machine of model.machines) machine.isRunning = false;
+  await assert.rejects(plan(model, "revert"), /must run and have a quorum/);
+});

@@ -186,6 +186,7 @@ export class Model {
         machine.serves = on;
       },
       watchdogObstacle: () => null,
+      unprotect: (id: string, how: string) => this.#unprotect(machine, id.slice(3), how),
       halt: () => {
         this.#forbid(this.#managedGuests(machine).length > 0, `the keeper of ${name} kills guests`);
         [machine.isHalted, machine.isRunning] = [true, false];
@@ -196,6 +197,18 @@ export class Model {
         [machine.pentad, machine.isHalted, machine.isInstalled] = [null, false, false];
       },
     };
+  }
+
+  #unprotect(machine: Machine, vmid: string, how: string) {
+    const { tree } = this.#writable(machine);
+    need(!tree.has("ha/disarmed"), "HA is disarmed");
+    const path = [...tree.keys()].find((each) => each.endsWith(`/${vmid}.conf`)) ?? "";
+    const text = textIn(tree, path);
+    if (how === "run") {
+      this.write(machine, path, encodeText(text.replace("pentad:", "local-lvm:")));
+      this.write(machine, `ha/volumes/vm-${vmid}-disk-0`, undefined);
+    }
+    return { plan: ["it moves"], mustStop: text.includes("tpmstate0") };
   }
 
   #facts(machine: Machine): HostFacts {

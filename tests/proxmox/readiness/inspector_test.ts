@@ -12,6 +12,7 @@ import { GuestInspector, STALE_COPY_SECONDS } from "../../../mod/proxmox/readine
 import { decodeReport, encodeReport } from "../../../mod/proxmox/readiness/replication_state.ts";
 import { readResults } from "../../../mod/proxmox/readiness/replication_state.ts";
 import { StorageActivity } from "../../../mod/proxmox/status/storage_activity.ts";
+import { PLUGIN_FILE } from "../../../mod/base/proxmox/storages.ts";
 
 const STORAGES = `dir: shared\r\n\tpath /mnt/shared/\r\n\tshared 1\r\n\r
 nfs: nas\n\tserver 192.0.2.9\n\tcontent-dirs iso=/discs\n
@@ -21,6 +22,8 @@ lvmthin: local-lvm\n\tvgname pve\n
 zfspool: tank\n\tpool rpool/data\n
 dir: moving\n\tpath /srv/moving\n
 rbd: cts\n\tcontent rootdir\n
+pentad: pentad\n\tshared 1\n\tnodes pve1,pve2\n
+pentad: pentad-local\n
 nfs: only1\n\tnodes pve1\n
 nfs: off\n\tdisable\n`;
 const PCI = `gpu\n\tmap id=10de:1db6,iommugroup=7,node=pve2,path=0000:01:00\n
@@ -28,6 +31,7 @@ swapped\n\tmap id=8086:1521,node=pve2,path=0000:01:00.0\n
 regrouped\n\tmap id=10de:1db6,iommugroup=8,node=pve2,path=0000:01:00.0\n
 first\n\tmap id=10de:1db6,node=pve1,path=0000:01:00.0\n`;
 const FILES = [
+  PLUGIN_FILE,
   ...["/mnt/shared/images/100/a.raw", "/mnt/pve/nas/discs/a.iso", "/var/lib/vz/template/iso/a.iso"],
   ...["/var/lib/vz/images/100/a.raw", "/var/lib/vz/snippets/hook.sh", "/var/lib/vz/snippets/text"],
   ...["/dev/sdb", "/srv/data", "/dev/zvol/rpool/data/vm-100-disk-0"],
@@ -40,6 +44,7 @@ class Host {
   readonly tree = new Map([
     ["storage.cfg", STORAGES],
     ["ha/disks/web", "{}"],
+    ["ha/disks/vm-100-disk-0", "{}"],
     ["mapping/pci.cfg", PCI],
     [
       "mapping/usb.cfg",
@@ -63,11 +68,12 @@ class Host {
   findings = new Map<ReturnType<typeof resourceId>, Finding>();
   reports = 0;
   hasKvm = true;
+  files = FILES;
 
   constructor() {
     const inspect = (path: string, _: unknown, done: (facts: FileFacts) => void) => {
       const present = { isExecutable: path.endsWith(".sh"), stamp: "", shebang: null };
-      done(FILES.includes(path) ? { state: "present", ...present } : { state: "missing" });
+      done(this.files.includes(path) ? { state: "present", ...present } : { state: "missing" });
     };
     const trace = (path: string, done: (end: unknown) => void) => done({ path });
     const links: Record<string, string | null> = { vmbr0: null, ovs0: "its type is openvswitch" };
@@ -81,7 +87,7 @@ class Host {
       if (event.kind === "inspected") this.findings = new Map(event.findings);
     }, this.inspector);
     this.inspector.onStorages({
-      active: ["shared", "nas", "ceph", "cts", "local", "local-lvm", "tank"],
+      active: ["shared", "nas", "ceph", "cts", "local", "local-lvm", "tank", "pentad"],
       isComplete: true,
     });
   }
@@ -142,6 +148,9 @@ const DEFINITIONS: readonly (readonly [string, string])[] = [
   ["scsi0: shared:100/a.raw,size=1G\r\nnet0: virtio=02:00:00:00:00:01,bridge=vmbr0\r\n", "ready"],
   ["scsi0: size=1G,file=shared:9/base.raw/100/a.raw", "ready"],
   ["scsi0: shared:100/b.raw", "data-missing!"],
+  ["scsi0: pentad:vm-100-disk-0\nide2: pentad:vm-100-cloudinit,media=cdrom", "ready"],
+  ["scsi0: pentad:vm-100-disk-1", "data-missing!"],
+  ["scsi0: pentad-local:vm-100-disk-0", "definition"],
   ["scsi0: ceph:vm-100-disk-0", "ready"],
   ["scsi0: down:vm-100-disk-0", "storage-unavailable"],
   ["scsi0: only1:100/a.raw", "data-missing!"],
@@ -372,4 +381,9 @@ Deno.test("a storage is inactive once a whole round of pvestatd has left it out"
   assert.equal(activity.takeChange(30_000), null);
   assert.deepEqual(activity.takeChange(200_000), { active: [], isComplete: false });
   assert.deepEqual(round(210_000), null);
+});
+
+Deno.test("a replicated volume needs the plugin", () => {
+  const host = Object.assign(new Host(), { files: [] });
+  assert.equal(host.define("scsi0: pentad:vm-100-disk-0").state, "storage-unavailable");
 });

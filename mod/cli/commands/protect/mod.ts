@@ -1,7 +1,8 @@
 /** `pentad protect` and `pentad unprotect`. @module */
 import { resolve } from "node:path";
-import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
+import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
+import { GUEST_ID } from "../../../base/proxmox/drives.ts";
 import type { Cli } from "../../cli.ts";
 import {
   DRY_RUN_HELP,
@@ -34,7 +35,10 @@ interface Consent {
 export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
   const protect = new Command("protect")
     .description("let another node take over a service that runs on this host, with its data")
-    .argument("<service>", "such as a systemd unit; a protected one takes in what is new")
+    .argument(
+      "<service>",
+      "such as a systemd unit, or vm:100; a protected one takes in what is new",
+    )
     .argument("[units...]", "further units, which move with it")
     .option("--data <directory>", "a directory with more of its data; may be repeated", addPath)
     .option("--config <directory>", "one with more of its configuration; may be repeated", addPath)
@@ -45,6 +49,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
       "--place <place>",
       "the volume group, thin pool or directory for that disk on each host",
     )
+    .addOption(new Option("--from <place>", "the same as --place").conflicts("place"))
     .option("--standby <node>", "the node that takes over, if there are more than two")
     .option("--disk", "keep even a database on a replicated disk")
     .option("--waive <key>", "accept a finding, or leave a path behind; may be repeated", addKey)
@@ -52,17 +57,21 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--prove", "then move the service there and back")
     .option("--yes", YES_HELP)
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (service, units, { prove: mustProve, yes, dryRun, ...options }) => {
-      const more = units.length > 0 && { with: units };
+    .action(async (service, units, { prove: mustProve, yes, dryRun, from, ...options }) => {
+      const more = {
+        ...units.length > 0 && { with: units },
+        ...from !== undefined && { place: from },
+      };
       const call = callOf("/v1/protect", { service: serviceOf(cli, service), ...more, ...options });
-      const planning = { ...call, input: { ...call.input, plan_only: true } };
+      const planning = askForPlan(call);
       const ended = await agreeAndRun(cli, { call, planning }, { yes, dryRun });
       if (dryRun || ended.result === null) return printJson(cli, ended);
       const { resource } = ended.result;
       const isProtected = (mustProve && await awaitsProof(cli, resource)) ||
         await tellVerdict(cli, resource);
-      if (isProtected && (mustProve ?? (!yes && await wantsProof(cli)))) await prove(cli, resource);
-      else if (isProtected) {
+      if (isProtected && (mustProve ?? (!yes && await wantsProof(cli, resource)))) {
+        await prove(cli, resource);
+      } else if (isProtected) {
         cli.print.note("to test a move there and back, repeat the command with --prove");
       }
       printJson(cli, ended);
@@ -74,9 +83,12 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--dry-run", DRY_RUN_HELP)
     .action(async (service, consent) => {
       const call = callOf("/v1/unprotect", { service: serviceOf(cli, service) });
-      const ended = await agreeAndRun(cli, { call, planning: { ...call, dryRun: true } }, consent);
+      const isGuest = GUEST_ID.test(service);
+      const planning = isGuest ? askForPlan(call) : { ...call, dryRun: true };
+      const ended = await agreeAndRun(cli, { call, planning }, consent);
       if (!consent.dryRun && ended.result !== null) {
-        cli.print.note(`${ended.result.name} is a plain service on ${ended.result.node}`);
+        const { name, node } = ended.result;
+        cli.print.note(`${name} is a plain ${isGuest ? "guest" : "service"} on ${node}`);
       }
       printJson(cli, ended);
     });
@@ -101,6 +113,10 @@ function serviceOf(cli: Cli, given: string): string {
 
 function callOf(path: string, input: Readonly<Record<string, unknown>>): OperationCall {
   return { method: "POST", path, input, printsJson: true, checkMs: CHECK_MS };
+}
+
+function askForPlan(call: OperationCall): OperationCall {
+  return { ...call, input: { ...call.input, plan_only: true } };
 }
 
 /** With `--yes`, the operation prints its own plan. Ctrl-C cancels it, which undoes it. */
@@ -130,8 +146,9 @@ async function agreeAndRun(
   return await runUnlessInterrupted<Outcome>(cli, { ...call, input }, {});
 }
 
-async function wantsProof(cli: Cli): Promise<boolean> {
-  const question = "Test it with a move there and back, which restarts the service twice?";
+async function wantsProof(cli: Cli, id: string): Promise<boolean> {
+  const cost = id.startsWith("vm:") ? "" : ", which restarts the service twice";
+  const question = `Test it with a move there and back${cost}?`;
   return cli.io.inputTerminal && await agrees(cli, question);
 }
 

@@ -1,6 +1,7 @@
 /** What follows `pentad protect`: the verdict, and a move there and back. @module */
 import { messageOf } from "../../../base/problem/message_of.ts";
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
+import { GUEST_ID } from "../../../base/proxmox/drives.ts";
 import { PROOF_KEY } from "../../../base/requirements/record.ts";
 import { protectionSummary } from "../../../explain/protection.ts";
 import { awaitsInspection } from "../../../node/findings.ts";
@@ -38,6 +39,10 @@ const LASTING: readonly string[] = [
 /** Prints the first line of `pentad status`, for this service alone. Returns true if it is protected. */
 export async function tellVerdict(cli: Cli, id: string): Promise<boolean> {
   const service = await settled(cli, id);
+  if (GUEST_ID.test(id) && service.protection?.code === "ha.unmanaged") {
+    cli.print.note(`${id} is in HA, and stays stopped; pentad status has its verdict once it runs`);
+    return false;
+  }
   const { resources } = await cli.client.get<StatusDocument>("/v1/status");
   const ids = resourcesIn(service).map((each) => each.id);
   const summary = protectionSummary({ resources: resources.filter(({ id }) => ids.includes(id)) });

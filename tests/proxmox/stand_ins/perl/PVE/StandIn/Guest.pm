@@ -12,6 +12,9 @@ sub new {
     return bless { kind => $kind, vmid => $vmid, name => uc($kind) . " $vmid" }, $class;
 }
 
+sub PVE::QemuServer::check_running { return __PACKAGE__->new('vm', $_[0])->runs }
+sub PVE::LXC::check_running { return __PACKAGE__->new('ct', $_[0])->runs }
+
 sub is_vm { return $_[0]{kind} eq 'vm' }
 
 sub path {

@@ -1,0 +1,77 @@
+/** The lines of a guest's definition that name volumes. @module */
+import { mainValue, propertyIn } from "../text/property_string.ts";
+
+export const GUEST_ID = /^(vm|ct):([1-9]\d{0,8})$/;
+export const CLOUD_INIT = /[:/](vm-\d+-)?cloudinit(\.\w+)?$/;
+/** It copies each page before the write, so a guest cannot change it between the two copies. */
+export const CACHE_MODE = "cache=writethrough";
+
+const DRIVE_LINE =
+  /^((?:ide|sata|scsi|virtio|efidisk|tpmstate|mp|unused)\d+|rootfs|vmstate):\s*(\S.*)$/;
+
+export interface Drive {
+  /** Such as `scsi0`. */
+  readonly key: string;
+  readonly value: string;
+  /** `STORAGE:NAME`, or a path. */
+  readonly source: string;
+  /** Empty for a path. */
+  readonly storage: string;
+  readonly isPending: boolean;
+  readonly snapshot: string | null;
+  /** Counted from 0. */
+  readonly line: number;
+}
+
+export function listDrives(text: string): readonly Drive[] {
+  let section: string | null = null;
+  return text.split("\n").flatMap((content, line) => {
+    section = /^\[(.*)\]/.exec(content)?.[1] ?? section;
+    const [, key, value = ""] = DRIVE_LINE.exec(content.trimEnd()) ?? [];
+    if (key === undefined || section?.startsWith("special:")) return [];
+    const source = mainValue(value, "file") ?? propertyIn(value, "volume") ?? "none";
+    if (source === "none") return [];
+    const isPending = /^(pve:)?pending$/i.test(section ?? "");
+    const storage = /^([a-z][\w.-]*):/i.exec(source)?.[1] ?? "";
+    return [{ key, value, source, storage, isPending, snapshot: isPending ? null : section, line }];
+  });
+}
+
+/** Returns the guest that the file at `path` in the tree defines; null for other files. */
+export function findGuestAt(path: string) {
+  const [, node, folder, vmid] = /^nodes\/([^/]+)\/(qemu-server|lxc)\/(\d+)\.conf$/.exec(path) ??
+    [];
+  if (node === undefined) return null;
+  const kind = folder === "lxc" ? "ct" : "vm";
+  return { id: `${kind}:${vmid}`, kind, vmid: Number(vmid), node } as const;
+}
+
+/** Returns the program of Proxmox VE for this kind of guest. */
+export function nameProgram({ kind }: { readonly kind: string }): string {
+  return kind === "vm" ? "qm" : "pct";
+}
+
+/** Reads a line of the main section. */
+export function findSetting(text: string, key: string): string | null {
+  const [main = ""] = text.split(/^\[/m, 1);
+  return new RegExp(`^${key}:[ \\t]*(\\S+)`, "m").exec(main)?.[1] ?? null;
+}
+
+export function isUnused({ key }: Pick<Drive, "key">): boolean {
+  return key.startsWith("unused");
+}
+
+export function isDisc({ value, source }: Drive): boolean {
+  return propertyIn(value, "media") === "cdrom" && !CLOUD_INIT.test(source);
+}
+
+export function isHardDisk(drive: Drive): boolean {
+  return /^(ide|sata|scsi|virtio)/.test(drive.key) && !isDisc(drive) &&
+    !CLOUD_INIT.test(drive.source);
+}
+
+/** With `aio=native`, QEMU would refuse to start in {@link CACHE_MODE}. */
+export function takesCacheMode(drive: Drive): boolean {
+  return isHardDisk(drive) && propertyIn(drive.value, "cache") === null &&
+    propertyIn(drive.value, "aio") !== "native";
+}

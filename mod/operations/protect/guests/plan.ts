@@ -1,0 +1,136 @@
+/** Decides how each of a guest's volumes moves, and whether there is room for it. Pure. @module */
+import { ProblemError } from "../../../base/problem/problem.ts";
+import { CLOUD_INIT, type Drive, isUnused, takesCacheMode } from "../../../base/proxmox/drives.ts";
+import { formatBytes } from "../../../base/size.ts";
+import { propertyIn } from "../../../base/text/property_string.ts";
+import { resourceIn } from "../../files/definitions.ts";
+import type { Cluster } from "../../operation.ts";
+import { buildRefusal, type Guest } from "./guest.ts";
+import type { GuestHost } from "./inspection.ts";
+import { choosePlain, chooseReplicated, type Survey, type Target } from "./target.ts";
+
+/** A fuller pool gets no further replicated disk. */
+const POOL_SHARE_MAX = 0.9;
+
+export interface VolumeMove {
+  readonly key: string;
+  readonly source: string;
+  readonly target: Target;
+  readonly bytes: number;
+  /** What it occupies now. */
+  readonly used: number;
+  /** True if it moves only while the guest is stopped. */
+  readonly isOffline: boolean;
+  readonly setsCache: boolean;
+}
+
+export interface GuestPlan {
+  readonly guest: Guest;
+  /** Null unless volumes move to a replicated storage. */
+  readonly standby: string | null;
+  readonly moves: readonly VolumeMove[];
+  /** Also true if HA may start it at any moment. */
+  readonly isRunning: boolean;
+  /** Its wanted state; null if it is not in HA. */
+  readonly haState: string | null;
+}
+
+export function readHaState({ id }: Guest, cluster: Cluster): string | null {
+  const resource = resourceIn(cluster, id);
+  return resource && (resource.get("state") ?? "started").replace("enabled", "started");
+}
+
+export function isManaged(haState: string | null): boolean {
+  return haState !== null && haState !== "ignored";
+}
+
+export function planGuest(survey: Survey, drives: readonly Drive[], cluster: Cluster): GuestPlan {
+  const { guest, hosts } = survey;
+  const host = hosts[guest.node] as GuestHost;
+  if (!host.hasProxmox) {
+    throw buildRefusal(
+      guest,
+      `${guest.node} does not run Proxmox VE; use pentad disk and pentad ha`,
+    );
+  }
+  if (host.sharers.length > 0) {
+    throw buildRefusal(
+      guest,
+      `a volume that would move is also attached to ${host.sharers.join(", ")}; detach it there`,
+    );
+  }
+  const isReplicating = guest.direction === "protect" && drives.length > 0;
+  const replicated = isReplicating ? chooseReplicated(survey, cluster) : null;
+  if (isReplicating) mustBeEquipped(survey);
+  const haState = readHaState(guest, cluster);
+  const isRunning = host.isRunning || haState === "started";
+  const moves = drives.map((drive): VolumeMove => {
+    const { key, source } = drive;
+    const target = replicated ?? choosePlain(guest, drive, cluster);
+    const bytes = readSize(drive) ?? host.used[source] ?? 0;
+    const used = Math.min(bytes, host.used[source] ?? bytes);
+    const move = {
+      key,
+      source,
+      target,
+      bytes,
+      used,
+      setsCache: isReplicating && takesCacheMode(drive),
+    };
+    return { ...move, isOffline: !isRunning || needsStop(guest, move, host) };
+  });
+  mustHaveRoom(survey, moves);
+  const standby = Object.keys(hosts).find((node) => node !== guest.node) ?? null;
+  return { guest, standby, moves, isRunning, haState };
+}
+
+function readSize({ value }: Drive): number | null {
+  const [, number, unit] = /^(\d+(?:\.\d+)?)([KMGT])?$/.exec(propertyIn(value, "size") ?? "") ?? [];
+  return number === undefined ? null : Number(number) * 1024 ** "BKMGT".indexOf(unit ?? "B");
+}
+
+/** QEMU mirrors a drive only to a volume of exactly its size, and LVM rounds that up. */
+function needsStop(
+  { kind, direction }: Guest,
+  move: Omit<VolumeMove, "isOffline">,
+  host: GuestHost,
+): boolean {
+  if (kind === "ct" || move.key === "tpmstate0") return true;
+  if (direction === "protect" || isUnused(move) || CLOUD_INIT.test(move.source)) return false;
+  if (move.key === "efidisk0") return !host.hasBlockdev;
+  return move.bytes % (host.pools.find(({ name }) => name === move.target.pool)?.extent ?? 1) !== 0;
+}
+
+function mustBeEquipped({ hosts }: Survey): void {
+  const lacks = Object.entries(hosts).flatMap(([node, { hasDrbd, hasPlugin }]) => [
+    ...hasDrbd ? [] : [`${node}: drbdadm is missing; on ${node}, run apt-get install drbd-utils`],
+    ...hasPlugin
+      ? []
+      : [`${node}: pentad's storage plugin is missing; on ${node}, run pentad check`],
+  ]);
+  if (lacks.length > 0) throw new ProblemError("ha.hosts-unready", lacks.join("\n"));
+}
+
+/** A full pool halts all of its guests, and the copy of a running drive may write its holes too. */
+function mustHaveRoom({ guest, hosts }: Survey, moves: readonly VolumeMove[]): void {
+  const reasons = Object.entries(hosts).flatMap(([node, { pools }]) =>
+    pools.flatMap(({ name, bytes, used }) => {
+      const room = Math.max(0, Math.floor(bytes * POOL_SHARE_MAX) - used);
+      const arriving = moves.filter(({ target }) => target.pool === name);
+      const least = arriving.reduce((sum, each) => sum + each.used, 0);
+      const most = arriving.reduce(
+        (sum, each) => sum + (each.isOffline ? each.used : each.bytes),
+        0,
+      );
+      if (most <= room) return [];
+      const other = least > room
+        ? ""
+        : `, or shut the guest down, which then needs ${formatBytes(least)}`;
+      return `the thin pool ${name} on ${node} has room for ${
+        formatBytes(room)
+      }, and the move may ` +
+        `need ${formatBytes(most)}; extend it with lvextend${other}`;
+    })
+  );
+  if (reasons.length > 0) throw buildRefusal(guest, ...reasons);
+}

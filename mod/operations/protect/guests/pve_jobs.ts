@@ -1,0 +1,124 @@
+/** The jobs that call Proxmox VE's own code. Pure. @module */
+import { CACHE_MODE, CLOUD_INIT } from "../../../base/proxmox/drives.ts";
+import type { Script } from "../host_calls.ts";
+import { NOTE } from "../task.ts";
+import type { Guest } from "./guest.ts";
+import type { VolumeMove } from "./plan.ts";
+
+const SHUTDOWN_S = 600;
+const WAITING = "waiting for the task that Proxmox VE has begun";
+
+/**
+ * A task of Proxmox VE outlives its job, and is never killed: between QEMU's switch to the new volume
+ * and the edit of the definition, that would lose writes. It inherits the job's lock instead, for
+ * which a repetition and an undo wait.
+ */
+const PROGRAM = String.raw`use strict;
+use Fcntl ':flock';
+$| = 1;
+delete @ENV{grep { /^PENTAD_/ } keys %ENV};
+my ($lock_path, $kind, $vmid, $verb, @moves) = @ARGV;
+open(my $lock, '>>', $lock_path) or die "$lock_path: $!\n";
+if (!flock($lock, LOCK_EX | LOCK_NB)) {
+  print "${WAITING}\n";
+  flock($lock, LOCK_EX) or die "$lock_path: $!\n";
+}
+exit(0) if $verb eq 'wait';
+my $is_vm = $kind eq 'vm';
+my $api = $is_vm ? 'PVE::API2::Qemu' : $verb eq 'move' ? 'PVE::API2::LXC' : 'PVE::API2::LXC::Status';
+my $config = $is_vm ? 'PVE::QemuConfig' : 'PVE::LXC::Config';
+for ('PVE::INotify', 'PVE::ProcFSTools', 'PVE::RPCEnvironment', 'PVE::Tools', $api) {
+  require(s{::}{/}gr . '.pm');
+}
+my $environment = PVE::RPCEnvironment->init('ha');
+$environment->init_request();
+$environment->set_user('root@pam');
+my %guest = (vmid => $vmid, node => PVE::INotify::nodename());
+
+sub is_running { $is_vm ? PVE::QemuServer::check_running($vmid) : PVE::LXC::check_running($vmid) }
+
+sub run_task {
+  my ($method, %parameters) = @_;
+  my $upid = $api->$method({ %guest, %parameters });
+  my ($task, $path) = PVE::Tools::upid_decode($upid);
+  my ($log, $shown);
+  while (PVE::ProcFSTools::check_process_running($task->{pid}, $task->{pstart})) {
+    select(undef, undef, undef, 0.2);
+    $log or open($log, '<', $path) or undef($log), next;
+    seek($log, 0, 1);
+    for (<$log>) {
+      my ($percent) = /transferred .* \((\d+)[\d.]*%\)/ or next;
+      my $progress = "$parameters{disk}, " . ($percent - $percent % 10) . " %\n";
+      print($shown = $progress) if $progress ne $shown;
+    }
+  }
+  my $status = PVE::Tools::upid_read_status($upid);
+  die "$status\n" if $status !~ /^(OK|WARNINGS: \d+)$/;
+}
+
+sub edit_drive {
+  my ($key, $edit) = @_;
+  $config->lock_config($vmid, sub {
+    my $definition = $config->load_config($vmid);
+    $config->check_lock($definition);
+    $definition->{$key} = $edit->($definition->{$key} // return);
+    $config->write_config($vmid, $definition);
+  });
+}
+
+# It may be gone already.
+sub free_volume { eval { PVE::Storage::vdisk_free(PVE::Storage::config(), $_[0]) } }
+
+sub move_volume {
+  my ($key, $source, $storage, $extra) = @_;
+  PVE::Cluster::cfs_update();
+  my $line = $config->load_config($vmid)->{$key} // '';
+  if ($line !~ /(^|[,=])\Q$storage\E:/) {
+    die "it is no longer $source\n" if $line !~ /(^|[,=])\Q$source\E(,|$)/;
+    # Its name is fixed, so a leftover would be in the way.
+    free_volume("$storage:vm-$vmid-cloudinit") if $extra eq 'cloudinit';
+    # Before the move, because version 9 opens the new volume in the mode of the definition.
+    edit_drive($key, sub { $_[0] =~ /\bcache=/ ? $_[0] : "$_[0],${CACHE_MODE}" }) if $extra eq 'cache';
+    my @call = $is_vm ? ('move_vm_disk', disk => $key) : ('move_volume', volume => $key);
+    if (!eval { run_task(@call, storage => $storage, delete => 1); 1 }) {
+      my $error = $@;
+      eval { edit_drive($key, sub { $_[0] =~ s/,${CACHE_MODE}//r }) } if $extra eq 'cache';
+      die $error;
+    }
+  }
+  return if $extra ne 'cloudinit' || !is_running();
+  # The move has left the new volume empty, and the old one open in QEMU.
+  if (eval { $api->cloudinit_update({%guest}); 1 }) { free_volume($source) }
+  else { print STDERR "${NOTE}$key stays empty until the next start: $@\n" }
+}
+
+my $key;
+eval {
+  run_task('vm_shutdown', timeout => ${SHUTDOWN_S}) if $verb eq 'stop' && is_running();
+  run_task('vm_start') if $verb eq 'start' && !is_running();
+  while (my @move = splice(@moves, 0, 4)) {
+    print $key = $move[0], "\n";
+    move_volume(@move);
+  }
+  exit(0);
+};
+print STDERR $key ? "$key: " : '', "$@" =~ s/\s+/ /gr, "\n";
+exit(1);`;
+
+/** Each job does only what remains to be done. Perl is slow to start, so one moves many volumes. */
+export function buildJob(
+  { kind, vmid }: Guest,
+  verb: "move" | "stop" | "start" | "wait",
+  moves: readonly VolumeMove[] = [],
+): Script {
+  const words = moves.flatMap(({ key, source, target, setsCache }) => {
+    return [
+      key,
+      source,
+      target.id,
+      setsCache ? "cache" : CLOUD_INIT.test(source) ? "cloudinit" : "",
+    ];
+  });
+  const lock = `/run/pentad-guest-${vmid}.lock`;
+  return { script: 'exec perl -e "$@"', args: [PROGRAM, lock, kind, String(vmid), verb, ...words] };
+}

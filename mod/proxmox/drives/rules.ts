@@ -1,0 +1,76 @@
+/** What the definition of a guest on replicated disks should say. Pure. @module */
+import { STORAGE_ID } from "../../base/volumes/volume.ts";
+import {
+  CACHE_MODE,
+  type Drive,
+  findGuestAt,
+  findSetting,
+  isHardDisk,
+  isUnused,
+  listDrives,
+  nameProgram,
+  takesCacheMode,
+} from "../../base/proxmox/drives.ts";
+import type { Storage } from "../../base/proxmox/storages.ts";
+import { shellWord } from "../../base/text/shell_word.ts";
+import { propertyIn } from "../../base/text/property_string.ts";
+import { DISK_LINKS } from "../../ha/agents/vm/disk_links.ts";
+import type { DriveFault } from "../../node/view.ts";
+
+/**
+ * Returns the definition with the cache mode on its replicated drives; null if nothing is to change.
+ * A task that has written a `lock:` line may work from a copy of the definition, so that waits.
+ */
+export function addCacheMode(text: string): string | null {
+  const due = listDrives(text).filter((each) => isReplicated(each) && takesCacheMode(each)).map((
+    { line },
+  ) => line);
+  if (due.length === 0 || findSetting(text, "lock") !== null) return null;
+  return text.split("\n").map((line, at) =>
+    due.includes(at) ? `${line.trimEnd()},${CACHE_MODE}` : line
+  ).join("\n");
+}
+
+export function listDriveFaults(
+  path: string,
+  text: string,
+  storages: ReadonlyMap<string, Storage>,
+): readonly DriveFault[] {
+  const [guest, drives] = [findGuestAt(path), listDrives(text)];
+  if (guest === null || !drives.some(isReplicated)) return [];
+  const set = `on ${guest.node}, run ${nameProgram(guest)} set ${guest.vmid}`;
+  const unfit = drives.filter((each) => isReplicated(each) && findUnfitMode(each) !== null);
+  const local = drives.filter((each) =>
+    isUnused(each) && each.snapshot === null && !isReplicated(each) &&
+    !storages.get(each.storage)?.isShared
+  );
+  return [
+    ...unfit.map((drive) => {
+      const { key, value } = drive;
+      const mode = findUnfitMode(drive);
+      const harm = mode === "cache=unsafe" ? "a takeover loses writes" : "its copies can differ";
+      const kept = value.split(",").filter((each) => !/^(cache=|aio=native)/.test(each));
+      const isMended = drives.some((each) =>
+        each.key === key && each.isPending && !unfit.includes(each)
+      );
+      const edit = `${set} --${key} ${shellWord([...kept, CACHE_MODE].join())}; then `;
+      const fix = `${isMended ? "" : edit}reboot the guest through Proxmox VE`;
+      return { code: "ha.cache-mode", what: `${key} of ${guest.id} has ${mode}, so ${harm}`, fix };
+    }),
+    ...local.map(({ key, source }) => ({
+      code: "ha.unused-volume",
+      what: `${guest.id} still has the unused local volume ${source}, which hinders its migrations`,
+      fix: `to destroy it: ${set} --delete ${key}`,
+    })),
+  ];
+}
+
+function isReplicated({ storage, source, snapshot }: Drive): boolean {
+  return snapshot === null && (STORAGE_ID.test(storage) || source.startsWith(`${DISK_LINKS}/`));
+}
+
+function findUnfitMode(drive: Drive): string | null {
+  if (!isHardDisk(drive) || takesCacheMode(drive)) return null;
+  const mode = propertyIn(drive.value, "cache");
+  return mode === null ? "aio=native" : mode.startsWith("write") ? null : `cache=${mode}`;
+}

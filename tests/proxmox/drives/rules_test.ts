@@ -1,0 +1,66 @@
+/** The cache mode, the faults of drives, and the offer of the storage. */
+import assert from "node:assert/strict";
+import { storagesOf } from "../../../mod/base/proxmox/storages.ts";
+import { planOffer, updateOffer } from "../../../mod/proxmox/drives/offer.ts";
+import { addCacheMode, listDriveFaults } from "../../../mod/proxmox/drives/rules.ts";
+
+const VOLUME = "pentad:vm-1-disk-0";
+const THIN = "lvmthin: local-lvm\n\tvgname pve\n\tthinpool data\n\nnfs: nas\n\n";
+
+Deno.test("only replicated hard disks without a mode get one", () => {
+  // It belongs at each +.
+  for (
+    const marked of [
+      `scsi0: ${VOLUME},size=1G+\nscsi1: local-lvm:vm-1-disk-1\n#scsi2: ${VOLUME}\n`,
+      `virtio0: shared=1,file=/dev/pentad/a+\n[PENDING]\nsata0: ${VOLUME}+\n[old]\nsata0: ${VOLUME}`,
+      ...["efidisk0", "tpmstate0", "unused0", "rootfs", "lock: clone\nscsi0"].map((key) =>
+        `${key}: ${VOLUME}`
+      ),
+      ...["cache=none", "aio=native", "media=cdrom"].map((option) => `ide0: ${VOLUME},${option}`),
+      "ide2: pentad:vm-1-cloudinit,media=cdrom",
+    ]
+  ) {
+    const wanted = marked.replaceAll("+", ",cache=writethrough");
+    assert.equal(addCacheMode(marked.replaceAll("+", "")), wanted === marked ? null : wanted);
+    assert.equal(addCacheMode(wanted), null);
+  }
+});
+
+Deno.test("a drive's fault comes with its remedy", () => {
+  const edit = /^on a, run qm set 1 --scsi0 '?pentad:vm-1-disk-0,cache=writethrough'?; then/;
+  for (
+    const [rest, fix] of [
+      ...["cache=none", "cache=directsync", "cache=unsafe", "aio=native"].map((each) =>
+        [`,${each}`, edit] as const
+      ),
+      [`,cache=none\n[PENDING]\nscsi0: ${VOLUME},cache=writeback`, /^reboot/],
+      [",cache=writeback\nunused0: nas:1/a.raw", /^$/],
+      ["\nunused0: local-lvm:vm-1-disk-0", /--delete unused0$/],
+    ] as const
+  ) {
+    const faults = listDriveFaults(
+      "nodes/a/qemu-server/1.conf",
+      `scsi0: ${VOLUME}${rest}`,
+      storagesOf(THIN),
+    );
+    assert.match(faults.map((each) => each.fix).join(), fix);
+  }
+});
+
+Deno.test("one node offers the storage once both have the pool, and never again", () => {
+  const a = { node: "a", members: ["b", "a"], storages: storagesOf(THIN), active: ["local-lvm"] };
+  const b = { ...a, node: "b" };
+  const half = updateOffer("", a) ?? "";
+  assert.deepEqual([planOffer(half, a), updateOffer(half, { ...b, active: [] })], [null, null]);
+  const both = updateOffer(half, b) ?? "";
+  assert.equal(
+    planOffer(both, a)?.join(" "),
+    "pvesm add pentad pentad --vgname pve --thinpool data --content images,rootdir --shared 1 --nodes a,b",
+  );
+  const added = { ...a, storages: storagesOf(`${THIN}pentad: pentad\n`) };
+  for (const facts of [b, added, { ...a, members: ["a", "b", "c"] }]) {
+    assert.equal(planOffer(both, facts), null);
+  }
+  const done = updateOffer(both, added) ?? "";
+  assert.deepEqual([planOffer(done, a), updateOffer(done, a)], [null, null]);
+});
