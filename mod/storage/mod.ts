@@ -112,6 +112,7 @@ export {
   chooseStep,
   type HandoverStep,
   hasSwitched,
+  isServing,
   type MappingState,
   needsHandover,
   type VolumeView,

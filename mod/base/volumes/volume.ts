@@ -14,6 +14,8 @@ export { VOLUMES_FOLDER };
 
 /** Followed by a volume's name, this is the device that Proxmox VE opens. */
 export const DEVICE_PREFIX = "/dev/mapper/pentad_";
+/** Has a file with DRBD's minor number for each volume that this host may have promoted. */
+export const MINORS_FOLDER = "/run/pentad-volumes";
 /** The type in `storage.cfg`, and the ID of the storage that `protect` creates. */
 export const STORAGE_TYPE = "pentad";
 /** The ID tells the type, so a guest's definition alone says which disks it needs. */
@@ -63,6 +65,8 @@ export interface Volume {
   readonly claim: Claim | null;
   /** The ID of the snapshot that is being written back. Until then, the data is of no use. */
   readonly rollback: string | null;
+  /** While the disk grows: the offset at which each copy has its former metadata. */
+  readonly residue?: number | undefined;
   /** Null unless the volume was deleted: then the copies that are still to be removed, by node. */
   readonly remains: Readonly<Record<string, string>> | null;
 }
@@ -110,9 +114,10 @@ export function printVolume(volume: Volume): Uint8Array {
 }
 
 function isVolume(value: unknown): value is Volume {
-  const { name, storage, bytes, snapshots, claim, rollback, remains } = Object(value);
+  const { name, storage, bytes, snapshots, claim, rollback, residue, remains } = Object(value);
   return matches(name, VOLUME_NAME) && matches(storage, STORAGE_ID) && isSize(bytes) &&
     Array.isArray(snapshots) && snapshots.every(isSnapshot) &&
+    (residue === undefined || isSize(residue)) &&
     (claim === null || isClaim(claim)) &&
     (rollback === null || matches(rollback, SNAPSHOT_ID)) &&
     (remains === null || Object.values(remains).every((place) => typeof place === "string"));

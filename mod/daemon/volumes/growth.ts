@@ -12,6 +12,7 @@ export async function resize(volume: LocalVolume, bytes: number): Promise<void> 
   if (bytes < volume.record.bytes) {
     throw new ProblemError("api.bad-request", `${volume.record.name} cannot be shrunk`);
   }
+  await clearResidue(volume);
   if (bytes > diskBytes(volume.disk.minor)) await growDisk(volume, bytes);
   await volume.edit("it has grown", () => ({ bytes }));
   await volume.mapping.redirect(volume.extent);
@@ -29,15 +30,22 @@ async function growDisk(volume: LocalVolume, size: number): Promise<void> {
     await requestGrowth(volume, undefined);
     throw volume.unready(why);
   }
-  const before = diskBytes(minor);
+  await volume.edit("its disk grows", () => ({ residue: diskBytes(minor) }));
   await must("drbdadm", "--", "--assume-clean", "resize", volume.diskName);
   if (!await waitUntil(() => diskBytes(minor) >= size)) {
     throw volume.unready("DRBD has kept its size");
   }
-  // The new part is empty on both nodes, except where each had DRBD's metadata.
-  const length = Math.min(volumeBytes(before), diskBytes(minor)) - before;
-  const range = ["--offset", String(before), "--length", String(length)];
+  await clearResidue(volume);
+}
+
+/** The new part of a disk is empty on both nodes, except where each had DRBD's metadata. */
+async function clearResidue(volume: LocalVolume): Promise<void> {
+  const { residue } = volume.record;
+  if (residue === undefined) return;
+  const length = Math.min(volumeBytes(residue), diskBytes(volume.disk.minor)) - residue;
+  const range = ["--offset", String(residue), "--length", String(length)];
   if (length > 0) await must("blkdiscard", "--force", "--zeroout", ...range, volume.extent.device);
+  await volume.edit("the new part is empty", () => ({ residue: undefined }));
 }
 
 async function requestGrowth(volume: LocalVolume, growth: ReplicatedDisk["growth"]): Promise<void> {

@@ -5,6 +5,7 @@ import {
   type ReplicatedDisk,
 } from "../../base/cluster/replicated_disk.ts";
 import {
+  MINORS_FOLDER,
   parseVmid,
   parseVolume,
   printVolume,
@@ -13,6 +14,8 @@ import {
 } from "../../base/volumes/volume.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { definitionPath } from "../../ha/agents/vm/vm.ts";
+import { inMemory } from "../../host/linux/fs/lease_thread.ts";
+import { removePath } from "../../host/linux/fs/off_thread.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
 import type { DrbdState, VolumeView } from "../../storage/mod.ts";
 import { must, run } from "../copies/programs.ts";
@@ -120,13 +123,18 @@ export class LocalVolume {
     if (this.drbd === null) return this.disk.faults[this.self] ?? "its copy is not set up yet";
     const { code } = await run(this.parts.copies.helper, PROMOTION, this.diskName);
     if (code !== 0 && code !== ALREADY_WRITER) return `the copy on ${this.self} is not current`;
+    inMemory(MINORS_FOLDER, (folder) => {
+      Deno.mkdirSync(folder, { recursive: true, mode: 0o700 });
+      Deno.writeTextFileSync(`${folder}/${this.record.name}`, `${this.disk.minor}\n`);
+    });
     const promotion = await run("drbdsetup", "primary", String(this.disk.minor));
     return promotion.code === 0 ? null : promotion.said;
   }
 
   async demote(): Promise<void> {
     const minor = this.drbd?.minor ?? null;
-    if (minor !== null) await run("drbdsetup", "secondary", String(minor));
+    if (minor !== null && (await run("drbdsetup", "secondary", String(minor))).code !== 0) return;
+    await removePath(`${MINORS_FOLDER}/${this.record.name}`);
   }
 
   /** Returns false if the volume is in use here. */

@@ -1,5 +1,6 @@
 /** Carries out the steps of `storage/volumes/handover.ts` on this host. @module */
 import { parseVmid } from "../../base/volumes/volume.ts";
+import { definitionPath } from "../../ha/agents/vm/vm.ts";
 import { readSmallText } from "../../host/linux/fs/off_thread.ts";
 import {
   advanceMigration,
@@ -92,8 +93,12 @@ export class Handover {
   }
 
   async #isOverdue(facts: MappingFacts): Promise<boolean> {
-    const isWaiting = facts.mapping === "held" &&
-      (hasSwitched(this.#volume.view(facts)) || await isTpmBlocked(this.#vmid));
+    const isHeld = facts.mapping === "held";
+    const isBlocked = isHeld && await isTpmBlocked(this.#vmid);
+    const hasArrived = isHeld && hasSwitched(this.#volume.view(facts));
+    // A takeover renames the definition too, but unlocks it. The TPM's waiting write may then be old.
+    if (isBlocked && hasArrived && !this.#isLockedForMigration()) return true;
+    const isWaiting = isBlocked || hasArrived;
     const now = performance.now();
     this.#waitingSince = isWaiting ? this.#waitingSince ?? now : null;
     return now - (this.#waitingSince ?? now) > ARRIVAL_MS;
@@ -130,6 +135,12 @@ export class Handover {
       case "resume":
         return await mapping.resume();
     }
+  }
+
+  #isLockedForMigration(): boolean {
+    const { self, parts: { runtime } } = this.#volume;
+    const definition = runtime.node.config.read(definitionPath(self, this.#vmid, "vm"));
+    return /^lock: migrate$/m.test(new TextDecoder().decode(definition ?? undefined));
   }
 
   get #vmid(): number {

@@ -29,9 +29,15 @@ export async function claimFromPeer(volume: LocalVolume): Promise<void> {
   if (isFree()) return;
   const { self, peer } = volume;
   const wanted = { claim: { node: self, phase: "wanted" } } as const;
-  // A migration's claim stays: the guest that has arrived there would lose the volume.
-  await volume.edit(`${self} needs it`, ({ claim }) => claim === null ? wanted : null);
-  if (await waitUntil(isFree)) return;
+  const deadline = performance.now() + PEER_MS;
+  while (performance.now() < deadline) {
+    // The other node's claim stays: a guest that has arrived there would lose the volume.
+    await volume.edit(
+      `${self} needs it`,
+      ({ claim }) => claim?.node === peer || claim?.phase === "wanted" ? null : wanted,
+    );
+    if (await waitUntil(isFree, RETRY_MS)) return;
+  }
   throw volume.busy(
     `it is in use on ${peer}. Only a guest in HA can migrate live; to add it, run pentad protect ` +
       `vm:${parseVmid(volume.record.name)}`,

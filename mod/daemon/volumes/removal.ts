@@ -5,6 +5,7 @@ import { without } from "../../base/cluster/disk_facts.ts";
 import { homeOf } from "../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { writeWhole } from "../../api/transact.ts";
+import { whyNotActivate } from "../../storage/mod.ts";
 import type { Operation } from "../../streams.ts";
 import { deleteVolume } from "../copies/volumes.ts";
 import { type LocalVolume, waitUntil } from "./local_volume.ts";
@@ -16,6 +17,8 @@ export async function removeVolume(volume: LocalVolume): Promise<void> {
   const { diskName, parts: { member }, disk: { devices } } = volume;
   if (!await volume.release()) throw volume.busy(`it is in use on ${volume.self}`);
   await claimFromPeer(volume);
+  const refusal = whyNotActivate(volume.view({ mapping: "none", isOpen: false }));
+  if (refusal !== null) throw volume.busy(refusal);
   const isReached = volume.drbd?.isReached === true;
   const path = volumePath(diskName);
   await commit(volume, "deleted", () => [

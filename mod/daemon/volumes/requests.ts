@@ -1,5 +1,6 @@
 /** Serves one request for a volume. @module */
 import type { VolumeCall } from "../../api/node/volume_calls.ts";
+import { isServing } from "../../storage/mod.ts";
 import { resize } from "./growth.ts";
 import type { LocalVolume } from "./local_volume.ts";
 import { Mapping } from "./mappings.ts";
@@ -44,9 +45,14 @@ export async function serveCall(volume: LocalVolume, call: VolumeCall): Promise<
 
 async function activate(volume: LocalVolume, isIncoming = false): Promise<void> {
   const facts = await volume.mapping.inspect();
-  if (facts.mapping === "active") return;
+  const view = volume.view(facts);
+  if (isServing(view)) return;
   // A migration also activates volumes that the guest does not use, such as those of its snapshots.
   if (isIncoming && volume.drbd?.isPeerPrimary) return await expectGuest(volume);
+  // A refusal must not keep the steps of a migration waiting.
+  if (["standby", "held"].includes(facts.mapping) && facts.isOpen) {
+    throw volume.busy("its guest is arriving");
+  }
   await acquire(volume);
   await finishRollback(volume);
   await volume.mapping.create(volume.extent);

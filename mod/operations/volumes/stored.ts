@@ -29,6 +29,7 @@ export const VOLUME_KIND: RecordKind<Volume> = {
     snapshots: volume.snapshots.filter(({ state }) => state === "complete"),
     claim: null,
     rollback: null,
+    residue: undefined,
     remains: volume.remains && {},
   }),
   howToRefill: () => "restore its guest from a backup",

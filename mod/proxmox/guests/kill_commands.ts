@@ -9,6 +9,7 @@ import type { ResourceId } from "../../base/id.ts";
 import { vmidOf } from "../../ha/files/vm_definitions.ts";
 import { LIMIT_VARIABLE } from "../../host/linux/process/cleanup_records.ts";
 import type { Undo } from "../../host/ports.ts";
+import { VOLUME_FUNCTIONS } from "../storage/release_commands.ts";
 import { type Guest, pveEnvironment } from "./pve_calls.ts";
 
 const KILL_MS = 10_000;
@@ -43,14 +44,14 @@ end_tasks() {
     done
     [ "$found" ]
   do sleep 0.05; done
-}
-`;
+}${VOLUME_FUNCTIONS}`;
 
 /**
  * QEMU is identified as Proxmox VE does it: its command line names the PID file that names it. The
  * scope also contains its helpers, and a QEMU that has not written that file yet.
  */
 const KILL_VM = String.raw`id=$1
+unblock_volumes
 end_qemu() {
   pid=$(cat "/run/qemu-server/$id.pid" 2>/dev/null)
   case $pid in ""|*[!0-9]*) return ;; esac
@@ -62,7 +63,7 @@ end_qemu
 end_tasks "(qmstart|qmrollback):$id"
 while busy "qemu.slice/$id.scope"; do empty "qemu.slice/$id.scope"; sleep 0.05; done
 end_qemu
-exit 0`;
+release_volumes`;
 
 /**
  * The container's processes are killed at once. LXC's monitor gets two seconds to run its hooks,
@@ -70,6 +71,7 @@ exit 0`;
  * the unit cancels a start that systemd has queued.
  */
 const KILL_CT = String.raw`id=$1
+unblock_volumes
 units="pve-container@$id.service pve-container-debug@$id.service"
 listens() { grep -q " @/var/lib/lxc/$id/command$" /proc/net/unix; }
 centiseconds() { read -r uptime rest </proc/uptime; echo "$uptime" | tr -d .; }
@@ -90,7 +92,7 @@ while listens || busy "lxc/$id" "lxc.monitor/$id" || has_unit; do
   fi
   sleep 0.1
 done
-exit 0`;
+release_volumes`;
 
 /**
  * Kills all tasks that change the guests, and the backup jobs, whose titles name no guest. Then it
@@ -125,7 +127,8 @@ for id in $2; do
   esac
   kill_ct "$id" & kills="$kills $!"
 done
-for pid in $kills; do wait "$pid" || exit; done`;
+for pid in $kills; do wait "$pid" || exit; done
+for id in $1 $2; do release_volumes; done`;
 
 /** Returns the cleanup step of the standing record, which kills all these guests. */
 export function standingStep(

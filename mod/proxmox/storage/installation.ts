@@ -17,6 +17,8 @@ const BASE_PLUGIN = "/usr/share/perl5/PVE/Storage/Plugin.pm";
 const LVM_SETTINGS = "/etc/lvm/lvm.conf";
 /** These load the plugins only when they start. */
 const DAEMONS = ["pvedaemon", "pveproxy", "pvestatd", "pvescheduler"];
+const RELOAD = ["systemctl", "--no-block", "try-reload-or-restart", ...DAEMONS];
+const BOUNDS = { limitMs: 60_000, bytesMax: 1000 };
 const REJECTION = '"r|^/dev/drbd|"';
 
 /** An update of Proxmox VE may replace either file. */
@@ -25,11 +27,13 @@ const AGAIN_MS = 60_000;
 /** Returns the function that ends the upkeep. */
 export function keepInstalled(socket: string, say: (text: string) => void): () => void {
   let lastFault = "";
+  let isReloadDue = false;
   const install = async () => {
     try {
       if (!await pathExists(BASE_PLUGIN)) return;
       await hideDrbdFromLvm();
-      await installPlugin(socket);
+      if (await installPlugin(socket)) isReloadDue = true;
+      if (isReloadDue) isReloadDue = (await resultOf(RELOAD, BOUNDS)).code !== 0;
     } catch (error) {
       if (messageOf(error) !== lastFault) {
         say(`cannot install the storage plugin: ${messageOf(error)}`);
@@ -41,15 +45,15 @@ export function keepInstalled(socket: string, say: (text: string) => void): () =
   return every(AGAIN_MS, install);
 }
 
-async function installPlugin(socket: string): Promise<void> {
+/** Returns false if it was up to date. */
+async function installPlugin(socket: string): Promise<boolean> {
   const text = renderPlugin(socket);
-  if (await readSmallText(PLUGIN_FILE) === text) return;
+  if (await readSmallText(PLUGIN_FILE) === text) return false;
   await makeFolder(folderOf(PLUGIN_FILE));
   // pveproxy does not run as root.
   await offThread(folderOf(PLUGIN_FILE), (path) => Deno.chmod(path, 0o755));
   await writeReadable(PLUGIN_FILE, text);
-  const reload = ["systemctl", "--no-block", "try-reload-or-restart", ...DAEMONS];
-  await resultOf(reload, { limitMs: 60_000, bytesMax: 1000 });
+  return true;
 }
 
 /** Otherwise pvestatd hangs on a disk that waits for a majority, and activates guests' groups. */

@@ -129,15 +129,13 @@ export class PveNode {
     this.host.stage.say(this.host.name, "cleanup");
     this.programs.kill();
     this.hasTicket = false;
-    const active = [];
     for (const device of this.devices) {
-      if (device.mapping === "active") active.push(device);
       if (device.mapping === "held") yield* attempt(device.change("failed"));
     }
     this.killGuest();
     yield* waitUntil(() => this.qemu?.isWaiting !== true);
     for (const device of this.devices) yield* device.remove(1000);
-    for (const device of active) yield* device.demote();
+    for (const device of this.devices) yield* device.demote();
   }
 
   #startDaemon(): void {

@@ -11,6 +11,7 @@ import {
   chooseStep,
   type HandoverStep,
   hasSwitched,
+  isServing,
   needsHandover,
   type VolumeView,
   whyNotActivate,
@@ -79,8 +80,10 @@ export class VolumeService {
   }
 
   *#activate(isIncoming: boolean): Task {
-    if ((yield* this.#inspect()).mapping === "active") return;
+    const facts = yield* this.#inspect();
+    if (isServing(this.#view(facts))) return;
     if (isIncoming && this.#copies.state?.isPeerPrimary) return yield* this.#expectGuest();
+    if (["standby", "held"].includes(facts.mapping) && facts.isOpen) throw new Refusal();
     yield* this.#acquire();
     yield* this.#device.create("active");
   }
@@ -103,8 +106,13 @@ export class VolumeService {
   *#claimFromPeer(): Task {
     const isFree = () => this.#copies.state?.isPeerPrimary !== true;
     if (isFree()) return;
-    yield* this.#edit((claim) => claim ?? { node: this.#host.name, phase: "wanted" });
-    if (!(yield* waitUntil(isFree, PEER_MS))) throw new Refusal();
+    const { name: node, stage: { world } } = this.#host;
+    const isKept = (claim: Claim) => claim.node !== node || claim.phase === "wanted";
+    for (const deadline = world.now + PEER_MS; world.now < deadline;) {
+      yield* this.#edit((claim) => claim && isKept(claim) ? claim : { node, phase: "wanted" });
+      if (yield* waitUntil(isFree, RETRY_MS)) return;
+    }
+    throw new Refusal();
   }
 
   *#expectGuest(): Task {

@@ -73,6 +73,11 @@ export function hasSwitched({ claim, owner }: Pick<VolumeView, "claim" | "owner"
   return claim?.phase === "sent" && owner === claim.node;
 }
 
+/** True if an activation has nothing to do. An unused mapping on an old copy may never answer. */
+export function isServing({ mapping, isOpen, isCurrent }: VolumeView): boolean {
+  return mapping === "active" && (isOpen || isCurrent);
+}
+
 /** Says why this node must not activate a volume that is not active here; null if it may try. */
 export function whyNotActivate(view: VolumeView): string | null {
   const { self, owner } = view;
