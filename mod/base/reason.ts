@@ -121,7 +121,7 @@ export const REASONS = {
     "move it back with pentad ha relocate",
   "ha.owned": "{id} → {node}, where it is defined",
   "ha.owner-asked": "{id} will move to {to} as soon as {node} reports that it is not running there",
-  "ha.given": "the definition of {id} is moving from {from} to {node}; the resource stays stopped",
+  "ha.given": "the definition of {id} has moved from {from} to {node}; the resource stays stopped",
   "ha.recovered-stopped": "{id} was given to {node} because {from} is down; it stays stopped",
   "ha.no-node": "no node can run {id}: {why}",
   "ha.requested": "the wanted state of {id} is {state}",
