@@ -297,6 +297,13 @@ function troubleFields() {
     proxmox_ipc_fault: z.string().optional().meta({
       description: "Why the IPC server for Proxmox VE is not listening; absent unless it should be",
     }),
+    proxmox_host_faults: z.array(z.strictObject({ what: z.string(), fix: z.string() })).optional()
+      .meta({
+        description: "What pentad check finds wrong with this Proxmox VE host; absent if nothing",
+      }),
+    guests_outside_ha: z.array(z.string()).optional().meta({
+      description: "The running guests of Proxmox VE that are not under HA; absent if none",
+    }),
     narrow_paths: z.array(z.strictObject({
       node: z.string(),
       link: z.string(),

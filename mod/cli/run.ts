@@ -42,6 +42,10 @@ export async function run(
       cli.globals = argv[1] === undefined ? {} : { wait: Number(argv[1]) };
       return await (await import("./adoption/agent.ts")).runAgent(cli);
     }
+    if (argv[0] === "proxmox-faults") {
+      io.out(JSON.stringify(await (await import("../proxmox/host/findings.ts")).findHostFaults()));
+      return EXIT.ok;
+    }
     if (argv[0] === "demo-server") {
       return await (await import("../demo/web_server.ts")).serveWeb(argv.slice(1));
     }

@@ -296,6 +296,7 @@ export class Daemon implements RunningNode {
       logFlood: this.#directories.flood,
       servesProxmox: this.#settings.proxmox,
       proxmoxIpcFault: this.#running?.proxmox?.ipcFault ?? null,
+      proxmox: this.#running?.proxmox?.status() ?? {},
       consoleFault: this.#console.fault,
     };
     return overviewOf(this.#running?.runtime ?? null, head);

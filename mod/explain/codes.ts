@@ -78,6 +78,8 @@ const OTHERS: Readonly<Record<string, string>> = {
   "node.proxmox-ipc": "this node does not answer the programs of Proxmox VE, although it should",
   "node.stalled": "something on this host delayed heartbeats and lease renewal",
   "node.stopped": "the daemon was stopped cleanly",
+  "proxmox.host-changed": "this Proxmox VE host is no longer as its adoption left it",
+  "proxmox.not-under-ha": "guests of Proxmox VE are running without HA",
   "storage.copies-current": "both copies of a replicated disk contain all the data",
   "storage.copies-differed": "blocks differed between the copies of a replicated disk",
   "storage.copies-split":

@@ -1,17 +1,23 @@
 /** Warnings about this host's state directory, run directory and IPC server. Pure. @module */
 import { formatBytes } from "../base/size.ts";
+import { firstOf } from "../base/text/first_of.ts";
 import { formatMillis } from "../base/time.ts";
 import type { StatusDocument } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
 
 /** How long `pentad status` keeps warning about a resource that printed too much. */
 const FLOOD_MS = 10 * 60_000;
+const GUESTS_NAMED_MAX = 8;
 
 /** All warnings of this file. */
 export function warningsOfHost(status: StatusDocument): Warning[] {
-  return [warningsOfStateDisk, warningsOfOutput, warningsOfProxmoxIpc, warningsOfConsole].flatMap((
-    of,
-  ) => of(status));
+  return [
+    warningsOfStateDisk,
+    warningsOfOutput,
+    warningsOfProxmoxIpc,
+    warnOfProxmoxHost,
+    warningsOfConsole,
+  ].flatMap((of) => of(status));
 }
 
 /** Warns if the disk that holds the state directory does not respond. */
@@ -54,6 +60,27 @@ function warningsOfProxmoxIpc({ proxmox_ipc_fault }: StatusDocument): Warning[] 
     what: ipcFaultText(proxmox_ipc_fault),
     fix: "run pentad check; until then, qm, pct and the web interface cannot read pentad's " +
       "configuration on this host, and no guest can start here",
+  }];
+}
+
+function warnOfProxmoxHost({ proxmox_host_faults = [] }: StatusDocument): Warning[] {
+  return proxmox_host_faults.map((fault) => ({
+    grade: "warn",
+    code: "proxmox.host-changed",
+    ...fault,
+  }));
+}
+
+/** A note, not a warning, because many guests are meant to run without HA. */
+export function noteGuestsOutsideHa(
+  { guests_outside_ha: ids = [] }: StatusDocument,
+): Omit<Warning, "grade">[] {
+  if (ids.length === 0) return [];
+  const count = ids.length === 1 ? "1 running guest is" : `${ids.length} running guests are`;
+  return [{
+    code: "proxmox.not-under-ha",
+    what: `${count} not under HA, and would not be taken over: ${firstOf(ids, GUESTS_NAMED_MAX)}`,
+    fix: `if that is not intended, run ha-manager add ${ids[0]}, or change its state from ignored`,
   }];
 }
 

@@ -46,7 +46,7 @@ import { warningsOfNotifications } from "./notification_warnings.ts";
 import { warningsOfDatabases } from "./database_warnings.ts";
 import { warningsOfBootTests, warningsOfDisks, warningsOfScheduled } from "./disk_warnings.ts";
 import { warningsOfRecords } from "./record_warnings.ts";
-import { warningsOfHost } from "./host_warnings.ts";
+import { noteGuestsOutsideHa, warningsOfHost } from "./host_warnings.ts";
 import { awaitedBy, awaitsStop, startsOf, startsUnderWay } from "./starts.ts";
 import type { Warning } from "./warning.ts";
 import { FORMER, whenTaken, wordOf } from "./outlook.ts";
@@ -106,6 +106,7 @@ export function notesOf(status: StatusDocument): Note[] {
   return [
     ...doubtsOfProtection(status).map(({ code, what, fix }) => ({ code, what, fix })),
     ...listServiceFindings(status, ["note"]),
+    ...noteGuestsOutsideHa(status),
     ...ofDeath(status),
     ...ofLosses(status),
     ...(votes.expected === 2 && status.witness === undefined ? [pair] : []),

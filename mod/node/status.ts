@@ -33,6 +33,7 @@ import type {
   NarrowPathStatus,
   NodeStatus,
   Overview,
+  ProxmoxStatus,
   RecordFaultStatus,
   ReplicaStatus,
   ScheduledStatus,
@@ -70,6 +71,7 @@ export interface StatusHead {
   readonly logFlood?: LogFloodStatus | null;
   readonly servesProxmox?: boolean;
   readonly proxmoxIpcFault?: string | null;
+  readonly proxmox?: ProxmoxStatus;
   readonly consoleFault?: string | null;
   readonly death?: DeathStatus | null;
   readonly incident?: IncidentStatus | null;
@@ -130,6 +132,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(logFlood && { log_flood: logFlood }),
     ...(head.servesProxmox === true && { serves_proxmox: true as const }),
     ...(proxmoxIpcFault !== null && { proxmox_ipc_fault: proxmoxIpcFault }),
+    ...head.proxmox,
     ...(consoleFault !== null && { console_fault: consoleFault }),
     ...(death && { death }),
     ...(incident && { incident }),

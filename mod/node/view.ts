@@ -92,6 +92,10 @@ export interface StatusDocument {
   readonly serves_proxmox?: true | undefined;
   /** Why this node does not answer Proxmox VE in place of pmxcfs; absent unless it should. */
   readonly proxmox_ipc_fault?: string | undefined;
+  /** What `pentad check` finds wrong with this Proxmox VE host; absent if nothing. */
+  readonly proxmox_host_faults?: readonly ProxmoxHostFault[] | undefined;
+  /** The running guests of Proxmox VE, on any host, that are not under HA; absent if none. */
+  readonly guests_outside_ha?: readonly string[] | undefined;
   /** Why this node does not serve the web console; absent unless it should. */
   readonly console_fault?: string | undefined;
   /** The last time that this node's daemon stopped unexpectedly. */
@@ -782,3 +786,11 @@ export interface OperationStatus {
   readonly node: string;
   readonly progress: string;
 }
+
+/** Something that has changed on a Proxmox VE host since its adoption, and its remedy. */
+export interface ProxmoxHostFault {
+  readonly what: string;
+  readonly fix: string;
+}
+
+export type ProxmoxStatus = Pick<StatusDocument, "proxmox_host_faults" | "guests_outside_ha">;

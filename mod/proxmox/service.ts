@@ -5,6 +5,7 @@
  */
 import type { NodeId } from "../base/id.ts";
 import type { Settings } from "../base/settings.ts";
+import type { ProxmoxStatus } from "../node/view.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Change, Fact } from "../streams.ts";
 import { DriveService } from "./drives/service.ts";
@@ -34,6 +35,7 @@ export class ProxmoxService {
   readonly #ipc: IpcThread;
   readonly #readiness: ReadinessService;
   readonly #host: HostService;
+  #unmanaged: readonly string[] = [];
 
   constructor(parts: ProxmoxParts) {
     const { runtime, dialect, say } = parts;
@@ -53,6 +55,7 @@ export class ProxmoxService {
             this.inspector.onStorages(each);
             this.drives.onStorages(each.active);
           },
+          onUnmanaged: (guests) => this.#unmanaged = guests,
         }),
       say,
       onListening: (isListening) => this.inspector.onServed("ipc", isListening),
@@ -66,6 +69,15 @@ export class ProxmoxService {
   /** Why the IPC server does not listen; null if it does. */
   get ipcFault(): string | null {
     return this.#ipc.fault;
+  }
+
+  /** The fields that this host adds to the status document. */
+  status(): ProxmoxStatus {
+    const { faults } = this.#host;
+    return {
+      ...(faults.length > 0 && { proxmox_host_faults: faults }),
+      ...(this.#unmanaged.length > 0 && { guests_outside_ha: this.#unmanaged }),
+    };
   }
 
   /** Called for every fact (notification) that the node's runtime emits. */

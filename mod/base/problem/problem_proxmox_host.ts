@@ -22,6 +22,16 @@ export const PROXMOX_HOST_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "proxmox.half-joined": {
+    title: "Cannot add a host that is stuck in Proxmox VE's own join",
+    remedy: "restore the database that the join has backed up, and deploy again. On that host, " +
+      "run: systemctl stop pve-cluster corosync && cd /var/lib/pve-cluster && " +
+      "mv config.db* /etc/corosync/corosync.conf /etc/corosync/authkey backup/ && " +
+      "(umask 077; zcat $(ls backup/config-*.sql.gz | tail -n 1) | sqlite3 config.db) && " +
+      "systemctl start pve-cluster",
+    status: 409,
+    exit: EXIT.unsafe,
+  },
   "proxmox.needed": {
     title: "Cannot leave this Proxmox VE host without /etc/pve",
     remedy: "first give /etc/pve back to pmxcfs with pentad adopt /etc/pve --revert",

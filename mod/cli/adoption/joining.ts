@@ -10,6 +10,7 @@ import {
   namesakeFaults,
   newcomerFaults,
   refuse,
+  refuseHalfJoined,
 } from "../../proxmox/adoption/checks.ts";
 import type { Host } from "../../proxmox/adoption/host.ts";
 import { withJoiner } from "../../proxmox/adoption/merged_tree.ts";
@@ -81,6 +82,7 @@ async function check({ cli }: JoinWork, order: Order, host: Host): Promise<strin
   if (facts.servesProxmox && facts.cluster !== null) {
     return "pentad serves Proxmox VE there already";
   }
+  if (facts.pmxcfs?.nodes) refuseHalfJoined(facts, (await host.readPmxcfs()).tree);
   refuse(newcomerFaults(facts, order.name));
   const { nodes } = await cli.client.get<StatusDocument>("/v1/status");
   if (!order.replace) refuse(namesakeFaults(facts, nodes.map(({ name }) => name)));

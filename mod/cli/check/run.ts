@@ -77,7 +77,12 @@ export async function checkHost(cli: Cli, path: string, version: string): Promis
     await ofPrograms(),
     reach,
     ...(answers === null ? [] : [
-      ...clusterFindings({ ...answers, aloof, version: answers.description.version }, version),
+      ...clusterFindings({
+        ...answers,
+        status: omitProxmox(answers.status),
+        aloof,
+        version: answers.description.version,
+      }, version),
       ...known,
       ...await ofWays(answers.description),
       ...await profileAdvice(cli, answers.status, watchdogsBelow("")),
@@ -103,6 +108,11 @@ function ofHost(
     ...hostFindings(facts, { state, mount, watchdog, softdog, daemon, proxmox }),
     ...(settings === null ? [] : addressFindings(settings, Deno.networkInterfaces(), facts.mtus)),
   ];
+}
+
+/** {@link ofProxmox} has newer findings than the daemon, and a guest without HA is no fault of a host. */
+function omitProxmox(status: StatusDocument): StatusDocument {
+  return { ...status, proxmox_host_faults: undefined, guests_outside_ha: undefined };
 }
 
 async function ofProxmox(

@@ -89,7 +89,11 @@ function withoutTicketAdvice(error: unknown): unknown {
   const { code } = error.problem;
   if (code === "join.missing-program") return withRemedy(error, "install the missing package");
   if (code !== "join.login") return error;
-  return withRemedy(error, "let root log in there, for example with ssh-copy-id root@HOST");
+  return withRemedy(
+    error,
+    "let root log in there, for example with ssh-copy-id root@HOST; if Join Cluster hangs " +
+      "there, first see pentad explain proxmox.half-joined",
+  );
 }
 
 class FarHost {

@@ -147,6 +147,20 @@ export const OTHERS: Explanations = {
     "without a watchdog, silence does not prove that a node is dead, so its guests stay down",
     "the kernel has no softdog module, or the settings forbid a watchdog",
   ],
+  "proxmox.half-joined": [
+    "the host's /etc/pve is empty and read-only, and root cannot log in there with an SSH key",
+    "an earlier version of pentad let Proxmox VE accept the join, but no member runs corosync",
+  ],
+  "proxmox.host-changed": [
+    "Proxmox VE's own services could act on the guests, or this host lacks a part that they need",
+    "an update of Proxmox VE, or a change to its units or to sshd",
+    "follow the warning; pentad install repairs most of these without stopping a guest",
+  ],
+  "proxmox.not-under-ha": [
+    "if their host fails, these guests stay down until it is back",
+    "they were never added to HA, or have the state ignored",
+    "add those that matter with ha-manager add, or in the web interface",
+  ],
   "proxmox.needed": [
     "on this host, only pentad provides /etc/pve; without it, qm, pct and the web interface fail",
     "pentad adopt /etc/pve has replaced corosync and pmxcfs here",

@@ -2,8 +2,10 @@
 import { buildName, THIS_BUILD } from "../../base/build/build.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { firstOf } from "../../base/text/first_of.ts";
+import { COROSYNC_CONF } from "./corosync_conf.ts";
 import type { HostFacts } from "./host.ts";
 import { namesOf, type Node, type Survey } from "./survey.ts";
+import type { Tree } from "./tree.ts";
 
 /** Maximum number of reasons that a refusal lists. */
 const NAMED_MAX = 10;
@@ -20,7 +22,8 @@ function notProxmox({ name }: { readonly name: string }): string {
 }
 
 function inOtherCluster({ name }: HostFacts): string {
-  return `"${name}" belongs to another Proxmox VE cluster; only a single host can join`;
+  return `"${name}" belongs to another Proxmox VE cluster; only a single host can join, so remove ` +
+    "it from that cluster, and reinstall it";
 }
 
 function obstaclesOf({ name, obstacles }: HostFacts): readonly string[] {
@@ -38,6 +41,21 @@ export function newcomerFaults(host: HostFacts, name: string | null): readonly s
       ? []
       : [`a node of Proxmox VE has the name of its host, "${host.name}": omit --name`],
   ];
+}
+
+/**
+ * Throws for a host on which Proxmox VE's own join has emptied the database, and has never had a
+ * quorum to fill it. The remedy deletes that database, so it must hold nothing else.
+ */
+export function refuseHalfJoined(
+  { name, isPmxcfsQuorate }: Pick<HostFacts, "name" | "isPmxcfsQuorate">,
+  pmxcfs: Tree,
+): void {
+  const files = [...pmxcfs].filter(([, data]) => data !== null).map(([path]) => path);
+  if (isPmxcfsQuorate === true || files.join() !== COROSYNC_CONF) return;
+  const why = `Join Cluster or pvecm add has emptied /etc/pve on "${name}", which now waits for ` +
+    "a quorum of corosync";
+  throw new ProblemError("proxmox.half-joined", why);
 }
 
 /** Why a new host cannot join under its name, unless it replaces a member. */

@@ -57,10 +57,22 @@ export function corosyncConfFor(
   cluster: string,
   members: readonly FutureNode[],
 ): string {
+  return replaceNodes(former, cluster, nodesFor(corosyncNodes(former), members));
+}
+
+/** True if the file has exactly these nodes, with the same IDs, votes and addresses. */
+export function listsNodes(text: string, nodes: readonly CorosyncNode[]): boolean {
+  return printNodes(corosyncNodes(text)) === printNodes(nodes);
+}
+
+/** Returns the file with these nodes, and without the settings that no longer fit them. */
+export function replaceNodes(
+  former: string,
+  cluster: string,
+  after: readonly CorosyncNode[],
+): string {
+  if (listsNodes(former, after)) return former;
   const before = corosyncNodes(former);
-  const after = nodesFor(before, members);
-  const printed = (nodes: readonly CorosyncNode[]) => nodes.map(printNode).sort().join("");
-  if (printed(before) === printed(after)) return former;
   const links = after[0]?.rings ?? new Map();
   const names = (nodes: readonly CorosyncNode[]) => nodes.map(({ name }) => name).sort().join();
   const base = withoutComments(before.length === 0 ? newConf(cluster) : former);
@@ -70,7 +82,7 @@ export function corosyncConfFor(
     : base.replace(DEVICE, "").replace(/^[ \t]*(two_node|expected_votes)\s*:.*\n/gm, "");
   return counted
     .replace(NODE, "")
-    .replace(/^[ \t]*nodelist\s*\{[ \t]*\r?\n?/m, () => `nodelist {\n${printed(after)}`)
+    .replace(/^[ \t]*nodelist\s*\{[ \t]*\r?\n?/m, () => `nodelist {\n${printNodes(after)}`)
     .replace(
       INTERFACE,
       (block, body: string) => links.has(valuesIn(body).get("linknumber") ?? "0") ? block : "",
@@ -101,6 +113,10 @@ function nodesFor(
     ...node,
     rings: new Map(node.rings.filter(([number]) => isCommon(number))),
   }));
+}
+
+function printNodes(nodes: readonly CorosyncNode[]): string {
+  return nodes.map(printNode).sort().join("");
 }
 
 function printNode({ name, id, votes, rings }: CorosyncNode): string {

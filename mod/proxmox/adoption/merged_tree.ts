@@ -14,6 +14,7 @@ import {
   withSection,
 } from "../../ha/mod.ts";
 import { CONVERTED_FILES, fromProxmox } from "../ha_files/conversion.ts";
+import { mergeBackupJobs } from "./backup_jobs.ts";
 import { isManagerState } from "./manager_state.ts";
 import { filtered, guestsIn, isWithin, readerOf, textIn, type Tree } from "./tree.ts";
 
@@ -49,7 +50,7 @@ export function withCluster(pentad: Tree, pmxcfs: Tree): Merge {
 
 /**
  * Takes in what a single host needs to keep its guests: their definitions, firewalls and HA
- * resources, its storages, and the keys with which its administrators log in.
+ * resources, its storages and backup jobs, and the keys with which its administrators log in.
  */
 export function withJoiner(pentad: Tree, node: string, pmxcfs: Tree): Merge {
   const guests = guestsIn(pmxcfs);
@@ -57,12 +58,14 @@ export function withJoiner(pentad: Tree, node: string, pmxcfs: Tree): Merge {
   const isOwn = (path: string) =>
     isWithin(path, `nodes/${node}`) || guests.has(/^firewall\/(\d+)\.fw$/.exec(path)?.[1] ?? "");
   const storages = withStorages(pentad, node, pmxcfs);
+  const jobs = mergeBackupJobs(pentad, { node, pmxcfs, shadowed: storages.shadowed });
   const { files, notes } = fromProxmox(readerOf(pmxcfs), readerOf(pentad));
   const tree = new Map([
     ...filtered(pentad, (path) => !isIdentity(path)),
     ...filtered(pmxcfs, (path) => isOwn(path) && !isIdentity(path) && !isManagerState(path)),
     ...keyLists(pentad, pmxcfs),
     ...storages.tree,
+    ...jobs.tree,
     ...filtered(files, (path) => HA_DEFINITIONS.includes(path)),
   ]);
   const taken = guestsIn(pentad);
@@ -73,10 +76,11 @@ export function withJoiner(pentad: Tree, node: string, pmxcfs: Tree): Merge {
   }).map(([vmid]) =>
     `the VMID ${vmid} exists on "${node}" and in the cluster: restore one guest under another ID`
   );
-  const note = `"${node}" keeps its guests and storages; the cluster's users, backup jobs and ` +
-    "datacenter settings replace its own, which stay in the backup of its config.db";
+  const note =
+    `"${node}" keeps its guests and storages; the cluster's users, pools, notification ` +
+    "targets and datacenter settings replace its own, which stay in the backup of its config.db";
   const conflicts = [...twice, ...storages.conflicts, ...namesakes(pentad, node, pmxcfs)];
-  return { tree, conflicts, notes: [note, ...notes] };
+  return { tree, conflicts, notes: [note, ...jobs.notes, ...notes] };
 }
 
 /** A host's group or rule must not replace the cluster's, because that would move guests. */
@@ -106,10 +110,15 @@ function keyLists(pentad: Tree, pmxcfs: Tree): Tree {
 }
 
 /** Adds the storages that the cluster lacks, for this node alone, with their passwords. */
-function withStorages(pentad: Tree, node: string, pmxcfs: Tree): Omit<Merge, "notes"> {
+function withStorages(
+  pentad: Tree,
+  node: string,
+  pmxcfs: Tree,
+): Omit<Merge, "notes"> & { readonly shadowed: readonly string[] } {
   const file = parseSections(textIn(pentad, STORAGES));
   const tree = new Map<string, Uint8Array | null>();
   const conflicts: string[] = [];
+  const shadowed: string[] = [];
   let { sections } = file;
   for (const own of parseSections(textIn(pmxcfs, STORAGES)).sections) {
     const same = sections.find(({ id }) => id === own.id);
@@ -122,6 +131,7 @@ function withStorages(pentad: Tree, node: string, pmxcfs: Tree): Omit<Merge, "no
       );
       for (const [path, data] of pmxcfs) if (isSecretOf(own.id, path)) tree.set(path, data);
     } else if (locationOf(same) !== locationOf(own)) {
+      shadowed.push(own.id);
       if (!isUsed(own.id, pmxcfs)) continue;
       conflicts.push(`the storage "${own.id}" of "${node}" differs from the cluster's: rename it`);
     } else if (nodes !== undefined && !nodes.includes(node)) {
@@ -132,7 +142,7 @@ function withStorages(pentad: Tree, node: string, pmxcfs: Tree): Omit<Merge, "no
   if (sections !== file.sections) {
     tree.set(STORAGES, encodeText(printSections({ ...file, sections })));
   }
-  return { tree, conflicts };
+  return { tree, conflicts, shadowed };
 }
 
 function locationOf(storage: Section): string {

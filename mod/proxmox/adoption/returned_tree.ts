@@ -2,6 +2,7 @@
 import { encodeText } from "../../base/codec/bytes.ts";
 import { nodeId } from "../../base/id.ts";
 import { parseStatus, STATUS_FILE } from "../../ha/mod.ts";
+import { extractOriginal } from "../cluster_page/member_list.ts";
 import { toProxmox } from "../ha_files/conversion.ts";
 import { NOTIFICATION_SECRETS } from "../ha_files/views.ts";
 import { COROSYNC_CONF, corosyncConfFor } from "./corosync_conf.ts";
@@ -34,14 +35,14 @@ export function returnedTree(
   }
   const cluster = hosts.find(({ cluster }) => cluster !== null)?.cluster;
   const members = cluster?.members ?? [];
-  const former = textIn(pentad, COROSYNC_CONF);
+  const former = extractOriginal(textIn(pentad, COROSYNC_CONF));
   if (former !== "" || hosts.length > 1) {
     const nodes = hosts.map(({ name, address, addresses }) => {
       const links = members.find((member) => member.name === name)?.links ?? [address ?? name];
       return { name, links, addresses };
     });
     tree.set(COROSYNC_CONF, encodeText(corosyncConfFor(former, cluster?.name ?? "pve", nodes)));
-  }
+  } else tree.delete(COROSYNC_CONF);
   const decisions = parseStatus(pentad.get(STATUS_FILE) ?? new Uint8Array(0));
   const maintained = members.filter(({ id }) => decisions?.nodes.get(nodeId(id))?.maintenance)
     .map(({ name }) => name);

@@ -90,12 +90,12 @@ function hasPentad({ cluster, daemon, isHalted, servesProxmox }: Node): boolean 
 }
 
 function notesOn(pentad: Tree, hosts: readonly Node[], dead: readonly string[]): readonly string[] {
-  const { lost } = returnedTree(pentad, hosts);
+  const { tree, lost } = returnedTree(pentad, hosts);
   const pair = "Proxmox VE needs both of two hosts for its quorum, unless corosync has a QDevice " +
     "(pvecm qdevice setup); without one, a host with HA guests resets itself when the other fails";
   return [
     ...lost.map((each) => `not kept: ${each}`),
-    ...hosts.length === 2 && !/\bdevice\s*\{/.test(textIn(pentad, COROSYNC_CONF)) ? [pair] : [],
+    ...hosts.length === 2 && !/\bdevice\s*\{/.test(textIn(tree, COROSYNC_CONF)) ? [pair] : [],
     ...dead.map((name) =>
       `"${name}" is left out of corosync.conf, and must never boot as it is, because its pentad ` +
       `could start guests a second time: reinstall it, then run pvecm add there. Proxmox VE ` +

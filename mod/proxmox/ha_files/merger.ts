@@ -5,6 +5,8 @@ import type { FileMerger, MergeRequest, MergeResult } from "../../config/mod.ts"
 import { DATACENTER_FILE } from "../../ha/files/datacenter.ts";
 import { fileText, SECTION_PATHS } from "../../ha/mod.ts";
 import { NOTIFICATIONS_FILE } from "../../operations/files/notification_targets.ts";
+import { COROSYNC_CONF } from "../adoption/corosync_conf.ts";
+import { CLUSTER_REFUSAL, isClusterSave } from "../cluster_page/refusal.ts";
 import { mergeCommands } from "./command_merge.ts";
 import { hiddenKeys, mergeDatacenter } from "./datacenter.ts";
 import type { Dialect } from "./dialect.ts";
@@ -33,12 +35,14 @@ export class ProxmoxMerger implements FileMerger {
   }
 
   handles(from: string, to: string): boolean {
+    if (isClusterSave(from, to)) return true;
     if (!isSectionPath(to) && !OTHER_FILES.includes(to)) return false;
     return from.startsWith(to) && /^\.tmp\.\d+$/.test(from.slice(to.length));
   }
 
   merge(request: MergeRequest): MergeResult | null {
     const { path } = request;
+    if (path === COROSYNC_CONF) return { errno: "EPERM", why: CLUSTER_REFUSAL };
     const draft = new Draft(request.read);
     try {
       if (!this.#merge(draft, request)) return null;

@@ -1,10 +1,13 @@
 /** Checks and repairs a host that has been handed over. @module */
 // deno-lint-ignore-file no-await-in-loop -- the steps depend on each other
 import { messageOf } from "../../base/problem/message_of.ts";
+import { SETTINGS_PATH } from "../../base/settings.ts";
 import { type Finding, ill, well } from "../../explain/finding.ts";
+import { outputOf } from "../../host/linux/system/command.ts";
 import { hostName } from "../../host/linux/system/host_facts.ts";
 import { systemdRuns } from "../../host/linux/system/systemd.ts";
 import { processNames } from "../../host/linux/watchdog/watchdog_claims.ts";
+import type { ProxmoxHostFault } from "../../node/view.ts";
 import { settingsOf } from "./host_settings.ts";
 import { COROSYNC, CRM, LRM, MUX } from "./masks.ts";
 import { HOST_STEPS } from "./mod.ts";
@@ -29,15 +32,29 @@ const DAMAGE: Readonly<Record<HostStepName, string>> = {
   serve: `pentad's units ${CLUSTER} and ${LRM} are not active, and HA guests start only after them`,
 };
 
+type Check = (host: PveHost) => readonly Finding[] | Promise<readonly Finding[]>;
+
+/** `pentad check` shows all findings of these, and `pentad status` their failures. */
+const CHECKS: readonly Check[] = [ofVersion, ofSettings, ofSteps];
+
 /** The findings of `pentad check` on a host where pentad serves Proxmox VE, or should. */
 export async function proxmoxFindings(host: PveHost): Promise<Finding[]> {
   if (!settingsOf(host).proxmox) {
     const what = 'pmxcfs has been replaced, but the settings lack "proxmox": true';
     return [ill("fail", CHECK, what, "run pentad adopt /etc/pve again, or with --revert")];
   }
-  const found = [...ofVersion(host), ...ofSettings(host), ...await ofSteps(host)];
+  const found = (await Promise.all(CHECKS.map((check) => check(host)))).flat();
   if (found.length > 0) return found;
   return [well(CHECK, `pentad serves Proxmox VE ${pveVersion(host.root)?.text}`)];
+}
+
+/** What `pentad proxmox-faults` reports to the daemon's `fault_watch.ts`. */
+export async function findHostFaults(): Promise<readonly ProxmoxHostFault[]> {
+  if (!systemdRuns()) return [];
+  const found = await proxmoxFindings({ root: "", settings: SETTINGS_PATH, home: "/root" });
+  // At shutdown, the units stop before the daemon does.
+  if ((await outputOf(["systemctl", "is-system-running"])).out.trim() === "stopping") return [];
+  return found.filter(({ level }) => level === "fail").map(({ what, fix }) => ({ what, fix }));
 }
 
 /** Returns the steps that must be repeated, in order. */

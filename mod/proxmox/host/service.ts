@@ -3,10 +3,14 @@ import { DISKS_FOLDER, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import type { Settings } from "../../base/settings.ts";
 import { touches } from "../../base/tree_paths.ts";
 import { every } from "../../host/linux/system/periodic.ts";
+import type { ProxmoxHostFault } from "../../node/view.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
 import type { Fact } from "../../streams.ts";
+import { COROSYNC_CONF } from "../adoption/corosync_conf.ts";
+import { renderMemberList } from "../cluster_page/member_list.ts";
 import { keepInstalled } from "../storage/installation.ts";
 import { followBootOrder } from "./boot_order.ts";
+import { FAULT_LOOK_MS, FaultWatch, LOCAL_PROBE } from "./fault_watch.ts";
 import { firewallPath, type Ports, portsOf, withRules } from "./firewall_rules.ts";
 import { KeyCopy } from "./key_copy.ts";
 import { withPveKeys } from "./node_keys.ts";
@@ -18,7 +22,7 @@ const REPAIR_MS = 2000;
 export interface HostParts {
   readonly runtime: NodeRuntime;
   readonly settings: Settings;
-  readonly say: (text: string) => void;
+  readonly say: (text: string, code?: string) => void;
   /** Stops or moves this node's resources, because the host is shutting down. */
   readonly drain: () => Promise<void>;
   /** Edits a file in the tree; `edit` returns null to change nothing. */
@@ -32,6 +36,7 @@ export interface HostParts {
 export class HostService {
   readonly #parts: HostParts;
   readonly #keys: KeyCopy;
+  readonly #watch: FaultWatch;
   #cancels: readonly (() => void)[] | null = null;
   #isRepairDue = true;
   #isRepairing = false;
@@ -39,6 +44,14 @@ export class HostService {
   constructor(parts: HostParts) {
     this.#parts = parts;
     this.#keys = new KeyCopy(ROOT_KEYS, parts.say);
+    this.#watch = new FaultWatch(
+      LOCAL_PROBE,
+      ({ what }) => parts.say(what, "proxmox.host-changed"),
+    );
+  }
+
+  get faults(): readonly ProxmoxHostFault[] {
+    return this.#watch.faults;
   }
 
   onFact(fact: Fact): void {
@@ -49,7 +62,7 @@ export class HostService {
     const hasNewKeys = touches(fact, TREE_KEYS);
     if (hasNewKeys) this.#keys.set(runtime.node.config.read(TREE_KEYS));
     this.#isRepairDue ||= hasNewKeys || touches(fact, firewallPath(settings.name)) ||
-      touches(fact, DISKS_FOLDER);
+      touches(fact, DISKS_FOLDER) || touches(fact, COROSYNC_CONF);
   }
 
   close(): void {
@@ -63,6 +76,7 @@ export class HostService {
     return [
       followBootOrder({ holdStarts, drain, say }),
       keepInstalled(this.#parts.settings.socket, say),
+      every(FAULT_LOOK_MS, () => void this.#watch.look(performance.now())),
       every(REPAIR_MS, () => {
         this.#keys.write();
         if (this.#isRepairDue && !this.#isRepairing) this.#repair();
@@ -78,9 +92,11 @@ export class HostService {
     this.#isRepairDue = false;
     this.#isRepairing = true;
     const withPorts = (text: string) => withRules(text, this.#ports());
+    const withMembers = (text: string) => renderMemberList(text, runtime.spec);
     try {
       await editText(firewallPath(settings.name), ifChanged(withPorts), "the cluster's ports");
       await editText(TREE_KEYS, ifChanged(withPveKeys), "migrations need port forwarding");
+      await editText(COROSYNC_CONF, ifChanged(withMembers), "the cluster's members");
     } catch {
       this.#isRepairDue = true;
     }

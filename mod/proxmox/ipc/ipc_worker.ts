@@ -1,6 +1,8 @@
 /** The IPC thread: it answers Proxmox VE, so that no client can delay a heartbeat. @module */
 import { messageOf } from "../../base/problem/message_of.ts";
 import { groupId } from "../../host/linux/fuse/group.ts";
+import { isChangingCluster } from "../cluster_page/change_lock.ts";
+import { CLUSTER_REFUSAL } from "../cluster_page/refusal.ts";
 import { HaState } from "../ha_files/ha_state.ts";
 import { pveVersion } from "../host/version.ts";
 import { StatusService } from "../status/service.ts";
@@ -43,11 +45,13 @@ class IpcService {
     this.#status = new StatusService({
       post: (message) => scope.postMessage({ kind: "status", message }),
       major: () => this.#major(),
+      files: this.#replica,
     });
     this.#operations = new Operations({
       replica: this.#replica,
       status: this.#status,
       viewContext: () => ({ dialect, state: this.#state, wallMs: Date.now() }),
+      refusesClusterChange: (pid) => this.#refuseClusterChange(pid),
       // With a fraction, because two threads may start within one second.
       startTime: Date.now() / 1000,
     });
@@ -78,6 +82,13 @@ class IpcService {
     return this.#version.major;
   }
 
+  #refuseClusterChange(pid: number): boolean {
+    if (!isChangingCluster(pid)) return false;
+    const text = `Proxmox VE was not allowed to add or remove a node, because ${CLUSTER_REFUSAL}`;
+    this.#record("cluster", text, "config.merge-refused");
+    return true;
+  }
+
   #listen(): void {
     const server = IpcServer.listen({
       place: this.#place,
@@ -106,7 +117,7 @@ class IpcService {
     }
   }
 
-  #record(kind: "root" | "user" | "bug", text: string, code: string | null): void {
+  #record(kind: "root" | "user" | "bug" | "cluster", text: string, code: string | null): void {
     const now = performance.now();
     if (now - (this.#recordedAt.get(kind) ?? -Infinity) < EVENT_GAP_MS) return;
     this.#recordedAt.set(kind, now);

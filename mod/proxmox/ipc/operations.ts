@@ -2,6 +2,8 @@
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { equalSecrets } from "../../base/codec/seal.ts";
 import { isPrivate } from "../../config/fuse/permissions.ts";
+import { COROSYNC_CONF } from "../adoption/corosync_conf.ts";
+import { REFUSING_CONF } from "../cluster_page/refusal.ts";
 import type { Access } from "./access.ts";
 import { GuestProperties } from "./guest_properties.ts";
 import type { Replica } from "./replica.ts";
@@ -47,6 +49,8 @@ export interface OperationsParts {
   readonly replica: Replica;
   readonly status: StatusOperations;
   readonly viewContext: ViewContext;
+  /** True if this process reads `corosync.conf` in order to add or remove a node. */
+  readonly refusesClusterChange: (pid: number) => boolean;
   /** Seconds since 1970. Proxmox VE drops its caches when this changes, so counters may restart. */
   readonly startTime: number;
 }
@@ -84,7 +88,7 @@ export class Operations {
       case OPERATION.getStatus:
         return status.get(body.slice());
       case OPERATION.read:
-        return this.#read(body, access);
+        return this.#read(body, { access, pid });
       case OPERATION.log:
         return access === "root" ? status.log(body.slice(), pid) : "EPERM";
       case OPERATION.readLog:
@@ -116,12 +120,15 @@ export class Operations {
     return reply;
   }
 
-  #read(body: Uint8Array, access: Access): Reply {
+  #read(body: Uint8Array, { access, pid }: Caller): Reply {
     const [spelled] = textsIn(body, 1) ?? [];
     if (spelled === undefined) return "EINVAL";
     // The check and the lookup get the same path. No file has ".." or a link in its path.
     const path = spelled.split("/").filter((name) => name !== "" && name !== ".").join("/");
     if (access !== "root" && isPrivate(path)) return "EPERM";
+    if (path === COROSYNC_CONF && access === "root" && this.#parts.refusesClusterChange(pid)) {
+      return REFUSING_CONF;
+    }
     return this.#files.read(path) ?? "ENOENT";
   }
 

@@ -4,10 +4,14 @@
  * @module
  */
 import { OBSERVED } from "../../config/fuse/virtual/version_counters.ts";
+import { COROSYNC_CONF } from "../adoption/corosync_conf.ts";
 import { isUncachedView, isView, viewOf, type ViewSource } from "../ha_files/views.ts";
 import type { Replica } from "./replica.ts";
 
-/** The files that Proxmox VE 8 or 9 caches. It reads a file without a counter every time. */
+/**
+ * The files that Proxmox VE 8 or 9 caches. It reads a file without a counter every time, and must do
+ * so with `corosync.conf`, where the reply depends on what the caller is doing.
+ */
 const COUNTED: ReadonlySet<string> = new Set([
   ...OBSERVED,
   "priv/wg-keys.cfg",
@@ -15,7 +19,7 @@ const COUNTED: ReadonlySet<string> = new Set([
   "sdn/fabrics/ospf.cfg",
   "sdn/prefix-lists.cfg",
   "sdn/route-maps.cfg",
-].filter((path) => !isUncachedView(path)));
+].filter((path) => !isUncachedView(path) && path !== COROSYNC_CONF));
 
 /** What a view is made from, besides the tree. */
 export type ViewContext = () => Omit<ViewSource, "read">;

@@ -17,6 +17,7 @@ export interface LinkParts {
   readonly post: (message: ToStatus) => void;
   readonly say: (text: string) => void;
   readonly onStorages: (storages: ActiveStorages) => void;
+  readonly onUnmanaged: (guests: readonly string[]) => void;
 }
 
 export class StatusLink {
@@ -53,6 +54,8 @@ export class StatusLink {
         return this.#postMembers();
       case "storages":
         return this.#parts.onStorages(message.storages);
+      case "unmanaged":
+        return this.#parts.onUnmanaged(message.guests);
       case "say":
         return say(message.text);
     }

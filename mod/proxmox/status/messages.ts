@@ -14,5 +14,7 @@ export type FromStatus =
   | { readonly kind: "log"; readonly messages: readonly LogMessage[] }
   | { readonly kind: "summary"; readonly status: StatusSummary }
   | { readonly kind: "storages"; readonly storages: ActiveStorages }
+  /** The IDs of the running guests that are not under HA. */
+  | { readonly kind: "unmanaged"; readonly guests: readonly string[] }
   /** A line for the event log. */
   | { readonly kind: "say"; readonly text: string };

@@ -10,6 +10,7 @@ import type { Millis } from "../../base/time.ts";
 import { LOG_KEPT_MAX } from "../../config/fuse/limits.ts";
 import type { LogEntry, Members } from "../../config/mod.ts";
 import type { LogMessage, StatusSummary } from "../../streams.ts";
+import type { Replica } from "../ipc/replica.ts";
 import { StatusExchange } from "./exchange.ts";
 import { GraphFeed } from "./graph_feed.ts";
 import { addressOfName } from "./host_address.ts";
@@ -18,6 +19,7 @@ import { readGet, readLogMessage, readLogQuery, readSet } from "./requests.ts";
 import { DUMP_BYTES_MAX } from "./statistics.ts";
 import { StorageActivity } from "./storage_activity.ts";
 import { ADDRESS_KEY, type Refusal, StatusStore } from "./store.ts";
+import { UnmanagedGuests } from "./unmanaged_guests.ts";
 
 /** pvestatd sets its keys one by one; this makes a few batches of them. */
 const BATCH_MS: Millis = 250;
@@ -32,6 +34,7 @@ export interface StatusParts {
   readonly post: (message: FromStatus) => void;
   /** The major version of Proxmox VE on this host, which an upgrade changes. */
   readonly major: () => number;
+  readonly files: Pick<Replica, "read" | "guests">;
   /** Tests replace these. */
   readonly graphs?: Pick<GraphFeed, "add" | "flush" | "close">;
   readonly resolve?: (name: string) => Promise<string | null>;
@@ -43,6 +46,7 @@ export class StatusService {
   readonly #store: StatusStore;
   readonly #exchange: StatusExchange;
   readonly #storages = new StorageActivity();
+  readonly #unmanaged: UnmanagedGuests;
   readonly #rounds = setInterval(() => this.#round(), ROUND_MS);
   #batch: ReturnType<typeof setTimeout> | null = null;
   #roundCount = 0;
@@ -61,6 +65,7 @@ export class StatusService {
     const say = (text: string) => post({ kind: "say", text });
     const run = toHex(crypto.getRandomValues(new Uint8Array(8)));
     this.#graphs = parts.graphs ?? new GraphFeed({ say, major });
+    this.#unmanaged = new UnmanagedGuests(parts.files);
     this.#store = new StatusStore({
       run,
       firstCounter: Date.now(),
@@ -191,6 +196,9 @@ export class StatusService {
     if (++this.#roundCount % ROUNDS_PER_LOOKUP === 0) void this.#resolve();
     const storages = this.#storages.takeChange(performance.now());
     if (storages !== null) this.#parts.post({ kind: "storages", storages });
+    const nodes = this.#members?.nodelist ?? {};
+    const guests = this.#unmanaged.takeChange(this.#store.statistics.all(), nodes);
+    if (guests !== null) this.#parts.post({ kind: "unmanaged", guests });
     void this.#graphs.flush();
   }
 

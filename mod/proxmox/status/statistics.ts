@@ -34,6 +34,10 @@ export class Statistics {
   #bytes = 0;
   #dump: Uint8Array | null = null;
 
+  all(): Iterable<Sample> {
+    return this.#samples.values();
+  }
+
   own(): readonly Sample[] {
     return [...this.#samples.values().filter(({ isOwn }) => isOwn)];
   }

@@ -15,6 +15,15 @@ export const IPC_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "IPC: a join uses a cached corosync.conf",
+    file: "proxmox/ipc/visible_files.ts",
+    find: " && path !== COROSYNC_CONF",
+    put: "",
+    shape: OPERATIONS,
+    only: "reads a refusal",
+    seeds: 1,
+  },
+  {
     name: "IPC: a reader may read private files",
     file: "proxmox/ipc/operations.ts",
     find: 'if (access !== "root" && isPrivate(path))',

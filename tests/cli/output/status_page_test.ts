@@ -228,6 +228,9 @@ Deno.test("exitOf() is 0 if and only if there are no warnings, and 4 without quo
     [{ ...status, streams: [{ name: "join", state: "degraded", now: "x" }] }, ["join.degraded"]],
     [{ ...status, config: { ...status.config, free_bytes: 5e6 } }, ["node.low-disk"]],
     [{ ...status, proxmox_ipc_fault: "pmxcfs runs" }, ["node.proxmox-ipc"]],
+    [{ ...status, proxmox_host_faults: [{ what: "a mask is gone", fix: "run pentad install" }] }, [
+      "proxmox.host-changed",
+    ]],
     [{ ...status, state_disk_wait_ms: 12_000 }, ["node.disk-hung"]],
     [{ ...status, log_flood: { at: status.at, id: "exec:web", bytes: 1e8 } }, ["ha.log-flood"]],
     [{ ...other({ state: "unknown" }), failed: "node.disk-full" }, ["node.disk-full"]],

@@ -1,54 +1,12 @@
 import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
+import { refuseHalfJoined } from "../../../mod/proxmox/adoption/checks.ts";
 import { corosyncConfFor, corosyncNodes } from "../../../mod/proxmox/adoption/corosync_conf.ts";
 import { resumedState } from "../../../mod/proxmox/adoption/manager_state.ts";
 import { withCluster, withJoiner } from "../../../mod/proxmox/adoption/merged_tree.ts";
 import { changesBetween, completed, textIn } from "../../../mod/proxmox/adoption/tree.ts";
+import { PAIR } from "./corosync_pair.ts";
 import { treeOf } from "./model.ts";
-
-const PAIR = `nodelist {
-  node {
-    name: a
-    nodeid: 1
-    quorum_votes: 1
-    ring0_addr: 10.0.0.1
-    ring1_addr: 10.1.0.1
-  }
-  # node {
-  #   name: old
-  # }
-  node {
-    name: b
-    nodeid: 4
-    quorum_votes: 1
-    ring0_addr: b.example.org
-    ring1_addr: 10.1.0.2
-  }
-}
-
-quorum {
-  device {
-    model: net
-    net {
-      host: 10.0.0.9
-    }
-    votes: 1
-  }
-  provider: corosync_votequorum
-}
-
-totem {
-  cluster_name: prod
-  config_version: 7
-  interface {
-    linknumber: 0
-  }
-  interface {
-    linknumber: 1
-  }
-  token: 5000
-}
-`;
 
 function host(name: string, ...links: string[]) {
   return { name, links, addresses: links };
@@ -196,4 +154,41 @@ Deno.test("Proxmox VE's manager finds each guest where it is, and the maintenanc
     JSON.parse(textIn(state, `nodes/${node}/lrm_status`)).mode
   );
   assert.deepEqual(modes, ["restart", "maintenance"]);
+});
+
+Deno.test("each backup job of a joining host is kept for its own guests, or named", () => {
+  const theirs = "vzdump: taken\n\tall 1\n\n";
+  const cluster = new Map([...CLUSTER, ...treeOf({ "jobs.cfg": theirs })]);
+  const cases: readonly (readonly [job: string, kept: string, note: RegExp])[] = [
+    ["vzdump: j\n\tall 1\n", "vzdump: j\n\tall 1\n\tnode b\n", /"j" is kept, for guests on "b"/],
+    ["vzdump: j\n\tvmid 100,200\n", "vzdump: j\n\tvmid 200\n", /"j" is kept$/],
+    ["vzdump: j\n\tpool web\n", "vzdump: j\n\tvmid 200\n", /"j" is kept$/],
+    ["vzdump: j\n\tpool gone\n", "", /"j" is NOT kept.*none of its guests/],
+    ["vzdump: j\n\tall 1\n\tstorage fast\n", "", /"j" is NOT kept.*storage "fast"/],
+    ["vzdump: taken\n\tall 1\n", "", /"taken" is NOT kept.*another job/],
+    ["realm-sync: ldap\n\trealm x\n", "", /"ldap" is NOT kept/],
+  ];
+  for (const [job, kept, note] of cases) {
+    const own = treeOf({
+      "jobs.cfg": job,
+      "vzdump.cron": '# vzdump\nPATH="/bin"\n0 2 * * 6 root vzdump 200\n',
+      "storage.cfg": "zfspool: fast\n\tpool other\n",
+      "user.cfg": "pool:web:a comment:200::\n",
+      "nodes/b/lxc/200.conf": "",
+    });
+    const { tree, notes } = withJoiner(cluster, "b", own);
+    assert.equal(textIn(tree, "jobs.cfg"), theirs + kept);
+    assert.match(notes[1] ?? "", note);
+    assert.match(notes[2] ?? "", /vzdump 200" in vzdump.cron is NOT kept/);
+    const again = withJoiner(tree, "b", own);
+    assert.deepEqual([textIn(again.tree, "jobs.cfg"), again.notes], [theirs + kept, notes]);
+  }
+});
+
+Deno.test("only a host whose database a join has emptied is told to replace it", () => {
+  const emptied = treeOf({ "corosync.conf": PAIR });
+  const waiting = { name: "c", isPmxcfsQuorate: false };
+  assert.throws(() => refuseHalfJoined(waiting, emptied), /emptied \/etc\/pve on "c"/);
+  refuseHalfJoined(waiting, new Map([...emptied, ...CLUSTER]));
+  refuseHalfJoined({ ...waiting, isPmxcfsQuorate: true }, emptied);
 });

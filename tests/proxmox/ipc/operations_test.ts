@@ -31,15 +31,18 @@ const FILES = {
 /** A server without its sockets. */
 class Desk implements Disposable {
   readonly replica = new Replica();
+  isChangingCluster = false;
   readonly #status = new StatusService({
     post: () => {},
     major: () => 8,
+    files: this.replica,
     graphs: { add: () => {}, flush: () => Promise.resolve(), close: () => {} },
   });
   readonly operations = new Operations({
     replica: this.replica,
     status: this.#status,
     viewContext: () => ({ dialect: PVE_8, state: new HaState(), wallMs: 0 }),
+    refusesClusterChange: () => this.isChangingCluster,
     startTime: 1,
   });
 
@@ -243,4 +246,13 @@ Deno.test("fuzzing: no request throws, overruns the client's buffer or shows a r
     assert.ok(limit >= wire.WELCOME_BYTES && limit <= wire.MESSAGE_BYTES_MAX);
   }
   for (const each of ["ok", "EINVAL", "ENOENT", "EPERM", "ECHRNG"]) assert.ok(outcomes.has(each));
+});
+
+Deno.test("only a process that changes the cluster reads a refusal, which it cannot have cached", () => {
+  using desk = new Desk({ ...FILES, "corosync.conf": "totem {\n}\n" });
+  assert.equal(desk.ask(OPERATION.read, "corosync.conf\0"), "totem {\n}\n");
+  desk.isChangingCluster = true;
+  assert.match(desk.ask(OPERATION.read, "corosync.conf\0"), /^[^\s#]+pentad_deploy[^\s#]+[^:]$/);
+  assert.equal(desk.ask(OPERATION.read, "storage.cfg\0"), FILES["storage.cfg"]);
+  assert.equal(JSON.parse(desk.ask(OPERATION.versions))["corosync.conf"], undefined);
 });

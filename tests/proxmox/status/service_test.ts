@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { concat, decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import { ClusterLog } from "../../../mod/config/fuse/virtual/cluster_log.ts";
+import { Replica } from "../../../mod/proxmox/ipc/replica.ts";
 import type { FromStatus } from "../../../mod/proxmox/status/messages.ts";
 import { type StatusReply, StatusService } from "../../../mod/proxmox/status/service.ts";
 import { DUMP_BYTES_MAX } from "../../../mod/proxmox/status/statistics.ts";
@@ -26,6 +27,7 @@ function start() {
   const status = new StatusService({
     post: (message) => listener(message),
     major: () => 8,
+    files: new Replica(),
     graphs: { add: () => {}, flush: () => Promise.resolve(), close: () => {} },
     resolve: () => Promise.resolve("192.0.2.1"),
   });
