@@ -63,6 +63,7 @@ export const WAITING = [
   "daemon/monitoring/causes",
   "daemon/copies/scheduled",
   "daemon/proxmox/adoption",
+  "daemon/proxmox/second_host",
   "daemon/shadow/pacemaker",
   "daemon/members/records",
   "daemon/failures/fencing",

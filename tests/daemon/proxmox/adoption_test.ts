@@ -1,63 +1,22 @@
 /** A Proxmox VE host is adopted and given back, with a real daemon under a real systemd. */
 // deno-lint-ignore-file no-await-in-loop -- one thing happens after the other
 import assert from "node:assert/strict";
-import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { EXIT } from "../../../mod/base/problem/problem.ts";
 import {
   PMXCFS_DATABASE,
   readPmxcfsDatabase,
-  writePmxcfsDatabase,
 } from "../../../mod/proxmox/adoption/pmxcfs_database.ts";
 import { textIn } from "../../../mod/proxmox/adoption/tree.ts";
 import { executable } from "../../support/pentad_command.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { SystemdHost } from "../../support/systemd_host.ts";
-import { pacer } from "../../support/pace.ts";
 import { build } from "../built.ts";
-import { installPveUnits, putFile, pveUnitsMissing, unitLog } from "./pve_units.ts";
+import { putFile, pveUnitsMissing, unitLog } from "./pve_units.ts";
+import { setUpSingleHost, sh, until } from "./single_host.ts";
 
 const NAME = "a Proxmox VE host is adopted, and given back";
 const PENTAD = "/given/pentad --wait 180";
 const GUEST = "nodes/pve1/qemu-server/100.conf";
-const LIMIT_MS = 180_000;
-const IDLE_UNIT = "[Service]\nType=oneshot\nExecStart=/bin/true\n";
-
-function sh(host: SystemdHost, script: string): Promise<string> {
-  return host.must("sh", "-ec", script);
-}
-
-async function until(host: SystemdHost, script: string): Promise<void> {
-  const rest = pacer(250);
-  for (const end = performance.now() + LIMIT_MS; performance.now() < end; await rest()) {
-    if ((await host.run("sh", "-ec", script)).code === 0) return;
-  }
-  assert.fail(`not in time: ${script}\n${await sh(host, "journalctl --no-pager -n 60")}`);
-}
-
-/** Makes a fresh host a single Proxmox VE node with one guest. */
-async function setUp(host: SystemdHost, given: string): Promise<void> {
-  await installPveUnits(host, "pve1");
-  for (const unit of ["spiceproxy", "pvestatd", "pvescheduler"]) {
-    await putFile(host, `/lib/systemd/system/${unit}.service`, IDLE_UNIT);
-  }
-  const settings = {
-    name: "pve1",
-    state: "/var/lib/pentad",
-    run: "/run/pentad",
-    links: ["192.0.2.1:5415"],
-    peer: "192.0.2.1:5406",
-    watchdog: "process",
-    mount: "/etc/pentad-cluster",
-  };
-  await putFile(host, "/etc/pentad/settings.json", JSON.stringify(settings));
-  const tree = new Map([[GUEST, encodeText("memory: 64\n")], ["priv/key", encodeText("secret")]]);
-  writePmxcfsDatabase(`${given}/before.db`, tree, 1);
-  await sh(
-    host,
-    `ln -s /bin/true /usr/bin/pvecm; echo "192.0.2.1 pve1" > /etc/hosts
-    cp /given/before.db ${PMXCFS_DATABASE}`,
-  );
-}
 
 Deno.test(NAME, { ignore: isSkipped(NAME, await pveUnitsMissing()) }, async (t) => {
   await using cleanUp = new AsyncDisposableStack();
@@ -67,7 +26,11 @@ Deno.test(NAME, { ignore: isSkipped(NAME, await pveUnitsMissing()) }, async (t) 
   if (program === null) await build(`${given}/pentad`);
   else Deno.copyFileSync(program, `${given}/pentad`);
   const host = cleanUp.adopt(await SystemdHost.make({ given }), (each) => each.close());
-  await setUp(host, given);
+  await setUpSingleHost(host, {
+    given,
+    number: 1,
+    files: { [GUEST]: "memory: 64\n", "priv/key": "secret" },
+  });
   let pid = "";
 
   const steps: Readonly<Record<string, () => Promise<void>>> = {
