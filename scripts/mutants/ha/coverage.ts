@@ -114,7 +114,7 @@ const MISTAKES: readonly (Omit<Mutant, "shape" | "seeds"> & { shape?: string })[
     find: 'own?.state !== "online"',
     put: "own === undefined",
     shape: STORIES,
-    only: "no quorum until",
+    only: "call it dead",
   },
   {
     name: "the mount ignores the record",

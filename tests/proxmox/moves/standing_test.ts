@@ -1,6 +1,8 @@
 /** The standing record, in the simulator: every HA guest fails over, and none runs twice. @module */
 import assert from "node:assert/strict";
+import { decodeText } from "../../../mod/base/codec/bytes.ts";
 import { resourceId } from "../../../mod/base/id.ts";
+import { parseStatus, printStatus, STATUS_FILE } from "../../../mod/ha/files/manager_status.ts";
 import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
 import { CT, PveCluster, VM } from "./pve_cluster.ts";
 import type { PveHost } from "./pve_host.ts";
@@ -118,6 +120,22 @@ Deno.test("a host that returns has no quorum until it is online and lists its gu
   for (let ms = 0; ms < TAKEOVER_MS && !a.isQuorate; ms++) pve.wait(1);
   const own = a.node.runtime?.node.ha.view().nodes.find(({ node }) => node === a.node.id);
   assert.deepEqual([a.isQuorate, a.lists(VM), own?.state], [true, true, "online"]);
+});
+
+Deno.test("a host with a lease and a record has no quorum while the decisions call it dead", () => {
+  const { pve, a } = withStopped(3);
+  const status = parseStatus(pve.read(STATUS_FILE) ?? new Uint8Array());
+  const own = status?.nodes.get(a.node.id);
+  assert.ok(status && own);
+  const nodes = new Map(status.nodes).set(a.node.id, { ...own, state: "dead", proof: "wait" });
+  pve.admin.write(STATUS_FILE, decodeText(printStatus({ ...status, nodes })) ?? "");
+  const seen = new Set<string>();
+  for (let ms = 0; ms < 1000; ms += 0.25) {
+    pve.wait(0.25);
+    const read = a.node.runtime?.node.ha.view().nodes.find(({ node }) => node === a.node.id);
+    seen.add(`${read?.state} ${a.isQuorate}`);
+  }
+  assert.deepEqual([...seen], ["online true", "dead false"]);
 });
 
 Deno.test("a restart of the daemon kills nothing, and leaves one record", () => {

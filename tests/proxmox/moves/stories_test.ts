@@ -224,8 +224,11 @@ Deno.test("a definition that is moved by hand starts nothing while its guest run
   a.rename(VM, b);
   pve.wait(500);
   // The guest outlives the lease, until the watchdog resets its host.
-  a.node.host.hang(60_000);
+  const { processes } = a.node.host;
+  for (const id of processes.list()) processes.jam(id);
+  pve.setCable(a, true);
   pve.untilSettled(VM, b);
+  pve.setCable(a, false);
   b.rename(VM, a);
   pve.wait(20_000);
   assert.deepEqual(pve.runners(VM), [b]);
