@@ -131,6 +131,11 @@ sub filesystem_path {
     my ($class, $config, $volume, $snapshot) = @_;
     my ($type, $name, $vmid) = $class->parse_volname($volume);
     my $path = '${DEVICE_PREFIX}' . $name . ($snapshot ? '@' . $snapshot : '');
+    # The move of a running drive copies its holes as zeros, and passes QEMU no option but this path.
+    if (grep { ((caller($_))[3] // '') =~ /::qemu_drive_mirror$/ } 1 .. 3) {
+        my %options = (driver => 'host_device', discard => 'unmap', 'detect-zeroes' => 'unmap');
+        $path = 'json:' . $json->encode({ %options, filename => $path });
+    }
     return wantarray ? ($path, $vmid, $type) : $path;
 }
 

@@ -66,7 +66,9 @@ export function choosePlain(guest: Guest, { storage }: Drive, cluster: Cluster):
 function findReplicated({ guest, wish }: Survey, cluster: Cluster): Storage | undefined {
   const pair = [guest.node, wish.standby ?? guest.node];
   const all = [...readStorages(cluster).values()].filter(({ type, nodes, thinPool }) =>
-    type === STORAGE_TYPE && pair.every((each) => nodes?.includes(each)) &&
+    type === STORAGE_TYPE && pair.every((each) =>
+      nodes?.includes(each) ?? cluster.status.nodes.length === 2
+    ) &&
     thinPool === (wish.place ?? thinPool)
   );
   const drives = listDrives(readDefinition(guest, cluster));
