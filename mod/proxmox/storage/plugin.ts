@@ -12,6 +12,7 @@ import {
   VOLUME_NAME,
 } from "../../base/volumes/volume.ts";
 import { MIGRATION_DIRECTORY, PLUGIN_PACKAGE } from "../guests/migration_calls.ts";
+import { MOVE_GUARD } from "./move_guard.ts";
 
 /** The newest version of the interface that was tested. */
 const API_VERSION = 15;
@@ -205,6 +206,7 @@ sub volume_resize {
 sub activate_volume {
     my ($class, $id, $config, $volume, $snapshot) = @_;
     my $vmid = ($class->parse_volname($volume))[2];
+    guard_move();
     my @tickets = glob("${MIGRATION_DIRECTORY}/$vmid.ticket.*[0-9]");
     return call($volume, 'activate', snapshot => $snapshot, incoming => @tickets ? \1 : \0);
 }
@@ -269,7 +271,7 @@ use PVE::INotify;
 use PVE::Tools;
 
 my $SOCKET = '${socket.replace(/['\\]/g, "\\$&")}';
-${CLIENT}${DECLARATION}${VOLUMES}${SNAPSHOTS}
+${CLIENT}${MOVE_GUARD}${DECLARATION}${VOLUMES}${SNAPSHOTS}
 1;
 `;
 }
