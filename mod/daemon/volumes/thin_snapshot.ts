@@ -24,7 +24,7 @@ echo "$ranges" | while read -r what from length; do
   case $what in
     data) dd if=$new of=$device bs=1M status=none conv=notrunc,nocreat skip=$from seek=$from \\
       count=$length iflag=direct,skip_bytes,count_bytes oflag=direct,seek_bytes ;;
-    none) fallocate --punch-hole -o $from -l $length $device 2> /dev/null ||
+    none) blkdiscard -f -o $from -l $length $device 2> /dev/null ||
       blkdiscard -f -z -o $from -l $length $device ;;
   esac
 done

@@ -121,6 +121,9 @@ sub volume_qemu_snapshot_method { return 'storage'; }
 `;
 
 const VOLUMES = String.raw`
+# The volumes that this process has created.
+my %is_new;
+
 sub parse_volname {
     my ($class, $volume) = @_;
     my ($name, $vmid) = $volume =~ /(${VOLUME_NAME.source})/
@@ -133,9 +136,9 @@ sub filesystem_path {
     my ($type, $name, $vmid) = $class->parse_volname($volume);
     my $path = '${DEVICE_PREFIX}' . $name . ($snapshot ? '@' . $snapshot : '');
     # The move of a running drive copies its holes as zeros, and passes QEMU no option but this path.
-    if (grep { ((caller($_))[3] // '') =~ /::qemu_drive_mirror$/ } 1 .. 3) {
-        my %options = (driver => 'host_device', discard => 'unmap', 'detect-zeroes' => 'unmap');
-        $path = 'json:' . $json->encode({ %options, filename => $path });
+    # The driver zeroinit drops zeros where nothing has been written yet.
+    if ($is_new{$name} && grep { ((caller($_))[3] // '') =~ /::qemu_drive_mirror$/ } 1 .. 3) {
+        $path = 'json:' . $json->encode({ driver => 'zeroinit', 'detect-zeroes' => 'on', 'x-next' => $path });
     }
     return wantarray ? ($path, $vmid, $type) : $path;
 }
@@ -181,6 +184,7 @@ sub alloc_image {
         $operation = request('GET', "operations/$operation->{id}");
     }
     fail($operation->{problem}) if $operation->{problem};
+    $is_new{$volume} = 1;
     return $volume;
 }
 

@@ -183,7 +183,7 @@ async function cutInRollback(storage: LabStorage, first: LabNode, second: LabNod
   await cutDuring(
     site,
     first,
-    "fallocate",
+    "blkdiscard",
     () => storage.call(first, "volume_snapshot_rollback", VOLUME, "small"),
   );
   await second.until(
