@@ -17,7 +17,13 @@ const BASE_PLUGIN = "/usr/share/perl5/PVE/Storage/Plugin.pm";
 const LVM_SETTINGS = "/etc/lvm/lvm.conf";
 /** These load the plugins only when they start. */
 const DAEMONS = ["pvedaemon", "pveproxy", "pvestatd", "pvescheduler"];
-const RELOAD = ["systemctl", "--no-block", "try-reload-or-restart", ...DAEMONS];
+/**
+ * A second SIGHUP kills such a daemon while it executes itself anew, and systemd may repeat a reload.
+ * So each gets the signal directly.
+ */
+const RELOAD = `for unit in ${DAEMONS.join(" ")}; do
+  [ "$(systemctl is-active $unit)" != active ] || systemctl kill --kill-who=main --signal=HUP $unit
+done`;
 const BOUNDS = { limitMs: 60_000, bytesMax: 1000 };
 const REJECTION = '"r|^/dev/drbd|"';
 
@@ -27,18 +33,21 @@ const AGAIN_MS = 60_000;
 /** Returns the function that ends the upkeep. */
 export function keepInstalled(socket: string, say: (text: string) => void): () => void {
   let lastFault = "";
-  let isReloadDue = false;
+  let isBusy = false;
   const install = async () => {
+    if (isBusy) return;
+    isBusy = true;
     try {
       if (!await pathExists(BASE_PLUGIN)) return;
       await hideDrbdFromLvm();
-      if (await installPlugin(socket)) isReloadDue = true;
-      if (isReloadDue) isReloadDue = (await resultOf(RELOAD, BOUNDS)).code !== 0;
+      if (await installPlugin(socket)) await resultOf(["sh", "-c", RELOAD], BOUNDS);
     } catch (error) {
       if (messageOf(error) !== lastFault) {
         say(`cannot install the storage plugin: ${messageOf(error)}`);
       }
       lastFault = messageOf(error);
+    } finally {
+      isBusy = false;
     }
   };
   install();
