@@ -42,7 +42,8 @@ export async function takeSnapshot(
       `taking the snapshot ${name}`,
       ({ snapshots }) => ({ snapshots: [...snapshots, snapshot] }),
     );
-    await waitUntil(() => find()?.awaited.length === 0);
+    const isPeerLost = () => !isLocal && volume.drbd?.isReached !== true;
+    await waitUntil(() => find()?.awaited.length === 0 || isPeerLost());
     const { fault, awaited: silent = awaited } = find() ?? {};
     if (fault !== undefined) throw volume.unready(fault);
     if (silent.length > 0) {
