@@ -1,4 +1,5 @@
 /** Warnings about replicated disks, and descriptions of their state. Pure. @module */
+import { adviseExtension } from "../base/cluster/disk_place.ts";
 import { type CopyFlaw, newestCopies } from "../base/cluster/disk_facts.ts";
 import { isGrowthFault } from "../base/cluster/replicated_disk.ts";
 import { formatMillis } from "../base/time.ts";
@@ -49,8 +50,9 @@ function warnOfPools(disks: readonly DiskStatus[]): Warning[] {
       what: `the thin pool ${name} on ${node} is ${
         percent < 90 ? "filling up" : "running out of room"
       }: ${percent} % or more is used`,
-      fix:
-        `on ${node}, see lvs ${name}, and extend its data or metadata with lvextend; or free space, and run fstrim`,
+      fix: `on ${node}, see lvs ${name}, and extend its data or metadata with lvextend (ZFS: ${
+        adviseExtension("zfs")
+      }); or free space, and run fstrim`,
     }));
 }
 

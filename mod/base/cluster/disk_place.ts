@@ -15,6 +15,13 @@ export const ANYWHERE = "*";
  * data.
  */
 export const FILES_FOLDER = "/var/lib/pentad-disks/";
+/** udev links each zvol here, by its name. */
+export const ZVOLS = "/dev/zvol/";
+/** `GROUP/POOL` of LVM, or a dataset of ZFS. */
+export const POOL_NAME = /^[\w+][\w+.-]*(\/[\w+][\w+.-]*)*$/;
+
+/** What provides a thin pool. */
+export type PoolKind = "lvm" | "zfs";
 
 /** A device path, limited to characters that need no quoting in DRBD's configuration files. */
 const DEVICE = /^\/dev(\/[\w+.:@-]+)+$/;
@@ -41,12 +48,27 @@ export function isToBeMade(place: string): boolean {
  * like a volume group, so an older node reports it as missing, and can still read the record.
  */
 export function encodePool(text: string): string {
-  return text.replace(/^([\w+][\w+.-]*)\/([\w+][\w+.-]*)$/, "$1++$2");
+  return POOL_NAME.test(text) ? text.replaceAll("/", "++") : text;
+}
+
+/** Like {@link encodePool}, but a dataset such as `tank` cannot be taken for a volume group. */
+export function encodePoolStrictly(name: string): string {
+  return name.includes("/") ? encodePool(name) : `${name}++.`;
 }
 
 /** The reverse; null if the place is no thin pool. */
 export function decodePool(place: string): string | null {
-  return GROUP.test(place) && /.\+\+./.test(place) ? place.replace("++", "/") : null;
+  if (!GROUP.test(place) || !/.\+\+./.test(place)) return null;
+  return place.replaceAll("++", "/").replace(/\/\.$/, "");
+}
+
+/** Returns the dataset that holds a zvol; null for any other place. */
+export function findDataset(place: string): string | null {
+  return place.startsWith(ZVOLS) && place.slice(ZVOLS.length, place.lastIndexOf("/")) || null;
+}
+
+export function adviseExtension(kind: PoolKind): string {
+  return kind === "lvm" ? "extend it with lvextend" : "raise its quota, or enlarge its ZFS pool";
 }
 
 /** Returns the path of the volume that a node creates for a disk in a volume group or directory. */
@@ -55,10 +77,12 @@ export function volumeIn(home: string, name: string): string {
 }
 
 /**
- * Returns the volume group or directory in which a node has created the volume `place`; null if an
- * administrator has provided that device.
+ * Returns the volume group, dataset or directory in which a node has created the volume `place`; null
+ * if an administrator has provided that device.
  */
 export function homeOf(place: string, name: string): string | null {
+  const dataset = findDataset(place);
+  if (dataset !== null) return place.endsWith(`/pentad-${name}`) ? encodePool(dataset) : null;
   const group = place.split("/")[2] ?? "";
   const home = isFilePath(place) ? place.slice(0, place.lastIndexOf("/") + 1) : group;
   return volumeIn(home, name) === place ? home : null;

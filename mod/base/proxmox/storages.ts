@@ -1,9 +1,12 @@
 /** Proxmox VE's `storage.cfg`. @module */
+import type { PoolKind } from "../cluster/disk_place.ts";
 import { STORAGE_TYPE } from "../volumes/volume.ts";
 
 export const STORAGES_FILE = "storage.cfg";
 export const PLUGIN_FILE = "/usr/share/perl5/PVE/Storage/Custom/PentadPlugin.pm";
-export const THIN_POOL = /^\w[\w.+-]{0,126}\/\w[\w.+-]{0,126}$/;
+export const THIN_POOL = /^\w[\w.+-]{0,126}(\/\w[\w.+-]{0,126}){0,8}$/;
+/** Proxmox VE's own type of storage for each kind of pool. */
+export const PLAIN_TYPES = { lvm: "lvmthin", zfs: "zfspool" } as const;
 
 /** Proxmox VE treats these as shared, whatever their section says. */
 const SHARED_TYPES = "iscsi iscsidirect nfs cifs glusterfs rbd cephfs zfs drbd pbs".split(" ");
@@ -25,8 +28,9 @@ export interface Storage {
   readonly contentDirs: string;
   /** The ZFS pool; null for another type. */
   readonly pool: string | null;
-  /** As `GROUP/POOL`; null if it has none. */
+  /** `GROUP/POOL`, or a dataset; null if it has none. */
   readonly thinPool: string | null;
+  readonly poolKind: PoolKind;
 }
 
 interface Section {
@@ -54,6 +58,9 @@ export function storagesOf(text: string): ReadonlyMap<string, Storage> {
 function storageOf({ type, id, lines }: Section): Storage {
   const values = new Map(lines);
   const path = (values.get("path") ?? `/mnt/pve/${id}`).replace(/\/+$/, "");
+  const dataset = [PLAIN_TYPES.zfs, STORAGE_TYPE].includes(type)
+    ? values.get("pool") ?? null
+    : null;
   return {
     id,
     type,
@@ -64,7 +71,10 @@ function storageOf({ type, id, lines }: Section): Storage {
     path: FILE_TYPES.includes(type) ? path : null,
     contentDirs: values.get("content-dirs") ?? "",
     pool: type === "zfspool" ? values.get("pool") ?? null : null,
-    thinPool: values.has("thinpool") ? `${values.get("vgname")}/${values.get("thinpool")}` : null,
+    thinPool: values.has("thinpool")
+      ? `${values.get("vgname")}/${values.get("thinpool")}`
+      : dataset,
+    poolKind: dataset === null ? "lvm" : "zfs",
   };
 }
 
@@ -91,11 +101,24 @@ export function isEnabledOn({ isDisabled, nodes }: Storage, node: string): boole
   return !isDisabled && (nodes === null || nodes.includes(node));
 }
 
+/** Returns the options with which pvesm(1) names a pool. */
+export function formatPoolOptions(pool: string, kind: PoolKind): string[] {
+  const [group = "", name = ""] = pool.split("/");
+  return kind === "zfs" ? ["--pool", pool] : ["--vgname", group, "--thinpool", name];
+}
+
+/** A dataset counts as a pool only if a storage names it. */
+export function findPoolKind(pool: string, storages: ReadonlyMap<string, Storage>): PoolKind {
+  return [...storages.values()].find(({ thinPool }) => thinPool === pool)?.poolKind ?? "lvm";
+}
+
 /** Returns the command that creates a replicated storage. */
-export function buildAddCommand(id: string, thinPool: string, nodes: readonly string[]): string[] {
-  const [group = "", pool = ""] = thinPool.split("/");
+export function buildAddCommand(
+  { id, pool, kind }: { readonly id: string; readonly pool: string; readonly kind: PoolKind },
+  nodes: readonly string[],
+): string[] {
   return [
-    ...["pvesm", "add", STORAGE_TYPE, id, "--vgname", group, "--thinpool", pool],
+    ...["pvesm", "add", STORAGE_TYPE, id, ...formatPoolOptions(pool, kind)],
     ...["--content", "images,rootdir", "--shared", "1", "--nodes", nodes.toSorted().join()],
   ];
 }

@@ -43,6 +43,12 @@ const POOL = `
 ! lvs "$volume" >/dev/null 2>&1 ||
   refuse "\\"$volume\\" exists, and may hold data: remove or rename it, $elsewhere"`;
 
+/** As in the daemon, a name means a dataset only if LVM does not know it. */
+const IF_DATASET = `
+if [ -d /sys/module/zfs ] && ! lvs "$pool" >/dev/null 2>&1 && zfs list "$pool" >/dev/null 2>&1; then
+  ! zfs list "$pool/pentad-$name" >/dev/null 2>&1 ||
+    refuse "\\"$pool/pentad-$name\\" exists, and may hold data: destroy or rename it, $elsewhere"`;
+
 /** blkid(8) exits with 2 if it finds no signature. */
 const DEVICE = `
 [ -b "$place" ] || refuse "there is no device \\"$place\\": attach it, $elsewhere"
@@ -99,8 +105,9 @@ function diskScript({ name, place, spare, address }: DiskNeed, all: readonly Hos
     spare: String(spare),
     address: address ?? "",
   };
-  if (pool !== null) return script({ ...values, pool }, DRBD, POOL);
-  return script(values, DRBD, !isToBeMade(place) ? DEVICE : place.startsWith("/") ? FILE : GROUP);
+  if (place.startsWith("/")) return script(values, DRBD, isToBeMade(place) ? FILE : DEVICE);
+  const check = `${IF_DATASET}\nelse${pool === null ? GROUP : POOL}\nfi`;
+  return script({ ...values, pool: pool ?? place }, DRBD, check);
 }
 
 /** Returns what messages call a need. */

@@ -407,7 +407,9 @@ export class ReplicatedDisks {
     const names = [...this.#own.keys()].filter((name) =>
       this.#records.read(name).disk?.identities[self]?.pool
     );
-    const pools = names.length === 0 ? [] : await listPools();
+    const pools = await listPools(
+      names.map((name) => this.#records.read(name).disk?.devices[self] ?? ""),
+    );
     for (const name of names) {
       const { disk, version } = this.#records.read(name);
       const identity = disk?.identities[self];

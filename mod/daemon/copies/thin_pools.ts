@@ -1,39 +1,24 @@
-/** This host's thin pools of LVM. @module */
+/** This host's thin pools of LVM and ZFS. @module */
 import type { PoolUse } from "../../base/cluster/disk_facts.ts";
+import { findDataset } from "../../base/cluster/disk_place.ts";
 import { DEFAULT_TUNING, type DiskTuning } from "../../base/cluster/disk_tuning.ts";
-import { mustLvm, run } from "./programs.ts";
+import { LVM } from "./managers/lvm.ts";
+import type { ThinPool, VolumeManager } from "./managers/manager.ts";
+import { ZFS } from "./managers/zfs.ts";
+import { run } from "./programs.ts";
 
-const COLUMNS = "vg_name,lv_name,lv_attr,pool_lv,lv_size,data_percent,metadata_percent";
-/** Each change of level is a commit. */
-const LEVELS = [100, 90, 80];
-
-export interface ThinPool extends PoolUse {
-  readonly group: string;
-  readonly free: number;
-  /** Otherwise the unwritten part of a chunk has old data, which differs between the hosts. */
-  readonly isZeroing: boolean;
-  /** The paths of its volumes. */
-  readonly volumes: readonly string[];
+export function chooseManager(volume: string): VolumeManager {
+  return findDataset(volume) === null ? LVM : ZFS;
 }
 
-/** Starts with the pool that has the most room. */
-export async function listPools(): Promise<readonly ThinPool[]> {
-  const format = ["--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", COLUMNS];
-  const rows = (await mustLvm("lvs", ...format)).split("\n").map((line) => line.trim().split(";"));
-  return rows.flatMap(([group = "", pool, attributes = "", , size, data, metadata]) => {
-    if (attributes[0] !== "t") return [];
-    const used = Math.max(Number(data), Number(metadata));
-    return [{
-      name: `${group}/${pool}`,
-      percent: LEVELS.find((level) => used >= level) ?? 0,
-      group,
-      free: Number(size) * (1 - Number(data) / 100),
-      isZeroing: attributes[7] === "z",
-      volumes: rows.filter((row) => row[0] === group && row[3] === pool).map((row) =>
-        `/dev/${group}/${row[1]}`
-      ),
-    }];
-  }).sort((a, b) => b.free - a.free);
+/** Asks only the managers of these volumes, because the other one may be missing, or hang. */
+export async function listPools(volumes: readonly string[]): Promise<readonly ThinPool[]> {
+  const managers = [...new Set(volumes.map(chooseManager))];
+  return (await Promise.all(managers.map((each) => each.listPools()))).flat();
+}
+
+export async function findPool(volume: string): Promise<ThinPool | undefined> {
+  return (await listPools([volume])).find(({ volumes }) => volumes.includes(volume));
 }
 
 export function findPoolUse(pools: readonly ThinPool[], volume: string): PoolUse | undefined {
@@ -42,9 +27,9 @@ export function findPoolUse(pools: readonly ThinPool[], volume: string): PoolUse
 }
 
 /** Says why a pool gets no new or larger volume; null if it does. It may promise more than it has. */
-export function whyPoolUnfit({ name, percent, isZeroing }: ThinPool): string | null {
+export function whyPoolUnfit({ name, percent, isZeroing, remedy }: ThinPool): string | null {
   if (percent >= 90) {
-    return `the thin pool ${name} is at least ${percent} % full; extend it with lvextend`;
+    return `the thin pool ${name} is at least ${percent} % full; ${remedy}`;
   }
   return isZeroing
     ? null

@@ -1,6 +1,6 @@
 /**
  * The volumes of this host that hold copies of replicated disks: those that the user specifies, and
- * those that pentad creates, as a logical volume or as a file.
+ * those that pentad creates, as a logical volume, a zvol or a file.
  *
  * @module
  */
@@ -10,6 +10,7 @@ import {
   decodePool,
   encodePool,
   FILES_FOLDER,
+  findDataset,
   homeOf,
   isDevicePath,
   isFilePath,
@@ -27,8 +28,11 @@ import {
   statPath,
 } from "../../host/linux/fs/off_thread.ts";
 import { signatureOf } from "./identity.ts";
-import { must, mustLvm, runLvm } from "./programs.ts";
-import { findPoolUse, listPools, type ThinPool, whyPoolUnfit } from "./thin_pools.ts";
+import { LVM } from "./managers/lvm.ts";
+import type { ThinPool } from "./managers/manager.ts";
+import { ZFS } from "./managers/zfs.ts";
+import { must, runLvm } from "./programs.ts";
+import { chooseManager, findPool, findPoolUse, listPools, whyPoolUnfit } from "./thin_pools.ts";
 
 const GIB = 1024 ** 3;
 /**
@@ -41,8 +45,8 @@ const METADATA_BYTES = 1024 ** 2;
 const [BLOCK, FIXED_BLOCKS] = [4096, 9];
 /** Fraction of a file system that a new file leaves free. */
 export const SPARE = 0.05;
-/** LVM tag of the volumes that pentad has created, and may delete. */
-const TAG = "pentad";
+/** How many pools a message lists. A host may have thousands of datasets. */
+const NAMED_MAX = 12;
 
 /** The device or file that should hold a copy does not exist. */
 export class MissingVolumeError extends Error {}
@@ -72,27 +76,28 @@ export async function planVolume(
   const bytes = volumeBytes(size);
   const groups = wish.startsWith("/") ? [] : await volumeGroups();
   const pool = await choosePool(wish, groups, bytes);
-  const group = groups.find(({ name }) =>
-    pool ? name === pool.group : wish === ANYWHERE || name === wish
-  );
+  const group = pool
+    ? { name: pool.group, free: Infinity }
+    : groups.find(({ name }) => wish === ANYWHERE || name === wish);
   if (group === undefined && wish !== ANYWHERE && !wish.startsWith("/")) {
     const known = groups.map((each) => each.name).join(", ") || "none";
     throw new Error(`there is no volume group "${wish}" (${known})`);
   }
   const folder = wish === ANYWHERE ? FILES_FOLDER : wish;
   const path = volumeIn(group?.name ?? folder, name);
-  if (await pathExists(path)) {
+  // A zvol has no device until udev has seen it.
+  if (await pathExists(path) || (findDataset(path) !== null && pool?.volumes.includes(path))) {
     throw new Error(`"${path}" exists, and may hold the data of a removed disk: delete it first`);
   }
   const room = group === undefined ? await roomFor(folder) : group.free;
-  if (room >= bytes || pool !== undefined) return path;
+  if (room >= bytes) return path;
   const where = group === undefined ? `"${folder}"` : `volume group "${group.name}"`;
   throw new Error(tooFull(where, room, bytes));
 }
 
 /**
  * Returns the thin pool that `wish` names, or else one that has the room which its volume group lacks,
- * as on a host of Proxmox VE. Throws if a named pool cannot be used.
+ * as on a host of Proxmox VE. A dataset must be named. Throws if a named pool cannot be used.
  */
 async function choosePool(
   wish: string,
@@ -101,16 +106,19 @@ async function choosePool(
 ): Promise<ThinPool | undefined> {
   const wanted = groups.filter(({ name }) => wish === ANYWHERE || name === wish);
   if (wanted.some(({ free }) => free >= bytes)) return undefined;
-  const pools = groups.length === 0 ? [] : await listPools();
-  const named = wanted.length > 0 ? null : decodePool(wish);
-  if (named === null) {
+  const pools = groups.length === 0 ? [] : await LVM.listPools();
+  if (wanted.length > 0 || wish === ANYWHERE || wish.startsWith("/")) {
     return pools.find((each) =>
       wanted.some(({ name }) => name === each.group) && each.free >= bytes &&
       whyPoolUnfit(each) === null
     );
   }
-  const pool = pools.find(({ name }) => name === named);
-  const known = pools.map(({ name }) => name).join(", ") || "none";
+  const named = decodePool(wish);
+  const isNamed = ({ name }: ThinPool) => name === named || encodePool(name) === wish;
+  const all = pools.some(isNamed) ? pools : [...pools, ...await ZFS.listPools()];
+  const pool = all.find(isNamed);
+  if (pool === undefined && named === null) return undefined;
+  const known = all.slice(0, NAMED_MAX).map(({ name }) => name).join(", ") || "none";
   const why = pool === undefined
     ? `there is no thin pool "${named}" (${known})`
     : whyPoolUnfit(pool);
@@ -120,7 +128,7 @@ async function choosePool(
 
 /** Returns the pool of a thin volume that pentad has created. */
 export async function measurePool(place: string): Promise<PoolUse | undefined> {
-  return await isOwnVolume(place) ? findPoolUse(await listPools(), place) : undefined;
+  return await isOwnVolume(place) ? findPoolUse(await listPools([place]), place) : undefined;
 }
 
 /**
@@ -141,7 +149,7 @@ export async function whyNoRoom(
     return room >= more ? null : tooFull(`"${folder}"`, room, more);
   }
   if (!await isOwnVolume(place)) return tooSmall(place, bytes, size);
-  const pool = (await listPools()).find(({ volumes }) => volumes.includes(place));
+  const pool = await findPool(place);
   if (pool !== undefined) return whyPoolUnfit(pool);
   const [, , group = ""] = place.split("/");
   const { free = 0 } = (await volumeGroups()).find(({ name }) => name === group) ?? {};
@@ -200,13 +208,9 @@ export async function makeVolume(path: string, size: number, wish = ANYWHERE): P
     await reserve(path, bytes);
     await offThread(path, () => Deno.chmod(path, 0o600));
   } else if (!await isOwnVolume(path)) {
-    const [, , group = "", volume = ""] = path.split("/");
-    const wiped = ["--yes", "--wipesignatures", "y", "--addtag", TAG];
+    const [, , group = ""] = path.split("/");
     const pool = await choosePool(wish === ANYWHERE ? group : wish, await volumeGroups(), bytes);
-    const where = pool
-      ? ["--virtualsize", `${bytes}b`, "--thin", pool.name]
-      : ["--size", `${bytes}b`, group];
-    await mustLvm("lvcreate", ...wiped, "--name", volume, ...where);
+    await chooseManager(path).create(path, bytes, pool);
   }
 }
 
@@ -227,7 +231,7 @@ export async function growVolume(path: string, size: number): Promise<void> {
   const bytes = volumeBytes(size);
   if (isFilePath(path)) await reserve(path, bytes);
   else if (await isOwnVolume(path)) {
-    await mustLvm("lvextend", "--size", `${bytes}b`, path);
+    await chooseManager(path).extend(path, bytes);
   }
 }
 
@@ -239,11 +243,8 @@ async function reserve(path: string, bytes: number): Promise<void> {
   await must("fallocate", "--length", String(bytes), path);
 }
 
-/** True if pentad created this logical volume. */
-async function isOwnVolume(path: string): Promise<boolean> {
-  if (!/^\/dev\/[^/]+\/pentad-/.test(path)) return false;
-  const { code, output } = await runLvm("lvs", "--noheadings", "-o", "lv_tags", path);
-  return code === 0 && output.trim().split(",").includes(TAG);
+function isOwnVolume(path: string): Promise<boolean> {
+  return chooseManager(path).isOwn(path);
 }
 
 /**
@@ -252,7 +253,7 @@ async function isOwnVolume(path: string): Promise<boolean> {
 export async function openVolume(place: string): Promise<string> {
   if (isDevicePath(place)) {
     if (!await pathExists(place) && await isOwnVolume(place)) {
-      await mustLvm("lvchange", "--activate", "y", place);
+      await chooseManager(place).activate(place);
     }
     const found = await statPath(place);
     if (found === null) throw new MissingVolumeError(`there is no device "${place}"`);
@@ -315,5 +316,5 @@ export async function deleteVolume(place: string): Promise<void> {
   if (isFilePath(place)) {
     await closeVolume(place);
     await removePath(place);
-  } else if (await isOwnVolume(place)) await mustLvm("lvremove", "--yes", place);
+  } else if (await isOwnVolume(place)) await chooseManager(place).remove(place);
 }

@@ -1,29 +1,25 @@
 /** A snapshot of this host's copy of a volume, in its thin pool. @module */
 import { formatBytes } from "../../base/size.ts";
 import { outputOf } from "../../host/linux/system/command.ts";
-import { LVM_FUNCTION, mustLvm } from "../copies/programs.ts";
-import {
-  CHECK_THIN_DELTA,
-  FIELD_FUNCTION,
-  FIND_RANGES,
-} from "../copies/scheduled/thin_transfer.ts";
-import { listPools, type ThinPool, whyPoolUnfit } from "../copies/thin_pools.ts";
+import type { SnapshotManager, SnapshotName, ThinPool } from "../copies/managers/manager.ts";
+import { chooseManager, findPool, whyPoolUnfit } from "../copies/thin_pools.ts";
 import type { Extent } from "./mappings.ts";
-
-const MEASURE = `${FIND_RANGES}
-echo "$ranges" | awk '$1 == "data" { sum += $3 } END { printf "%.0f", sum }'`;
 
 /**
  * This may outlive its daemon. The lock then keeps a second run waiting, and the open device keeps
  * this node the writer, so nothing is written after the guest has started.
  */
-const WRITE_BACK = `exec 7> "/run/lock/$(basename $old)" 8< $device
-flock 7
-${FIND_RANGES}
+const LOCK = `exec 7> "/run/lock/$(basename $old)" 8< $device
+flock 7`;
+
+const WRITE_BACK = `copy() {
+  dd if=$new of=$device bs=1M status=none conv=notrunc,nocreat$1 skip=$from seek=$from \\
+    count=$length iflag=direct,skip_bytes,count_bytes oflag=direct,seek_bytes
+}
 echo "$ranges" | while read -r what from length; do
   case $what in
-    data) dd if=$new of=$device bs=1M status=none conv=notrunc,nocreat skip=$from seek=$from \\
-      count=$length iflag=direct,skip_bytes,count_bytes oflag=direct,seek_bytes ;;
+    data) copy ;;
+    hole) copy ,sparse ;;
     none) blkdiscard -f -o $from -l $length $device 2> /dev/null ||
       blkdiscard -f -z -o $from -l $length $device ;;
   esac
@@ -31,66 +27,64 @@ done
 sync $device`;
 
 export class ThinSnapshot {
-  readonly #origin: string;
-  readonly #path: string;
+  readonly #name: SnapshotName;
+  readonly #manager: SnapshotManager;
 
   constructor(origin: string, id: string) {
-    this.#origin = origin;
-    this.#path = `${origin}_${id}`;
+    this.#name = { origin, id, path: `${origin}_${id}` };
+    this.#manager = chooseManager(origin).snapshots;
   }
 
-  async exists(): Promise<boolean> {
-    return (await listPools()).some(({ volumes }) => volumes.includes(this.#path));
+  exists(): Promise<boolean> {
+    return this.#manager.exists(this.#name);
   }
 
+  /** The guest's writes wait meanwhile, so only a failure is worth a look for an earlier attempt. */
   async take(): Promise<void> {
-    const pool = await this.#findPool();
-    if (pool.volumes.includes(this.#path)) return;
-    const why = whyPoolUnfit(pool);
-    if (why !== null) throw new Error(why);
-    const name = this.#path.slice(this.#path.lastIndexOf("/") + 1);
-    await mustLvm("lvcreate", "--snapshot", "--permission", "r", "--name", name, this.#origin);
+    try {
+      const why = whyPoolUnfit(await this.#findPool());
+      if (why !== null) throw new Error(why);
+      await this.#manager.take(this.#name);
+    } catch (error) {
+      if (!await this.exists()) throw error;
+    }
   }
 
   async remove(): Promise<void> {
-    if (await this.exists()) await mustLvm("lvremove", "--yes", this.#path);
+    if (await this.exists()) await this.#manager.remove(this.#name);
   }
 
   /** Returns its device. */
   async open(): Promise<string> {
-    await mustLvm("lvchange", "--activate", "y", "--ignoreactivationskip", this.#path);
-    return this.#path;
+    await this.#manager.open(this.#name);
+    return this.#name.path;
   }
 
-  /**
-   * Throws if writing it back would fail. Blocks are overwritten in place, unless a later snapshot
-   * shares them (`isShared`).
-   */
+  /** Throws if writing it back would fail. `isShared`: a later snapshot has the present blocks too. */
   async checkWriteBack(extent: Extent, isShared: boolean): Promise<void> {
-    const needed = Number(await this.#runScript(MEASURE, extent));
-    const { name, free, percent } = await this.#findPool();
-    if (percent < 100 && (!isShared || needed < free)) return;
-    throw new Error(
-      `the thin pool ${name} has no room for ${formatBytes(needed)}; extend it with lvextend`,
-    );
+    const { measureScript, writesInPlace } = this.#manager;
+    const needed = Number(await this.#runScript([measureScript], extent));
+    const { name, free, percent, remedy } = await this.#findPool();
+    if (percent < 100 && ((writesInPlace && !isShared) || needed < free)) return;
+    throw new Error(`the thin pool ${name} has no room for ${formatBytes(needed)}; ${remedy}`);
   }
 
   /** Writes the blocks in which the copy differs from the snapshot to `extent`. */
   async writeBack(extent: Extent): Promise<void> {
     await this.open();
-    await this.#runScript(WRITE_BACK, extent);
+    await this.#runScript([LOCK, this.#manager.rangesScript, WRITE_BACK], extent);
   }
 
   async #findPool(): Promise<ThinPool> {
-    const pool = (await listPools()).find(({ volumes }) => volumes.includes(this.#origin));
-    if (pool === undefined) throw new Error(`${this.#origin} is not in a thin pool`);
+    const pool = await findPool(this.#name.origin);
+    if (pool === undefined) throw new Error(`${this.#name.origin} is not in a thin pool`);
     return pool;
   }
 
-  async #runScript(body: string, { device, bytes }: Extent): Promise<string> {
-    const head = "set -e; old=$1 new=$2 device=$3 size=$4";
-    const script = [head, LVM_FUNCTION, FIELD_FUNCTION, CHECK_THIN_DELTA, body].join("\n");
-    const command = ["sh", "-c", script, "sh", this.#origin, this.#path, device, String(bytes)];
+  async #runScript(parts: readonly string[], { device, bytes }: Extent): Promise<string> {
+    const { origin, id, path } = this.#name;
+    const script = ["set -e; old=$1 new=$2 id=$3 device=$4 size=$5", ...parts].join("\n");
+    const command = ["sh", "-c", script, "sh", origin, path, id, device, String(bytes)];
     const { code, out, err } = await outputOf(command, { env: { LC_ALL: "C" } });
     if (code !== 0) {
       throw new Error(err.trim().split("\n").at(-1) || `a script exited with ${code}`);

@@ -46,7 +46,7 @@ export const STORAGE: Explanations = {
   "storage.pool-filling": [
     "once the pool is full, writes stall, and then the copies in it fail",
     "its volumes together are larger than the pool, or deleted files have not been trimmed",
-    "extend the pool with lvextend, on both nodes",
+    "extend the pool on both nodes: with lvextend, or for ZFS with a larger quota or more disks",
   ],
   "storage.copy-old": [
     "the disk continues with one copy; the other copy will miss all further writes, so it " +

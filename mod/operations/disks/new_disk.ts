@@ -3,6 +3,7 @@ import {
   ANYWHERE,
   decodePool,
   encodePool,
+  findDataset,
   isFilePath,
   isPlace,
   isToBeMade,
@@ -122,7 +123,8 @@ export function placeOf(text: string, hasSize: boolean): string {
   const place = isFolder ? `${text.replace(/\/+$/, "")}/` : encodePool(text);
   if (!isPlace(place)) {
     throw usage(
-      `"${text}" is not a device (/dev/…), a volume group, a thin pool (GROUP/POOL), or an absolute directory path`,
+      `"${text}" is not a device (/dev/…), a volume group, a thin pool (GROUP/POOL), ` +
+        "a ZFS dataset, or an absolute directory path",
     );
   }
   if (isToBeMade(place) && !hasSize) throw usage("specify the disk size, such as --size 100G");
@@ -190,7 +192,10 @@ function* plannedPlace(
   const pool = decodePool(from) && `thin pool ${decodePool(from)}`;
   if (isDryRun && node === status.node?.name) {
     const path = yield* ask("planVolume", { name, from, size });
-    const where = isFilePath(path) ? "a file" : pool ?? `volume group ${path.split("/")[2]}`;
+    const dataset = findDataset(path) && `ZFS dataset ${findDataset(path)}`;
+    const where = isFilePath(path)
+      ? "a file"
+      : dataset ?? pool ?? `volume group ${path.split("/")[2]}`;
     return `of ${bytes} in ${where}: ${path}`;
   }
   if (from !== ANYWHERE) {

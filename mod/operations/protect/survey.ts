@@ -1,5 +1,5 @@
 /** Looks at one host before anything changes: what it has, and what it lacks. Pure. @module */
-import { ANYWHERE } from "../../base/cluster/disk_place.ts";
+import { ANYWHERE, findDataset, ZVOLS } from "../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
 import { ask, type Asking } from "../calls.ts";
@@ -121,5 +121,8 @@ function* volumeOf({ disk, request, service: { name } }: Plan): Asking<string | 
 
 /** The command with which a user deletes a volume. */
 export function deleteCommand(volume: string): string {
+  if (findDataset(volume) !== null) {
+    return `zfs destroy -r ${shellWord(volume.slice(ZVOLS.length))}`;
+  }
   return `${volume.startsWith("/dev/") ? "lvremove" : "rm"} ${shellWord(volume)}`;
 }

@@ -1,5 +1,6 @@
 /** `volume add`: a replicated disk in two thin pools, with the record of a volume. Pure. @module */
 import * as z from "zod";
+import { encodePoolStrictly, POOL_NAME } from "../../base/cluster/disk_place.ts";
 import {
   nameDisk,
   printVolume,
@@ -24,8 +25,8 @@ export const VOLUME_ADD = operation({
     name: z.string().regex(VOLUME_NAME),
     storage: z.string().regex(STORAGE_ID),
     size_bytes: volumeSize(),
-    pool: z.string().regex(/^[\w+.-]+\/[\w+.-]+$/).max(120).meta({
-      description: "Such as pve/data",
+    pool: z.string().regex(POOL_NAME).max(120).meta({
+      description: "A thin pool such as pve/data, or a ZFS dataset",
     }),
     nodes: z.array(nodeName()).max(64).optional().meta({ description: "By default, both members" }),
   }),
@@ -44,7 +45,7 @@ export const VOLUME_ADD = operation({
     }
     const size = `${Math.ceil(bytes / MIB)}M`;
     const state = yield* beginDisk(
-      { name: disk, size, from: pool, nodes: pair, resource: false },
+      { name: disk, size, from: encodePoolStrictly(pool), nodes: pair, resource: false },
       cluster,
     );
     const volume = {

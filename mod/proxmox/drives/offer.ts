@@ -5,12 +5,18 @@
  * @module
  */
 import { STORAGE_TYPE } from "../../base/volumes/volume.ts";
-import { buildAddCommand, type Storage, THIN_POOL } from "../../base/proxmox/storages.ts";
+import {
+  buildAddCommand,
+  findPoolKind,
+  PLAIN_TYPES,
+  type Storage,
+  THIN_POOL,
+} from "../../base/proxmox/storages.ts";
 
 export const OFFER_FILE = "ha/storage_offer";
 export const OFFERED = "offered\n";
-/** The installer's pool. */
-const USUAL_POOL = "pve/data";
+/** The installer's pools. */
+const USUAL_POOLS = ["pve/data", "rpool/data"];
 
 export interface OfferFacts {
   readonly node: string;
@@ -28,7 +34,9 @@ export function updateOffer(
   if (text === OFFERED) return null;
   const all = [...storages.values()];
   if (all.some(({ id, type }) => [id, type].includes(STORAGE_TYPE))) return OFFERED;
-  const added = all.filter(({ id, type }) => type === "lvmthin" && active.includes(id))
+  const added = all.filter(({ id, type, poolKind }) =>
+    type === PLAIN_TYPES[poolKind] && active.includes(id)
+  )
     .map(({ thinPool }) => `${node} ${thinPool}`).filter((line) =>
       !text.split("\n").includes(line)
     );
@@ -40,8 +48,10 @@ export function planOffer(text: string, facts: OfferFacts): readonly string[] | 
   const [first, second, third] = facts.members.toSorted();
   if (facts.node !== first || third !== undefined || updateOffer(text, facts) !== null) return null;
   const lines = text.split("\n");
-  const pool = [USUAL_POOL, ...lines.map((line) => line.split(" ")[1] ?? "")].find((each) =>
+  const pool = [...USUAL_POOLS, ...lines.map((line) => line.split(" ")[1] ?? "")].find((each) =>
     THIN_POOL.test(each) && [first, second].every((node) => lines.includes(`${node} ${each}`))
   );
-  return pool === undefined ? null : buildAddCommand(STORAGE_TYPE, pool, facts.members);
+  if (pool === undefined) return null;
+  const kind = findPoolKind(pool, facts.storages);
+  return buildAddCommand({ id: STORAGE_TYPE, pool, kind }, facts.members);
 }

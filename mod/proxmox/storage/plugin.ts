@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { POOL_NAME } from "../../base/cluster/disk_place.ts";
 import {
   DEVICE_PREFIX,
   SNAPSHOT_NAME,
@@ -82,7 +83,16 @@ sub properties { return {}; }
 
 sub options {
     my %optional = map { $_ => { optional => 1 } } qw(nodes shared disable content bwlimit);
-    return { vgname => { fixed => 1 }, thinpool => { fixed => 1 }, %optional };
+    my %fixed = map { $_ => { optional => 1, fixed => 1 } } qw(vgname thinpool pool);
+    return { %fixed, %optional };
+}
+
+sub name_pool {
+    my ($config) = @_;
+    my $given = join(' ', grep { $config->{$_} } qw(vgname thinpool pool));
+    return "$config->{vgname}/$config->{thinpool}" if $given eq 'vgname thinpool';
+    return $config->{pool} if $given eq 'pool' && $config->{pool} =~ /${POOL_NAME.source}/;
+    die "specify either --vgname and --thinpool, or a ZFS dataset such as --pool rpool/data\n";
 }
 
 # Otherwise a migration would copy each volume onto itself, and then delete it.
@@ -94,18 +104,29 @@ sub check_config {
 sub on_add_hook {
     my ($class, $id, $config) = @_;
     die "the ID of this storage must be pentad, or start with pentad-\n" if $id !~ /${STORAGE_ID.source}/;
+    name_pool($config);
     $class->status($id, $config) if !$config->{nodes} || $config->{nodes}{ PVE::INotify::nodename() };
     return;
 }
 
 sub activate_storage { return 1; }
 
-sub status {
-    my ($class, $id, $config) = @_;
-    my $pool = "$config->{vgname}/$config->{thinpool}";
-    my @command = (qw(lvs --noheadings --nosuffix --units b -o), 'segtype,lv_size,data_percent', $pool);
+sub read_output {
+    my @command = @_;
     my $line = '';
     PVE::Tools::run_command(\@command, noerr => 1, outfunc => sub { $line .= shift }, errfunc => sub { });
+    return $line;
+}
+
+sub status {
+    my ($class, $id, $config) = @_;
+    my $pool = name_pool($config);
+    if ($config->{pool}) {
+        my ($free, $used) = read_output(qw(zfs list -Hp -o), 'type,available,used', $pool)
+            =~ /^filesystem\s+(\d+)\s+(\d+)/ or die "this host has no ZFS dataset $pool\n";
+        return ($free + $used, $free + 0, $used + 0, 1);
+    }
+    my $line = read_output(qw(lvs --noheadings --nosuffix --units b -o), 'segtype,lv_size,data_percent', $pool);
     my ($total, $percent) = $line =~ /thin-pool\s+(\d+)\s*([\d.]*)/
         or die "this host has no thin pool $pool\n";
     my $used = int($total * ($percent || 0) / 100);
@@ -176,7 +197,7 @@ sub alloc_image {
         name => $volume,
         storage => $id,
         size_bytes => 512 * POSIX::ceil(2 * $kib),
-        pool => "$config->{vgname}/$config->{thinpool}",
+        pool => name_pool($config),
         $config->{nodes} ? (nodes => [sort keys %{ $config->{nodes} }]) : (),
     });
     until ($operation->{ended_at}) {

@@ -92,12 +92,15 @@ class World extends Pair {
     node.document = { ...node.document, resources };
   }
 
-  #run({ args: [program, , kind, , verb, ...moves], env }: Job): string {
+  #run({ args, env }: Job): string {
+    const [program, , kind, , verb, ...moves] = args;
     const { node, path } = this;
     if (verb === "wait") return "";
     if (env?.HOSTNAME !== "nodeB") return "the guest is not here";
-    if (program === "pvesm") node.put("storage.cfg", STORAGES + REPLICATED);
-    else if (verb !== "move") this.#switch(verb === "start");
+    if (program === "pvesm") {
+      const settings = ` ${args.slice(4).join(" ")}`.replaceAll(" --", "\n\t");
+      node.put("storage.cfg", `${node.text("storage.cfg")}pentad: pentad${settings}\n\n`);
+    } else if (verb !== "move") this.#switch(verb === "start");
     while (verb === "move" && moves.length > 0) {
       const [key, source = "", storage = ""] = moves.splice(0, 4);
       if (!node.text(path).includes(source)) continue;
@@ -168,6 +171,26 @@ Deno.test("protect refuses a guest before anything changes", async () => {
       0,
     ]);
   }
+});
+
+Deno.test("a guest moves from local-zfs to a replicated storage in that dataset, and back", async () => {
+  const definition = DISK.replace("lvm", "zfs");
+  using world = new World(definition);
+  const { node, outputs, path } = world;
+  node.put("storage.cfg", "zfspool: local-zfs\n\tpool rpool/data\n\n");
+  const describeHost = (freeGiB: number) =>
+    "proxmox\ndrbd\nplugin\n" +
+    ["rpool", "rpool/data"].map((name) => `filesystem\t${name}\t0\t${freeGiB * 1024 ** 3}\t0\n`)
+      .join("") +
+    "volume\trpool/data/vm-100-disk-0\t0\t0\t1048576\n";
+  outputs.nodeA = outputs.nodeB = describeHost(5);
+  assert.match((await world.call("protect")).text, /raise its quota.*then needs 1 MiB/);
+  outputs.nodeA = outputs.nodeB = describeHost(50);
+  await world.call("protect");
+  assert.match(node.text("storage.cfg"), /pentad: pentad\n\tpool rpool\/data\n/);
+  assert.equal(node.text(path), replicate(DISK));
+  await world.call("unprotect");
+  assert.deepEqual([node.text(path), world.stops], [definition, 0]);
 });
 
 const PLANS: readonly Row[] = [

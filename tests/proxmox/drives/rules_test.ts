@@ -64,3 +64,11 @@ Deno.test("one node offers the storage once both have the pool, and never again"
   const done = updateOffer(both, added) ?? "";
   assert.deepEqual([planOffer(done, a), updateOffer(done, a)], [null, null]);
 });
+
+Deno.test("hosts that were installed on ZFS are offered a storage in their dataset", () => {
+  const storages = storagesOf("rbd: ceph\n\tpool rbd\n\nzfspool: local-zfs\n\tpool rpool/data\n");
+  const a = { node: "a", members: ["a", "b"], storages, active: ["ceph", "local-zfs"] };
+  const both = updateOffer(updateOffer("", a) ?? "", { ...a, node: "b" }) ?? "";
+  assert.equal(both, "a rpool/data\nb rpool/data\n");
+  assert.match(planOffer(both, a)?.join(" ") ?? "", /pentad --pool rpool\/data --content/);
+});

@@ -118,7 +118,9 @@ while [ $# -gt 0 ]; do data_worker put-in-place "$2" "$1" "$1.set-aside"; shift 
 export const DELETE_VOLUME =
   `if [ -e "/etc/drbd.d/$1.res" ] || [ -n "$(losetup --associated "$2")" ]
 then echo "the disk $1 is still in use" >&2; exit ${TRY_AGAIN}; fi
-if [ -b "$2" ]; then lvremove --yes -- "$2"; else rm -f -- "$2"; fi
+if [ ! -b "$2" ]; then rm -f -- "$2"
+elif [ -z "\${2##/dev/zvol/*/*}" ]; then zfs destroy -r "\${2#/dev/zvol/}"
+else lvremove --yes -- "$2"; fi
 rmdir -- "$3" 2> /dev/null || :`;
 
 /** The copy of "$1" that `unprotect` prepares next to it. */

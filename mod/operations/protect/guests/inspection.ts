@@ -1,8 +1,9 @@
 /** What only a host knows about a guest and its thin pools. No Perl starts for it. Pure. @module */
-import { volumeIn } from "../../../base/cluster/disk_place.ts";
+import { type PoolKind, volumeIn } from "../../../base/cluster/disk_place.ts";
 import { findDiskOfVolumeId } from "../../../base/volumes/volume.ts";
+import { LIST_DATASETS, parseDatasets } from "../../../base/text/zfs_datasets.ts";
 import { type Drive, findGuestAt } from "../../../base/proxmox/drives.ts";
-import { PLUGIN_FILE, type Storage } from "../../../base/proxmox/storages.ts";
+import { findPoolKind, PLUGIN_FILE, type Storage } from "../../../base/proxmox/storages.ts";
 import type { Asking } from "../../calls.ts";
 import { lookForLines } from "../task.ts";
 import type { Guest } from "./guest.ts";
@@ -24,14 +25,19 @@ for volume; do grep -lswF -e "$volume" /etc/pve/nodes/*/*/*.conf || :; done
 if [ $# -gt 0 ] && command -v lvs >/dev/null; then
   lvs --noheadings --nosuffix --units b --separator ';' \\
     -o vg_name,lv_name,lv_attr,lv_size,data_percent,vg_extent_size
-fi`;
+fi
+[ $# = 0 ] || ${LIST_DATASETS}`;
+
+/** Proxmox VE creates zvols in whole MiB. */
+const ZVOL_EXTENT = 1024 ** 2;
 
 export interface Pool {
-  /** `GROUP/POOL`. */
+  /** `GROUP/POOL`, or a dataset. */
   readonly name: string;
+  readonly kind: PoolKind;
   readonly bytes: number;
   readonly used: number;
-  /** LVM rounds each volume up to a multiple of this. */
+  /** A plain storage rounds each volume up to a multiple of this. */
   readonly extent: number;
 }
 
@@ -60,17 +66,34 @@ export function* inspectHost(
 ): Asking<GuestHost> {
   const sources = drives.map(({ source }) => source);
   const lines = yield* lookForLines(INSPECT_HOST, String(guest.vmid), ...sources);
-  const listVolumes = (type: "t" | "V") =>
+  const listVolumes = (type: "t" | "V"): Pool[] =>
     lines.flatMap((line) => {
       const [group, name, attributes, size, percent, extent] = line.trim().split(";");
       if (attributes?.[0] !== type) return [];
       // LVM measures nothing that is inactive. A pool is so only while none of its volumes is used.
       const used = Math.ceil(Number(size) * Number(percent || (type === "t" ? 0 : 100)) / 100);
-      return [{ name: `${group}/${name}`, bytes: Number(size), used, extent: Number(extent) }];
+      return [{
+        name: `${group}/${name}`,
+        kind: "lvm",
+        bytes: Number(size),
+        used,
+        extent: Number(extent),
+      }];
     });
-  const thin = listVolumes("V");
+  const datasets = parseDatasets(lines);
+  const zfsPools = datasets.filter(({ name }) => findPoolKind(name, storages) === "zfs")
+    .map(({ name, used, free }): Pool => ({
+      name,
+      kind: "zfs",
+      bytes: used + free,
+      used,
+      extent: ZVOL_EXTENT,
+    }));
+  // A container's plain volume is a dataset.
+  const thin = [...listVolumes("V"), ...datasets, ...datasets.flatMap(({ zvols }) => zvols)];
   const used = drives.flatMap(({ source, storage }) => {
-    const [group = ""] = storages.get(storage)?.thinPool?.split("/") ?? [];
+    const { thinPool, poolKind } = storages.get(storage) ?? {};
+    const group = (poolKind === "zfs" ? thinPool : thinPool?.split("/")[0]) ?? "";
     const disk = findDiskOfVolumeId(source);
     const path = disk === null ? `/dev/${group}/${source.split(":")[1]}` : volumeIn(group, disk);
     return thin.filter(({ name }) => `/dev/${name}` === path).map(({ used }) => [source, used]);
@@ -82,7 +105,7 @@ export function* inspectHost(
     hasProxmox: lines.includes("proxmox"),
     hasDrbd: lines.includes("drbd"),
     hasPlugin: lines.includes("plugin"),
-    pools: listVolumes("t"),
+    pools: [...listVolumes("t"), ...zfsPools],
     used: Object.fromEntries(used),
     sharers: [...new Set(users)].filter((id) => id !== guest.id),
   };

@@ -1,4 +1,5 @@
 /** Decides how each of a guest's volumes moves, and whether there is room for it. Pure. @module */
+import { adviseExtension } from "../../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { CLOUD_INIT, type Drive, isUnused, takesCacheMode } from "../../../base/proxmox/drives.ts";
 import { formatBytes } from "../../../base/size.ts";
@@ -89,7 +90,7 @@ function readSize({ value }: Drive): number | null {
   return number === undefined ? null : Number(number) * 1024 ** "BKMGT".indexOf(unit ?? "B");
 }
 
-/** QEMU mirrors a drive only to a volume of exactly its size, and LVM rounds that up. */
+/** QEMU mirrors a drive only to a volume of exactly its size, and a plain storage rounds that up. */
 function needsStop(
   { kind, direction }: Guest,
   move: Omit<VolumeMove, "isOffline">,
@@ -114,7 +115,7 @@ function mustBeEquipped({ hosts }: Survey): void {
 /** A full pool halts all of its guests, and the copy of a running drive may write its holes too. */
 function mustHaveRoom({ guest, hosts }: Survey, moves: readonly VolumeMove[]): void {
   const reasons = Object.entries(hosts).flatMap(([node, { pools }]) =>
-    pools.flatMap(({ name, bytes, used }) => {
+    pools.flatMap(({ name, kind, bytes, used }) => {
       const room = Math.max(0, Math.floor(bytes * POOL_SHARE_MAX) - used);
       const arriving = moves.filter(({ target }) => target.pool === name);
       const least = arriving.reduce((sum, each) => sum + each.used, 0);
@@ -129,7 +130,7 @@ function mustHaveRoom({ guest, hosts }: Survey, moves: readonly VolumeMove[]): v
       return `the thin pool ${name} on ${node} has room for ${
         formatBytes(room)
       }, and the move may ` +
-        `need ${formatBytes(most)}; extend it with lvextend${other}`;
+        `need ${formatBytes(most)}; ${adviseExtension(kind)}${other}`;
     })
   );
   if (reasons.length > 0) throw buildRefusal(guest, ...reasons);

@@ -1,7 +1,14 @@
 /** Chooses the storage to which a guest's volumes move. Pure. @module */
+import type { PoolKind } from "../../../base/cluster/disk_place.ts";
 import { STORAGE_TYPE } from "../../../base/volumes/volume.ts";
 import { type Drive, listDrives } from "../../../base/proxmox/drives.ts";
-import { isEnabledOn, type Storage } from "../../../base/proxmox/storages.ts";
+import {
+  findPoolKind,
+  formatPoolOptions,
+  isEnabledOn,
+  PLAIN_TYPES,
+  type Storage,
+} from "../../../base/proxmox/storages.ts";
 import type { Cluster } from "../../operation.ts";
 import { standbyOf } from "../first_look.ts";
 import { buildRefusal, type Guest, readDefinition, readStorages } from "./guest.ts";
@@ -23,6 +30,7 @@ export interface Survey {
 export interface Target {
   readonly id: string;
   readonly pool: string;
+  readonly kind: PoolKind;
   readonly isNew: boolean;
 }
 
@@ -43,22 +51,25 @@ export function chooseReplicated(survey: Survey, cluster: Cluster): Target {
     !storages.has(each)
   );
   if (id === undefined) throw buildRefusal(guest, `the storage "${long}" has other nodes or pools`);
-  return { id, pool, isNew: true };
+  return { id, pool, kind: findPoolKind(pool, storages), isNew: true };
 }
 
 /** Returns the plain storage in the thin pool that has the drive now. */
 export function choosePlain(guest: Guest, { storage }: Drive, cluster: Cluster): Target {
   const storages = readStorages(cluster);
   const pool = storages.get(storage)?.thinPool ?? "";
+  const kind = findPoolKind(pool, storages);
   const all = [...storages.values()].filter((each) =>
-    each.type === "lvmthin" && each.thinPool === pool && isEnabledOn(each, guest.node)
+    each.type === PLAIN_TYPES[kind] && each.thinPool === pool && isEnabledOn(each, guest.node)
   );
   const plain = all.find((each) => findMissingContent(guest, each) === null) ?? all[0];
   if (plain !== undefined) return acceptStorage(guest, plain);
-  const options = `--vgname ${pool.replace("/", " --thinpool ")} --nodes ${guest.node}`;
+  const options = `${formatPoolOptions(pool, kind).join(" ")} --nodes ${guest.node}`;
   throw buildRefusal(
     guest,
-    `${guest.node} has no plain storage in ${pool}; run pvesm add lvmthin NAME ${options}`,
+    `${guest.node} has no plain storage in ${pool}; run pvesm add ${
+      PLAIN_TYPES[kind]
+    } NAME ${options}`,
   );
 }
 
@@ -96,19 +107,19 @@ function choosePool(
     `${node} has ${lists[at]?.join(", ") || "none"}`
   );
   const what = wanted === undefined
-    ? "an LVM thin pool of the same name"
+    ? "an LVM thin pool or a ZFS storage of the same name"
     : `the thin pool ${wanted}`;
   throw buildRefusal(
     guest,
     `both hosts need ${what}, but ${found.join(" and ")}`,
-    "pentad cannot replicate ZFS volumes or files; create a pool under Disks, LVM-Thin",
+    "pentad cannot replicate files; create a pool under Disks, LVM-Thin or ZFS",
   );
 }
 
 function acceptStorage(guest: Guest, storage: Storage): Target {
-  const { id, isDisabled, content, thinPool } = storage;
+  const { id, isDisabled, content, thinPool, poolKind: kind } = storage;
   const missing = findMissingContent(guest, storage);
-  if (!isDisabled && missing === null) return { id, pool: thinPool ?? "", isNew: false };
+  if (!isDisabled && missing === null) return { id, pool: thinPool ?? "", kind, isNew: false };
   const option = isDisabled ? "--disable 0" : `--content ${[...content ?? [], missing].join()}`;
   throw buildRefusal(
     guest,

@@ -48,7 +48,7 @@ function createStorage({ guest, standby, moves: [first] }: GuestPlan): readonly 
   const name = `creating the storage ${id}`;
   // An earlier attempt, or the daemon's own offer, may have been quicker.
   const script = '"$@" || grep -qx "$3: $4" /etc/pve/storage.cfg';
-  const job = { name, script, args: buildAddCommand(id, pool, [guest.node, standby]) };
+  const job = { name, script, args: buildAddCommand(first.target, [guest.node, standby]) };
   return [{
     name,
     runsOn: guest.node,

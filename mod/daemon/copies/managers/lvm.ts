@@ -1,0 +1,73 @@
+/** Logical volumes, thin pools and their snapshots. @module */
+import { adviseExtension } from "../../../base/cluster/disk_place.ts";
+import { LVM_FUNCTION, mustLvm, runLvm } from "../programs.ts";
+import { CHECK_THIN_DELTA, FIELD_FUNCTION, FIND_RANGES } from "../scheduled/thin_transfer.ts";
+import { roundToLevel, type ThinPool, type VolumeManager } from "./manager.ts";
+
+const COLUMNS = "vg_name,lv_name,lv_attr,pool_lv,lv_size,data_percent,metadata_percent";
+/** LVM tag of the volumes that pentad has created, and may delete. */
+const TAG = "pentad";
+const RANGES = [LVM_FUNCTION, FIELD_FUNCTION, CHECK_THIN_DELTA, FIND_RANGES].join("\n");
+
+export const LVM: VolumeManager = {
+  listPools,
+  async isOwn(path) {
+    if (!/^\/dev\/[^/]+\/pentad-/.test(path)) return false;
+    const { code, output } = await runLvm("lvs", "--noheadings", "-o", "lv_tags", path);
+    return code === 0 && output.trim().split(",").includes(TAG);
+  },
+  async create(path, bytes, pool) {
+    const [, , group = "", volume = ""] = path.split("/");
+    const wiped = ["--yes", "--wipesignatures", "y", "--addtag", TAG];
+    const where = pool
+      ? ["--virtualsize", `${bytes}b`, "--thin", pool.name]
+      : ["--size", `${bytes}b`, group];
+    await mustLvm("lvcreate", ...wiped, "--name", volume, ...where);
+  },
+  async activate(path) {
+    await mustLvm("lvchange", "--activate", "y", path);
+  },
+  async extend(path, bytes) {
+    await mustLvm("lvextend", "--size", `${bytes}b`, path);
+  },
+  async remove(path) {
+    await mustLvm("lvremove", "--yes", path);
+  },
+  snapshots: {
+    async exists({ path }) {
+      return (await listPools()).some(({ volumes }) => volumes.includes(path));
+    },
+    async take({ origin, path }) {
+      const name = path.slice(path.lastIndexOf("/") + 1);
+      await mustLvm("lvcreate", "--snapshot", "--permission", "r", "--name", name, origin);
+    },
+    async open({ path }) {
+      await mustLvm("lvchange", "--activate", "y", "--ignoreactivationskip", path);
+    },
+    remove: ({ path }) => LVM.remove(path),
+    writesInPlace: true,
+    measureScript: `${RANGES}
+echo "$ranges" | awk '$1 == "data" { sum += $3 } END { printf "%.0f", sum }'`,
+    rangesScript: RANGES,
+  },
+};
+
+async function listPools(): Promise<readonly ThinPool[]> {
+  const format = ["--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", COLUMNS];
+  const rows = (await mustLvm("lvs", ...format)).split("\n").map((line) => line.trim().split(";"));
+  return rows.flatMap(([group = "", pool, attributes = "", , size, data, metadata]) => {
+    if (attributes[0] !== "t") return [];
+    const used = Math.max(Number(data), Number(metadata));
+    return [{
+      name: `${group}/${pool}`,
+      percent: roundToLevel(used),
+      group,
+      free: Number(size) * (1 - Number(data) / 100),
+      isZeroing: attributes[7] === "z",
+      volumes: rows.filter((row) => row[0] === group && row[3] === pool).map((row) =>
+        `/dev/${group}/${row[1]}`
+      ),
+      remedy: adviseExtension("lvm"),
+    }];
+  }).sort((a, b) => b.free - a.free);
+}

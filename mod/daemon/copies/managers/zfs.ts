@@ -1,0 +1,155 @@
+/** Sparse zvols, the datasets that hold them, and their snapshots. @module */
+import { adviseExtension, ZVOLS } from "../../../base/cluster/disk_place.ts";
+import { LIST_DATASETS, parseDatasets } from "../../../base/text/zfs_datasets.ts";
+import { pathExists } from "../../../host/linux/fs/off_thread.ts";
+import { pause } from "../../../host/linux/process/process_tracker.ts";
+import { must, run } from "../programs.ts";
+import { roundToLevel, type ThinPool, type VolumeManager } from "./manager.ts";
+
+/** The property of the zvols that pentad has created, and may delete. */
+const OWNED = "pentad:owned";
+/** The default depends on the version, but both copies must have the same size. */
+const BLOCK_BYTES = 16 * 1024;
+/** The host must not find a guest's partitions, nor keep a snapshot busy by probing it. */
+const HIDDEN = ["volmode=dev", "snapdev=hidden"];
+/** How long udev may take over a device. */
+const UDEV_MS = 20_000;
+const LOOK_MS = 100;
+
+/** What the origin has not written since the snapshot is what the two share. */
+const MEASURE = `zvol=\${old#${ZVOLS}}
+kept=$(zfs get -Hpo value referenced $zvol@$id)
+present=$(zfs get -Hpo value referenced $zvol)
+written=$(zfs get -Hpo value written@$id $zvol)
+echo $((kept - present + written))`;
+
+/**
+ * ZFS names the changed blocks only in a stream between two snapshots. Object 1 is a zvol's data, and
+ * a negative length reaches to its end. A stream that breaks off has no END record.
+ */
+const RANGES = `zvol=\${old#${ZVOLS}}
+zfs destroy $zvol@pentad-rollback 2> /dev/null || :
+zfs snapshot $zvol@pentad-rollback
+status=0
+ranges=$(zfs send --raw -i @$id $zvol@pentad-rollback | zstream dump -v | awk -v size=$size '
+  function field(name, at) {
+    for (at = 2; at < NF; at++) if ($at == name) return $(at + 2) + 0
+    unknown = 1
+  }
+  function flush() { if (to > from) printf "%s %.0f %.0f\\n", kind, from, to - from }
+  $1 == "END" { whole = 1 }
+  $1 ~ /^(WRITE|FREE$)/ && field("object") == 1 {
+    what = $1 == "FREE" ? "hole" : "data"
+    offset = field("offset")
+    bytes = field($1 == "WRITE" ? "logical_size" : "length")
+    if (what != kind || offset != to) { flush(); kind = what; from = offset }
+    to = (bytes < 0 || offset + bytes > size) ? size : offset + bytes
+  }
+  END { flush(); exit !whole || unknown }') || status=$?
+zfs destroy $zvol@pentad-rollback
+[ $status = 0 ] || { echo "zfs send did not list the changes of $zvol" >&2; exit 1; }`;
+
+export const ZFS: VolumeManager = {
+  listPools,
+  async isOwn(path) {
+    if (!/\/pentad-[^/@]+$/.test(path)) return false;
+    const { output } = await run("zfs", "get", "-Ho", "value", "-s", "local", OWNED, toName(path));
+    return output.trim() === "on";
+  },
+  async create(path, bytes) {
+    const name = toName(path);
+    const parent = name.slice(0, name.lastIndexOf("/"));
+    const inherited = await must("zfs", "get", "-Ho", "value", "compression,sync", parent);
+    const [compression, sync] = inherited.split("\n");
+    const options = formatOptions(
+      `${OWNED}=on`,
+      `volblocksize=${BLOCK_BYTES}`,
+      ...HIDDEN,
+      // With any compression, the zeros of a resynchronization or a rollback take no room.
+      ...compression === "off" ? ["compression=zle"] : [],
+      // DRBD relies on its flushes to know what to copy after a power cut.
+      ...sync === "disabled" ? ["sync=standard"] : [],
+    );
+    await must("zfs", "create", "-s", "-V", formatSize(bytes), ...options, name);
+    await ZFS.activate(path);
+  },
+  async activate(path) {
+    if (await waitForUdev(() => pathExists(path))) return;
+    throw new Error(`"${path}" has not appeared; check that udev runs, and that ZFS has its keys`);
+  },
+  async extend(path, bytes) {
+    // Unlike lvextend, this would shrink a volume too.
+    if (Number(await must("zfs", "get", "-Hpo", "value", "volsize", toName(path))) >= bytes) return;
+    await must("zfs", "set", `volsize=${formatSize(bytes)}`, toName(path));
+  },
+  async remove(path) {
+    await waitForUdev(async () => {
+      const { errors } = await run("zfs", "destroy", "-r", toName(path));
+      return !errors.includes("is busy");
+    });
+    if (await exists(path)) await must("zfs", "destroy", "-r", toName(path));
+    // A link that lingers would lead to the next zvol that is created.
+    await run("rm", "-f", path);
+  },
+  snapshots: {
+    exists: ({ origin, id }) => exists(`${origin}@${id}`),
+    async take({ origin, id }) {
+      await must("zfs", "snapshot", `${toName(origin)}@${id}`);
+    },
+    async open({ origin, id, path }) {
+      if (!await exists(path)) {
+        const options = formatOptions("readonly=on", ...HIDDEN);
+        await must("zfs", "clone", ...options, `${toName(origin)}@${id}`, toName(path));
+      }
+      await ZFS.activate(path);
+    },
+    async remove({ origin, id, path }) {
+      await ZFS.remove(path);
+      await must("zfs", "destroy", `${toName(origin)}@${id}`);
+    },
+    writesInPlace: false,
+    measureScript: MEASURE,
+    rangesScript: RANGES,
+  },
+};
+
+async function listPools(): Promise<readonly ThinPool[]> {
+  const datasets = parseDatasets((await must("sh", "-c", LIST_DATASETS)).split("\n"));
+  return datasets.map(({ name, free, percent, zvols }) => ({
+    name,
+    percent: roundToLevel(percent),
+    group: `zvol/${name}`,
+    free,
+    isZeroing: true,
+    volumes: zvols.map((zvol) => `${ZVOLS}${zvol.name}`),
+    remedy: adviseExtension("zfs"),
+  })).sort((a, b) => b.free - a.free);
+}
+
+async function exists(path: string): Promise<boolean> {
+  const { code, said } = await run("zfs", "get", "-H", "type", toName(path));
+  if (code !== 0 && !said.includes("does not exist")) throw new Error(said);
+  return code === 0;
+}
+
+/** ZFS does not wait for udev, which opens each new device, and then links it. */
+async function waitForUdev(isDone: () => Promise<boolean>): Promise<boolean> {
+  const deadline = performance.now() + UDEV_MS;
+  while (!await isDone()) {
+    if (performance.now() > deadline) return false;
+    await pause(LOOK_MS);
+  }
+  return true;
+}
+
+function toName(path: string): string {
+  return path.slice(ZVOLS.length);
+}
+
+function formatSize(bytes: number): string {
+  return String(Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES);
+}
+
+function formatOptions(...properties: readonly string[]): string[] {
+  return properties.flatMap((each) => ["-o", each]);
+}

@@ -1,0 +1,212 @@
+/**
+ * Tries the daemon's code for volumes against real ZFS and DRBD. The lab's kernel has no ZFS, so run
+ * this as root on a spare machine with both modules and udev. Two datasets of a pool in a temporary
+ * file stand for two hosts, and DRBD connects them over loopback.
+ */
+import assert from "node:assert/strict";
+import { encodePool, encodePoolStrictly } from "../../../mod/base/cluster/disk_place.ts";
+import { checkScript } from "../../../mod/cli/join/host_checks.ts";
+import { identityOf } from "../../../mod/daemon/copies/identity.ts";
+import { must } from "../../../mod/daemon/copies/programs.ts";
+import { limitDiscards, tuneForPool } from "../../../mod/daemon/copies/thin_pools.ts";
+import * as volumes from "../../../mod/daemon/copies/volumes.ts";
+import { Mapping } from "../../../mod/daemon/volumes/mappings.ts";
+import { ThinSnapshot } from "../../../mod/daemon/volumes/thin_snapshot.ts";
+import { renderPlugin } from "../../../mod/proxmox/storage/plugin.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+
+const MIB = 1024 ** 2;
+const [SMALL, LARGE] = [16 * MIB, 24 * MIB];
+const POOL = "pentad-test";
+const FIRST = describeCopy(`${POOL}/a`, 900, 901);
+const SECOND = describeCopy(`${POOL}/b/deep`, 901, 900);
+const COPIES = [FIRST, SECOND];
+const EXTENT = { device: FIRST.device, bytes: SMALL };
+type Copy = typeof FIRST;
+
+function describeCopy(dataset: string, minor: number, peer: number) {
+  const path = `/dev/zvol/${dataset}/pentad-web`;
+  return { dataset, minor, peer, path, device: `/dev/drbd${minor}` };
+}
+
+function shell(script: string): Promise<string> {
+  return must("sh", "-ec", script);
+}
+
+function plan(name: string, wish: string, size = SMALL): Promise<string> {
+  return volumes.planVolume(name, wish, { size, begun: "" });
+}
+
+function sum(device: string): Promise<string> {
+  return shell(`test -b ${device}; dd if=${device} bs=1M count=16 iflag=direct | md5sum`);
+}
+
+async function write(offsetKiB: number, kib: number): Promise<void> {
+  await shell(`dd if=/dev/urandom of=${FIRST.device} bs=${kib}K count=1 seek=${offsetKiB}K \\
+    iflag=fullblock oflag=direct,seek_bytes`);
+}
+
+async function measureMiB(path: string): Promise<number> {
+  const name = path.replace("/dev/zvol/", "");
+  return Number(await shell(`zpool sync ${POOL}; zfs get -Hpo value referenced ${name}`)) / MIB;
+}
+
+async function expectCopies(expected: string, mib: number): Promise<void> {
+  for (const { path } of COPIES) {
+    assert.equal(await sum(path), expected);
+    assert.equal(Math.floor(await measureMiB(path)), mib);
+  }
+}
+
+async function attach({ path, minor, peer }: Copy): Promise<void> {
+  await limitDiscards(await volumes.openVolume(path));
+  const { "max-buffers": buffers, ...disk } = tuneForPool({});
+  const options = Object.entries(disk).map(([key, value]) => `--${key}=${value}`).join(" ");
+  await shell(`drbdmeta --force ${minor} v08 ${path} internal create-md
+    drbdsetup new-resource r${minor}; drbdsetup new-minor r${minor} ${minor} 0
+    drbdsetup attach ${minor} ${path} ${path} internal ${options}
+    drbdsetup connect r${minor} 127.0.0.1:7${minor} 127.0.0.1:7${peer} --protocol=C \\
+      --max-buffers=${buffers}`);
+}
+
+async function waitForDisks(state: string): Promise<void> {
+  await until(state, 120, async () => (await shell("drbdsetup dstate 900")).trim() === state);
+}
+
+async function create(): Promise<void> {
+  await assert.rejects(plan("web", encodePool(`${POOL}/typo`)), /no thin pool "pentad-test\/typo"/);
+  assert.equal(await plan("web", POOL), await plan("web", encodePoolStrictly(POOL)));
+  const huge = await plan("huge", POOL, 100 * 1024 * MIB);
+  await volumes.makeVolume(huge, 100 * 1024 * MIB, POOL);
+  assert.ok(await measureMiB(huge) < 1);
+  await volumes.deleteVolume(huge);
+  for (const copy of COPIES) {
+    const wish = encodePool(copy.dataset);
+    assert.equal(await plan("web", wish), copy.path);
+    await volumes.makeVolume(copy.path, SMALL, wish);
+    await assert.rejects(plan("web", wish), /exists, and may hold/);
+    await attach(copy);
+    assert.equal((await identityOf(copy.path, copy.path))?.path, null);
+    assert.deepEqual(await volumes.measurePool(copy.path), { name: copy.dataset, percent: 0 });
+  }
+  const properties = await shell(`zfs get -Ho value sync,compression ${SECOND.dataset}/pentad-web`);
+  assert.equal(properties, "standard\nzle\n");
+  await waitForDisks("Inconsistent/Inconsistent");
+  await shell("drbdsetup new-current-uuid 900 --clear-bitmap; drbdsetup primary 900");
+  await expectCopies(await shell("head -c 16M /dev/zero | md5sum"), 0);
+}
+
+async function rollBack(): Promise<void> {
+  await write(1024, 4096);
+  const before = await sum(FIRST.device);
+  const own = new ThinSnapshot(FIRST.path, "0a");
+  const other = new ThinSnapshot(SECOND.path, "0a");
+  for (const each of [own, own, other]) await each.take();
+  await grow();
+  await write(1028, 4);
+  await write(15 * 1024, 1024);
+  await shell(`blkdiscard -f -o 2052K -l 2M ${FIRST.device}`);
+  const after = await sum(FIRST.device);
+  await expectCopies(after, 3);
+  const later = new ThinSnapshot(FIRST.path, "0b");
+  await later.take();
+  const reader = new Mapping("test", "old");
+  await reader.create({ device: await other.open(), bytes: SMALL }, "--readonly");
+  const mapped = (await shell("ls /dev/mapper/*test@old")).trim();
+  assert.equal(await sum(mapped).finally(() => reader.remove()), before);
+  await own.checkWriteBack(EXTENT, true);
+  // An interrupted rollback leaves this behind.
+  await shell(`zfs snapshot ${FIRST.dataset}/pentad-web@pentad-rollback`);
+  await own.writeBack(EXTENT);
+  await expectCopies(before, 4);
+  await later.writeBack(EXTENT);
+  await expectCopies(after, 3);
+  for (const each of [later, later, other]) await each.remove();
+  assert.equal(await later.exists(), false);
+}
+
+async function grow(): Promise<void> {
+  for (const { path } of COPIES) {
+    assert.equal(await volumes.whyNoRoom(path, path, LARGE), null);
+    for (const size of [LARGE, SMALL]) await volumes.growVolume(path, size);
+    assert.ok(volumes.usableBytes(await volumes.bytesOf(path)) >= LARGE);
+  }
+  await shell("drbdsetup resize 900 --assume-clean");
+  await until("DRBD grows", 60, async () => await volumes.bytesOf(FIRST.device) >= LARGE);
+}
+
+/** The target of a live migration reads its own copy, which DRBD has claimed. */
+async function readStandby(): Promise<void> {
+  const standby = new Mapping("test");
+  await standby.createStandby({ device: SECOND.path, bytes: SMALL });
+  const mapped = (await shell("ls /dev/mapper/pentad*test")).trim();
+  assert.equal(await sum(mapped).finally(() => standby.remove()), await sum(FIRST.device));
+}
+
+async function replace(): Promise<void> {
+  const place = encodePool(SECOND.dataset);
+  const need = { kind: "disk", name: "web", place, bytes: LARGE, spare: 0, address: null } as const;
+  await assert.rejects(shell(checkScript(need, [need])), /exists, and may hold data/);
+  await shell("drbdsetup down r901");
+  await volumes.deleteVolume(SECOND.path);
+  await assert.rejects(volumes.openVolume(SECOND.path), volumes.MissingVolumeError);
+  await shell(checkScript(need, [need]));
+  await volumes.remakeVolume("web", SECOND.path, LARGE);
+  await attach(SECOND);
+  await waitForDisks("UpToDate/UpToDate");
+  await expectCopies(await sum(FIRST.device), 3);
+}
+
+async function fill(): Promise<void> {
+  const { dataset, path } = FIRST;
+  const used = Number(await shell(`zpool sync ${POOL}; zfs get -Hpo value used ${dataset}`));
+  for (const percent of [80, 90]) {
+    await shell(`zfs set quota=${Math.round(used * 100 / (percent + 5))} ${dataset}`);
+    assert.equal((await volumes.measurePool(path))?.percent, percent);
+  }
+  const full = /at least 90 % full; raise its quota/;
+  await assert.rejects(plan("more", encodePool(dataset)), full);
+  await assert.rejects(new ThinSnapshot(path, "0c").take(), full);
+  assert.match(await volumes.whyNoRoom(path, path, 2 * LARGE) ?? "", full);
+  await assert.rejects(new ThinSnapshot(path, "0a").checkWriteBack(EXTENT, false), /has no room/);
+}
+
+async function askPlugin(): Promise<void> {
+  await Deno.writeTextFile(`${folder}/Plugin.pm`, renderPlugin(`${folder}/api.sock`));
+  const readStatus = (pool: string) =>
+    must(
+      ...["perl", "-I", `${import.meta.dirname}/../../proxmox/stand_ins/perl`, "-e"],
+      `sub PVE::Storage::Plugin::new { } require '${folder}/Plugin.pm';
+      print scalar((PVE::Storage::Custom::PentadPlugin->status('pentad', { pool => '${pool}' }))[0])`,
+    );
+  await shell(`zfs set quota=32M ${FIRST.dataset}`);
+  assert.equal(Number(await readStatus(FIRST.dataset)), 32 * MIB);
+  await assert.rejects(readStatus(`${POOL}/typo`), /has no ZFS dataset/);
+}
+
+async function remove(): Promise<void> {
+  const foreign = `${POOL}/pentad-foreign`;
+  await shell(`drbdsetup down r900; drbdsetup down r901; zfs create -s -V 1M ${foreign}`);
+  await new ThinSnapshot(FIRST.path, "0a").remove();
+  for (const path of [FIRST.path, SECOND.path, `/dev/zvol/${foreign}`]) {
+    await volumes.deleteVolume(path);
+  }
+  assert.equal(await shell(`zfs list -Hro name -t volume,snapshot ${POOL}`), `${foreign}\n`);
+}
+
+await shell(
+  "test -d /sys/module/zfs; test -e /proc/drbd; test ! -e /dev/drbd900 -a ! -e /dev/drbd901",
+);
+const folder = await Deno.makeTempDir();
+await shell(`truncate -s 256M ${folder}/pool; zpool create -m none ${POOL} ${folder}/pool`);
+try {
+  await shell(`zfs create -o compression=lz4 ${FIRST.dataset}
+    zfs create -p -o compression=off -o sync=disabled ${SECOND.dataset}`);
+  for (const step of [create, rollBack, readStandby, replace, fill, askPlugin, remove]) {
+    await step();
+    console.log(`ok ${step.name}`);
+  }
+} finally {
+  await shell(`drbdsetup down r900; drbdsetup down r901; udevadm settle; zpool destroy ${POOL}`);
+  await Deno.remove(folder, { recursive: true });
+}
