@@ -10,7 +10,6 @@ import {
   decodePool,
   encodePool,
   FILES_FOLDER,
-  findDataset,
   homeOf,
   isDevicePath,
   isFilePath,
@@ -85,8 +84,8 @@ export async function planVolume(
   }
   const folder = wish === ANYWHERE ? FILES_FOLDER : wish;
   const path = volumeIn(group?.name ?? folder, name);
-  // A zvol has no device until udev has seen it.
-  if (await pathExists(path) || (findDataset(path) !== null && pool?.volumes.includes(path))) {
+  // An inactive volume has no device, and nor has a zvol until udev has seen it.
+  if (await pathExists(path) || pool?.volumes.includes(path) || await isOwnVolume(path)) {
     throw new Error(`"${path}" exists, and may hold the data of a removed disk: delete it first`);
   }
   const room = group === undefined ? await roomFor(folder) : group.free;

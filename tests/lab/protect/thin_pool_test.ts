@@ -43,6 +43,12 @@ async function addLarge(site: Site): Promise<void> {
     (await site.try(first, "pentad disk add data --size 1G --from pve/typo")).err,
     /no thin pool "pve\/typo" \(pve\/data\)/,
   );
+  await site.run(first, "lvcreate -an --addtag pentad -V 4M -T pve/data -n pentad-old");
+  assert.match(
+    (await site.try(first, "pentad disk add old --size 1M --from pve/data")).err,
+    /may hold the data of a removed disk/,
+  );
+  await site.run(first, "lvremove -y pve/pentad-old");
   await site.run(first, shellBlocks("disks.md", "Thin pools").join());
   await site.untilProtected(first);
   for (const node of site.nodes) assert.ok(await measureMiB(site, node) < 5);
