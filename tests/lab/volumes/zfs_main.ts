@@ -63,6 +63,7 @@ async function attach({ path, minor, peer }: Copy): Promise<void> {
   const { "max-buffers": buffers, ...disk } = tuneForPool({});
   const options = Object.entries(disk).map(([key, value]) => `--${key}=${value}`).join(" ");
   await shell(`drbdmeta --force ${minor} v08 ${path} internal create-md
+    drbdmeta --force ${minor} v08 ${path} internal write-dev-uuid 1234567890abc${minor}
     drbdsetup new-resource r${minor}; drbdsetup new-minor r${minor} ${minor} 0
     drbdsetup attach ${minor} ${path} ${path} internal ${options}
     drbdsetup connect r${minor} 127.0.0.1:7${minor} 127.0.0.1:7${peer} --protocol=C \\
