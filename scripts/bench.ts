@@ -1,7 +1,7 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage |
- * protect | observation | volumes | console | soak [minutes]]`:
+ * protect | observation | volumes [writes] | console | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -18,7 +18,7 @@
  * `console`: the heartbeats and the processor time of a node with the web console off, on, and with
  * 20 open pages; the size of the page, and how soon Chromium shows 10 and 1,000 resources.
  * `protect`: the copies of `pentad protect`, beside rsync; it needs root.
- * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage, on lab hosts.
+ * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage; it needs lab hosts and qemu-img.
  * `observation`: what it costs a service to be observed; it needs root, systemd, nginx and wrk.
  *
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
@@ -109,7 +109,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   takeover: () => benchTakeover(words.slice(1)),
   keepalived: () => benchKeepalived(words.slice(1)),
   "power-cuts": () => benchPowerCuts(words.slice(1)),
-  volumes: benchVolumes,
+  volumes: () => benchVolumes(words.slice(1)),
   soak: () => benchSoak(words.slice(1)),
   outage: () => benchOutage(words.slice(1)),
 };

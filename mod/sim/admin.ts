@@ -111,10 +111,14 @@ export class Admin {
     this.#want(COMMANDS_FILE, (config) => {
       const unread = decodeText(config.read(COMMANDS_FILE) ?? new Uint8Array()) ?? "";
       const version = config.stat(COMMANDS_FILE)?.version ?? 0;
+      // A replica that lags would otherwise overwrite the previous command.
+      const lags = this.#cluster.nodes.some(({ runtime }) =>
+        (runtime?.node.config.stat(COMMANDS_FILE)?.version ?? 0) > version
+      );
       return {
         // Make the write fail if the manager has consumed the pending commands in the meantime:
         // writing them back would run them twice.
-        expect: unread === "" ? [] : [{ path: COMMANDS_FILE, version }],
+        expect: unread === "" && !lags ? [] : [{ path: COMMANDS_FILE, version }],
         operations: wholeFile(config, COMMANDS_FILE, encodeText(`${unread}${line}\n`)),
       };
     });

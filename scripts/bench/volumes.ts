@@ -9,16 +9,19 @@ import { percentile, row } from "./machine_limits.ts";
 
 const [MIB, GIB] = [1024 ** 2, 1024 ** 3];
 const IDLE = { volumes: 50, settleMs: 15_000, windowMs: 60_000 };
-const [CREATIONS, WRITE_ROUNDS] = [3, 15];
+const [CREATIONS, WRITE_ROUNDS] = [3, 41];
 const PLAIN = "/dev/drbd1";
 
-export function benchVolumes(): Promise<void> {
+/** With the word `writes`, it measures only those. */
+export function benchVolumes(words: readonly string[]): Promise<void> {
   return Site.use(async (site) => {
     const storage = await LabStorage.create(site, 1024);
-    const bare = await measureIdle(site);
-    await measureCreation(storage);
-    await measureWrites(storage);
     const [first] = site.nodes;
+    const bare = words.includes("writes") ? null : await measureIdle(site);
+    await create(first, VOLUME, 64 * MIB);
+    await measureWrites(storage);
+    if (bare === null) return;
+    await measureCreation(storage);
     for (let at = 1; at < IDLE.volumes; at++) {
       await create(first, `vm-200-disk-${at}`, 4 * MIB);
       await first.ask("POST", `/v1/volumes/vm-200-disk-${at}/activate`, {}, BEGIN_SECONDS);
@@ -46,8 +49,6 @@ async function create(node: LabNode, name: string, bytes: number): Promise<numbe
 
 async function measureCreation(storage: LabStorage): Promise<void> {
   const [first] = storage.site.nodes;
-  // The first disk also loads DRBD.
-  await create(first, VOLUME, 64 * MIB);
   const measureUse = async () => Number((await storage.call(first, "status"))[2]);
   const before = await measureUse();
   const times = { 1: [] as number[], 100: [] as number[] };

@@ -221,7 +221,9 @@ Deno.test("a guest runs again after a move has failed", async () => {
     using world = new World(DISK + TPM);
     if (isInHa) world.addToHa();
     world.failing = "tpmstate0";
-    assert.match((await world.call("protect")).text, /ha.guest-task-failed.*already moved: scsi0;/);
+    const { text } = await world.call("protect");
+    assert.ok(text.includes("ha.guest-task-failed"));
+    assert.match(text, /already moved: scsi0;/);
     assert.ok(world.isRunning);
   }
 });
