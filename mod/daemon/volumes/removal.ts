@@ -2,7 +2,7 @@
 import { diskPath } from "../../base/cluster/replicated_disk.ts";
 import { printVolume, volumePath } from "../../base/volumes/volume.ts";
 import { without } from "../../base/cluster/disk_facts.ts";
-import { homeOf } from "../../base/cluster/disk_place.ts";
+import { homeOf, isToBeMade } from "../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { writeWhole } from "../../api/transact.ts";
 import { whyNotActivate } from "../../storage/mod.ts";
@@ -19,14 +19,19 @@ export async function removeVolume(volume: LocalVolume): Promise<void> {
   await claimFromPeer(volume);
   const refusal = whyNotActivate(volume.view({ mapping: "none", isOpen: false }));
   if (refusal !== null) throw volume.busy(refusal);
+  const remains = Object.fromEntries(
+    Object.entries(devices).filter(([, place]) => !isToBeMade(place)),
+  );
   const isReached = volume.drbd?.isReached === true;
   const path = volumePath(diskName);
   await commit(volume, "deleted", () => [
     { op: "remove", path: diskPath(diskName) },
-    ...writeWhole(path, printVolume({ ...volume.record, claim: null, remains: devices }), true),
+    ...writeWhole(path, printVolume({ ...volume.record, claim: null, remains }), true),
   ]);
   // A restore creates a volume of the same name next.
-  if (isReached) await waitUntil(() => member.entry(path) === null);
+  if (isReached || Object.keys(remains).length < 2) {
+    await waitUntil(() => member.entry(path) === null);
+  }
 }
 
 /** True if this node has to delete its copy of the volume, or a record that names none. */

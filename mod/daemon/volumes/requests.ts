@@ -1,6 +1,9 @@
 /** Serves one request for a volume. @module */
 import type { VolumeCall } from "../../api/node/volume_calls.ts";
+import { parseVmid } from "../../base/volumes/volume.ts";
+import { definitionPath } from "../../ha/agents/vm/vm.ts";
 import { isServing } from "../../storage/mod.ts";
+import { run } from "../copies/programs.ts";
 import { resize } from "./growth.ts";
 import type { LocalVolume } from "./local_volume.ts";
 import { Mapping } from "./mappings.ts";
@@ -55,5 +58,16 @@ async function activate(volume: LocalVolume, isIncoming = false): Promise<void> 
   }
   await acquire(volume);
   await finishRollback(volume);
+  await clearMountProtection(volume);
   await volume.mapping.create(volume.extent);
+}
+
+/**
+ * After a takeover or a rollback, ext4 would watch a container's volume for 42 s to see whether
+ * another host has mounted it. Nobody can have, because this node has just acquired it.
+ */
+async function clearMountProtection(volume: LocalVolume): Promise<void> {
+  const definition = definitionPath(volume.self, parseVmid(volume.record.name), "ct");
+  if (volume.parts.member.entry(definition) === null) return;
+  await run("tune2fs", "-f", "-E", "clear_mmp", volume.extent.device).catch(() => {});
 }

@@ -10,8 +10,9 @@ import {
   volumePath,
 } from "../../base/volumes/volume.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { isThere } from "../../node/votes.ts";
 import { beginDisk, type NewDisk, startDisk, undoDisk } from "../disks/add.ts";
-import { diskIn, membersOf, nodeName } from "../disks/stored.ts";
+import { diskIn, membersOf, nodeName, writeDisk } from "../disks/stored.ts";
 import { type Cluster, operation } from "../operation.ts";
 
 const MIB = 1024 ** 2;
@@ -39,7 +40,7 @@ export const VOLUME_ADD = operation({
   *begin({ name, storage, size_bytes: bytes, pool, nodes }, cluster) {
     const disk = nameDisk(name);
     const pair = nodes ?? membersOf(cluster);
-    checkNodes(pair, storage, cluster);
+    const away = findAbsentNode(pair, storage, cluster);
     if (cluster.files.read(volumePath(disk)) !== null) {
       throw new ProblemError("storage.disk-exists", `the volume "${name}" already exists`);
     }
@@ -48,6 +49,12 @@ export const VOLUME_ADD = operation({
       { name: disk, size, from: encodePoolStrictly(pool), nodes: pair, resource: false },
       cluster,
     );
+    if (away !== undefined) {
+      // A restore has deleted the former volumes by now. The other node fills its copy when it returns.
+      const current = pair.filter((node) => node !== away);
+      const alone = { current, relocating: [away], flaws: { [away]: "incomplete" } } as const;
+      writeDisk(cluster.files, disk, { ...diskIn(cluster.files, disk), ...alone });
+    }
     const volume = {
       name,
       storage,
@@ -74,17 +81,21 @@ export const VOLUME_ADD = operation({
   },
 });
 
-function checkNodes(nodes: readonly string[], storage: string, { status }: Cluster): void {
+/** Throws unless there are two nodes, and one of them is up. */
+function findAbsentNode(
+  nodes: readonly string[],
+  storage: string,
+  { status }: Cluster,
+): string | undefined {
   if (nodes.length !== 2) {
     const why = `the storage needs exactly two nodes: run pvesm set ${storage} --nodes NODE,NODE`;
     throw new ProblemError("storage.volume-unready", why);
   }
-  const away = status.nodes.find(({ name, state }) =>
-    nodes.includes(name) && !["online", "maintenance"].includes(state)
+  const [away, other] = status.nodes.filter(({ name, state }) =>
+    nodes.includes(name) && !isThere(state)
   );
-  if (away === undefined) return;
-  const why = `a new volume needs both nodes, but ${away.name} is ${away.state}`;
-  throw new ProblemError("storage.volume-unready", why);
+  if (other === undefined) return away?.name;
+  throw new ProblemError("storage.volume-unready", `neither ${nodes.join(" nor ")} is up`);
 }
 
 export function volumeSize() {

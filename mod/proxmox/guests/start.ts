@@ -20,6 +20,8 @@ import { ageOf, isStart, type PveTask } from "./tasks.ts";
 const SLOW_START_MS: Millis = 900_000;
 /** Proxmox VE gives a machine more time to start if it has more memory than this. */
 const MUCH_MEMORY_MIB = 30 * 1024;
+/** After a takeover, ext4's multi-mount protection delays each of a container's volumes by 42 s. */
+const MOUNT_MS: Millis = 60_000;
 const LINK = 'mkdir -p "$1" && cd "$1" && shift && while [ "$1" ]; do ' +
   'ln -sfn "$2" "$1" || exit; shift 2; done';
 
@@ -32,9 +34,12 @@ type Spec = Starting<GuestAction>;
 export function startLimitMs({ timeoutMs, action }: GuestSpec): Millis {
   if (timeoutMs !== null && timeoutMs !== VM_TIMEOUTS.start) return timeoutMs;
   const [text = ""] = (action.file?.text ?? "").split(/^\[/m, 1);
+  if (action.kind === "ct") {
+    return VM_TIMEOUTS.start + MOUNT_MS * (text.match(/^mp\d+:/gm)?.length ?? 0);
+  }
   const memory = Number(/^memory:\s*(?:current=)?(\d+)/m.exec(text)?.[1] ?? 0);
   const isSlow = /^(hostpci\d+|hugepages|vmstate):/m.test(text) || memory > MUCH_MEMORY_MIB;
-  return action.kind === "vm" && isSlow ? SLOW_START_MS : VM_TIMEOUTS.start;
+  return isSlow ? SLOW_START_MS : VM_TIMEOUTS.start;
 }
 
 /** False for a start that has hung, such as one whose daemon is no longer there to end it. */

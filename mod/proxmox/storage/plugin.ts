@@ -188,11 +188,19 @@ sub find_free_diskname {
     return "vm-$vmid-disk-$number";
 }
 
+# A restore deletes the cloud-init drive, and creates it again. While the other host is off, its name
+# would still be taken. So it stays: each start fills it anyway.
+sub is_kept { return $0 =~ /:qmrestore:/ && $_[0] =~ /-cloudinit$/; }
+
 sub alloc_image {
     my ($class, $id, $config, $vmid, $format, $volume, $kib) = @_;
     die "this storage has only the format raw\n" if $format ne 'raw';
     $volume ||= $class->find_free_diskname($id, $config, $vmid);
     die "the name must start with vm-$vmid-\n" if ($class->parse_volname($volume))[2] != $vmid;
+    if (is_kept($volume)) {
+        return $volume if @{ $class->list_images($id, $config, undef, ["$id:$volume"]) };
+        request('DELETE', "volumes/$volume");
+    }
     my $operation = request('POST', 'volumes', {
         name => $volume,
         storage => $id,
@@ -211,7 +219,7 @@ sub alloc_image {
 
 sub free_image {
     my ($class, $id, $config, $volume) = @_;
-    request('DELETE', 'volumes/' . ($class->parse_volname($volume))[1]);
+    request('DELETE', 'volumes/' . ($class->parse_volname($volume))[1]) if !is_kept($volume);
     return;
 }
 

@@ -209,7 +209,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
     if (state === null || disk === null || disk.rejected.includes(self)) return;
     yield* this.#mend(name, { state, disk });
     yield* this.#report(name, { state, disk });
-    if (isBlank(state) && disk.isNew && disk.current.join() === self && isSizeSettled(disk)) {
+    const isEmpty = isBlank(state) || isBlankAlone(state, disk, self);
+    if (isEmpty && disk.isNew && disk.current.join() === self && isSizeSettled(disk)) {
       yield { step: "first-sync", name };
       return;
     }
@@ -337,6 +338,15 @@ function needsForce(
 /** True if both nodes are connected, and neither has a complete copy: the disk is new. */
 function isBlank({ isReached, own, peer }: DrbdState): boolean {
   return isReached && own === "Inconsistent" && peer === "Inconsistent";
+}
+
+/** True if this node's copy is new, and the other node has yet to get a device for its own. */
+function isBlankAlone(
+  { isReached, own }: DrbdState,
+  { relocating }: ReplicatedDisk,
+  self: string,
+): boolean {
+  return !isReached && own === "Inconsistent" && relocating.some((node) => node !== self);
 }
 
 /** True once a new disk can no longer be rejected for having backing devices of different sizes. */

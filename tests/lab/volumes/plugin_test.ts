@@ -170,8 +170,20 @@ async function cutInSnapshot(storage: LabStorage, first: LabNode, second: LabNod
   await storage.call(first, "volume_snapshot", VOLUME, "vzdump");
   await storage.call(first, "volume_snapshot_delete", VOLUME, "vzdump");
   await storage.call(first, "volume_snapshot_rollback", VOLUME, "good");
+  const late = "vm-100-disk-1";
+  await storage.call(first, "alloc_image", 100, "raw", late, 1024);
+  await storage.call(first, "activate_volume", late);
+  await site.run(first, `echo alone | dd of=${DEVICE_PREFIX}${late} conv=fsync`);
   await site.whole();
   await storage.expectCopies(before);
+  await until(
+    "h2 has its copy",
+    BEGIN_SECONDS,
+    async () => (await first.ask("GET", `/v1/disks/${late}`)).current.length === 2,
+  );
+  await storage.call(second, "activate_volume", late);
+  assert.equal((await site.run(second, `head -c 5 ${DEVICE_PREFIX}${late}`)).out, "alone");
+  await storage.call(second, "free_image", late);
 }
 
 /** The rollback has copied the first blocks when it comes to those that it must discard. */

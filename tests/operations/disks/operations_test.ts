@@ -306,7 +306,7 @@ Deno.test("an adoption leaves no mark, and one that failed can be repeated", asy
   assert.equal(await refusal(pair, `${DATA}/adopt`, FOUND), "storage.disk-exists");
 });
 
-Deno.test("a volume needs both nodes, and only Proxmox VE resizes or removes its disk", async () => {
+Deno.test("a volume needs one of its nodes, and only Proxmox VE resizes or removes its disk", async () => {
   using pair = new Pair();
   pair.react = settingUp();
   const volume = { name: "vm-100-disk-0", storage: "pentad", size_bytes: 512, pool: "pve/data" };
@@ -315,6 +315,8 @@ Deno.test("a volume needs both nodes, and only Proxmox VE resizes or removes its
   assert.equal((await ask(pair.nodeA, disk)).code, "storage.volume-busy");
   assert.equal((await ask(pair.nodeA, `${disk}/grow`, { size: "1G" })).code, "storage.volume-busy");
   setNode(pair.node, "nodeB", { state: "down" });
-  const refusal = await ask(pair.nodeA, "/v1/volumes", { ...volume, name: "vm-100-disk-1" });
-  assert.equal(refusal.code, "storage.volume-unready");
+  await run(pair, "/v1/volumes", { ...volume, name: "vm-100-disk-1" });
+  assert.deepEqual(diskOn(pair.node, "vm-100-disk-1")?.flaws, { nodeB: "incomplete" });
+  const single = { ...volume, nodes: ["nodeA"] };
+  assert.equal(await refusal(pair, "/v1/volumes", single), "storage.volume-unready");
 });
