@@ -100,3 +100,6 @@ export const UNCHANGED_TXN = 2 ** 48;
 export function formatEventId(id: EventId): string {
   return `${id.node}.${id.boot.slice(0, 8)}.${id.seq}`;
 }
+
+/** Starts the ID of a standing record, which the keeper holds like a resource's cleanup record. */
+export const STANDING_PREFIX = "guests:";

@@ -1,10 +1,9 @@
 /** Hands the standing record (`standing_record.ts`) to the keeper. @module */
-import { type ResourceId, resourceId } from "../../base/id.ts";
+import { type ResourceId, resourceId, STANDING_PREFIX } from "../../base/id.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import type { ProcessPort, Undo } from "../../host/ports.ts";
 import type { HaEffect } from "../events.ts";
 
-const PREFIX = "guests:";
 /** The note of a record without guests. An empty note is that of a record that cannot be read. */
 const NO_GUESTS = "none";
 
@@ -21,11 +20,11 @@ export class StandingDriver {
 
   /** Separates the standing records from the resources that were found on this host. */
   inherit(found: readonly ResourceId[]) {
-    this.#inherited ??= found.filter((id) => id.startsWith(PREFIX));
+    this.#inherited ??= found.filter((id) => id.startsWith(STANDING_PREFIX));
     const lists = this.#inherited.some((id) =>
       (this.#processes.note(id) ?? NO_GUESTS) !== NO_GUESTS
     );
-    const running = found.filter((id) => !id.startsWith(PREFIX));
+    const running = found.filter((id) => !id.startsWith(STANDING_PREFIX));
     return { running, standing: lists ? "inherited" : "empty" } as const;
   }
 
@@ -38,7 +37,7 @@ export class StandingDriver {
     done: (failure: string | null) => void,
   ): void {
     const processes = this.#processes;
-    const id = resourceId(`${PREFIX}${boot}`);
+    const id = resourceId(`${STANDING_PREFIX}${boot}`);
     const note = guests.join(" ") || NO_GUESTS;
     const before = processes.note(id);
     if (before === note) return done(null);

@@ -115,3 +115,11 @@ Deno.test("a machine that is slow to start gets more than the default time", () 
     assert.equal(startLimitMs(spec), limitMs, text);
   }
 });
+
+Deno.test("a container gets time for the multi-mount protection of each volume", () => {
+  const action = guest("ct", "rootfs: san:a\nmp0: san:b\nmp1: san:c\n[old]\nmp2: san:d\n");
+  assert.equal(
+    startLimitMs({ id: resourceId("ct:100"), node: "pve1", timeoutMs: 60_000, action }),
+    180_000,
+  );
+});

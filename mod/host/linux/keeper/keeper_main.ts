@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { ResourceId } from "../../../base/id.ts";
+import { type ResourceId, STANDING_PREFIX } from "../../../base/id.ts";
 import type { Millis } from "../../../base/time.ts";
 import { boottime, SIGKILL } from "../../ffi/pidfd.ts";
 import { goFirst, raiseHelpers } from "../../ffi/priority.ts";
@@ -329,7 +329,8 @@ class Keeper {
           this.#tellLeft(why);
           return why;
         }
-        this.#write(`undone: ${id}`);
+        // Each line becomes an incident, and every orderly shutdown carries out the standing record.
+        if (!id.startsWith(STANDING_PREFIX)) this.#write(`undone: ${id}`);
         // If the daemon is starting this resource right now, it may still create something after
         // the cleanup, so keep the cleanup record and report a failure.
         if (this.#pending.has(id)) return `"${id}" is being started`;
