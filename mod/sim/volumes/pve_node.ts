@@ -108,6 +108,7 @@ export class PveNode {
         cleanedFor = this.#renewedAt;
         this.mustClean = true;
         if (lingers) {
+          if (this.qemu !== null) this.qemu.lingers = true;
           yield* waitUntil(() => host.isQuorate);
           yield stage.prng.between(0, 10_000);
         }

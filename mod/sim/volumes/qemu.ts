@@ -16,6 +16,8 @@ export interface Writers {
 }
 
 export class Qemu {
+  /** True if the run delays its kill on purpose. Losing its volumes is then what must happen. */
+  lingers = false;
   readonly #host: Host;
   readonly #devices: readonly Device[];
   readonly #writers: Writers;
@@ -100,7 +102,9 @@ export class Qemu {
       stage.fail("no guest reads old data", `it uses ${device.name} past DRBD`);
     } else {
       stage.world.after(KILL_MS, () => {
-        if (this.isRunning) stage.fail("no guest runs on without its volume", device.name);
+        if (this.isRunning && !this.lingers) {
+          stage.fail("no guest runs on without its volume", device.name);
+        }
       });
     }
     this.#waiting.delete(device);
