@@ -34,7 +34,7 @@ export const DISK_PROBLEMS = {
   },
   "storage.no-volume": {
     title: "Cannot find the volume or its snapshot",
-    remedy: "check the name; pvesm list pentad shows the volumes",
+    remedy: "check the name; pvesm list STORAGE shows the volumes",
     status: 404,
     exit: EXIT.failed,
   },

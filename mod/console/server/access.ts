@@ -135,6 +135,15 @@ const CLOSED = `
   POST /v1/import
   POST /v1/imports
   POST /v1/disks/{name}/adopt
+  GET POST /v1/volumes
+  DELETE /v1/volumes/{name}
+  POST /v1/volumes/{name}/activate
+  POST /v1/volumes/{name}/deactivate
+  POST /v1/volumes/{name}/migration
+  POST /v1/volumes/{name}/resize
+  POST /v1/volumes/{name}/snapshot
+  POST /v1/volumes/{name}/rollback
+  DELETE /v1/volumes/{name}/snapshots/{snapshot}
   POST /v1/leave
   POST /v1/shutdown
   POST /v1/join/renew-key

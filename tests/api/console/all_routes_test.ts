@@ -10,6 +10,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   name: "nodeB",
   id: "exec:web",
   txn: "7",
+  snapshot: "before",
   code: "ha.error",
   path: "priv/console-logins.json",
 };
