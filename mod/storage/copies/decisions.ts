@@ -211,7 +211,9 @@ export class CopyDecisions<Question extends CopyQuestion> {
     yield* this.#report(name, { state, disk });
     const isEmpty = isBlank(state) || isBlankAlone(state, disk, self);
     if (isEmpty && disk.isNew && disk.current.join() === self && isSizeSettled(disk)) {
-      yield { step: "first-sync", name };
+      // Without the peer, only the record tells a new copy from one that is half synchronized.
+      if (!state.isReached) yield { step: "barrier" };
+      if (this.#node.read(name).version === version) yield { step: "first-sync", name };
       return;
     }
     if (needsForce(disk, self, state)) {
