@@ -17,6 +17,7 @@ import { definitionPath } from "../../ha/agents/vm/vm.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { removePath } from "../../host/linux/fs/off_thread.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
+import { deviceOf } from "../../operations/disks/stored.ts";
 import type { DrbdState, VolumeView } from "../../storage/mod.ts";
 import { must, run } from "../copies/programs.ts";
 import type { ReplicatedDisks } from "../copies/service.ts";
@@ -73,7 +74,7 @@ export class LocalVolume {
 
   /** The part of DRBD's device that the guest sees. */
   get extent(): Extent {
-    return { device: `/dev/drbd${this.disk.minor}`, bytes: this.record.bytes };
+    return { device: deviceOf(this.disk), bytes: this.record.bytes };
   }
 
   get drbd(): DrbdState | null {

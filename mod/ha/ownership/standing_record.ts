@@ -1,6 +1,6 @@
 /**
  * A Proxmox VE host's standing record: the cleanup record that kills its HA guests when the lease
- * ends, whoever has started them. See "Coverage" in `DESIGN.md` in this directory.
+ * ends, even those that pentad did not start. See "Coverage" in `DESIGN.md` in this directory.
  *
  * @module
  */

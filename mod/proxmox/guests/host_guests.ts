@@ -1,5 +1,6 @@
 /** What the start, the stop and the check of a guest need to ask and tell this host. @module */
 import { decodeText } from "../../base/codec/bytes.ts";
+import { findSetting } from "../../base/proxmox/drives.ts";
 import type { Millis } from "../../base/time.ts";
 import type { GuestAction } from "../../ha/agents/action.ts";
 import type { DriverPorts, StartSpec } from "../../ha/agents/agent_driver.ts";
@@ -45,8 +46,7 @@ export class HostGuests {
 
   /** Returns the value of the guest's `lock:` line; null if it has none. */
   lockOf(spec: GuestSpec): string | null {
-    const [current = ""] = (this.definitionOf(spec) ?? "").split(/^\[/m, 1);
-    return /^lock:[ \t]*(\S+)/m.exec(current)?.[1] ?? null;
+    return findSetting(this.definitionOf(spec) ?? "", "lock");
   }
 
   /** Returns a live task that works on the guest and `counts`; undefined if there is none. */

@@ -85,7 +85,7 @@ export class FaultWatch {
     // deno-lint-ignore no-await-in-loop -- a disk that hangs must take only one of the few threads
     for (const path of WATCHED) stamps += `${await this.#probe.stamp(path)}\n`;
     if (stamps === this.#stamps) return now >= this.#dueAt;
-    // An update is judged once it pauses. A unit that keeps restarting must not put that off for ever.
+    // The check waits for quiet. A unit that keeps restarting must not put that off for ever.
     const isOverdue = this.#stamps !== "" && now >= this.#dueAt + RECHECK_MS.faulty;
     this.#dueAt = this.#stamps === "" ? now : Math.min(this.#dueAt, now);
     this.#stamps = stamps;

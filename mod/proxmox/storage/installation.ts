@@ -18,7 +18,7 @@ const LVM_SETTINGS = "/etc/lvm/lvm.conf";
 /** These load the plugins only when they start. */
 const DAEMONS = ["pvedaemon", "pveproxy", "pvestatd", "pvescheduler"];
 /**
- * A second SIGHUP kills such a daemon while it executes itself anew, and systemd may repeat a reload.
+ * A second SIGHUP kills such a daemon while it restarts, and systemd may repeat a reload.
  * So each gets the signal directly.
  */
 const RELOAD = `for unit in ${DAEMONS.join(" ")}; do

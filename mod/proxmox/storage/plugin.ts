@@ -1,5 +1,5 @@
 /**
- * The storage plugin for Proxmox VE. It decides nothing: each method is a request to the daemon.
+ * The storage plugin for Proxmox VE. It asks the daemon for every change to a volume.
  * `mod/storage/volumes/DESIGN.md` describes what happens there.
  *
  * @module

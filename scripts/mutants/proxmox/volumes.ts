@@ -9,7 +9,9 @@ const TABLE = { file, shape: "tests/storage/volumes/handover_test.ts", seeds: 1 
 export const VOLUME_MUTANTS: readonly Mutant[] = [
   {
     name: "handover: a volume is handed over only if the target has claimed it",
-    ...{ file, shape: "tests/storage/volumes/stories_test.ts", seeds: 1 },
+    file,
+    shape: "tests/storage/volumes/stories_test.ts",
+    seeds: 1,
     find: "return isOpen || (claim",
     put: "return (claim",
   },

@@ -180,7 +180,8 @@ Deno.test("a waiting QEMU has empty, read-only disks until the guest runs", () =
   });
   assert.deepEqual(commands[2]?.arguments, {
     ...{ driver: "host_device", "node-name": "scsi0-device", filename: "/dev/drbd200" },
-    ...{ cache: { direct: false, "no-flush": false }, discard: "unmap" },
+    cache: { direct: false, "no-flush": false },
+    discard: "unmap",
   });
 });
 

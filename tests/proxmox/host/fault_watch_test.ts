@@ -8,7 +8,7 @@ const { healthy, faulty } = RECHECK_MS;
 type Look = readonly [now: number, stamp: string | null, found: string | null, shown: string];
 
 const STORIES: Readonly<Record<string, readonly Look[]>> = {
-  "an update is judged once it pauses, and so is its repair": [
+  "the watch checks the host after an update, and again after the repair": [
     [0, "a", "", ""],
     [1, "a", "", ""],
     [2, "b", "mask", ""],

@@ -1,5 +1,5 @@
 /** The tasks that protect a guest, or make it a plain one. Pure. @module */
-import { findDiskOfVolumeId, parseVolume, volumePath } from "../../../base/volumes/volume.ts";
+import { findDiskOfVolumeId } from "../../../base/volumes/volume.ts";
 import { resourceId } from "../../../base/id.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { buildAddCommand } from "../../../base/proxmox/storages.ts";
@@ -13,6 +13,7 @@ import {
   setResource,
 } from "../../files/definitions.ts";
 import { type Cluster, waitOrFail } from "../../operation.ts";
+import { readVolume } from "../../volumes/stored.ts";
 import { stopAll, untilGone, untilStarted } from "../group/members.ts";
 import type { Job } from "../host_calls.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
@@ -152,10 +153,9 @@ function awaitRemoval({ guest, moves }: GuestPlan): Task {
     name: "cleaning up",
     run(cluster) {
       const present = cluster.status.nodes.filter(({ state }) => isThere(state));
-      const left = moves.flatMap(({ source }) => {
-        const bytes = cluster.files.read(volumePath(findDiskOfVolumeId(source) ?? "-"));
-        return (bytes && parseVolume(bytes)) ?? [];
-      });
+      const left = moves.flatMap(({ source }) =>
+        readVolume(cluster.files, findDiskOfVolumeId(source) ?? "-") ?? []
+      );
       const slow = present.find(({ name }) =>
         left.some(({ remains }) => remains?.[name] !== undefined)
       );
