@@ -8,7 +8,11 @@ const INSTALLED = [
   "python3-psycopg2 python3-pymysql python3-redis tcc",
 ].join(" ");
 /** Actions install these from apt's cache, because the hosts cannot reach a mirror. */
-const DOWNLOADED = "postgresql-17-pgvector mariadb-plugin-provider-lz4 libnginx-mod-http-echo";
+const DOWNLOADED = [
+  "postgresql-17-pgvector mariadb-plugin-provider-lz4 libnginx-mod-http-echo",
+  "cron certbot restic pgbackrest openssh-server unattended-upgrades needrestart",
+  "haproxy hcloud-cli wireguard-go wireguard-tools nftables tcpdump",
+].join(" ");
 /** These would act on the kernel that the hosts share with this machine, or at a random time. */
 const MASKED = [
   "getty.target console-getty.service timers.target e2scrub_reap.service systemd-binfmt.service",
