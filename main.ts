@@ -1,6 +1,10 @@
 /** Starts the daemon, a helper process or the command line, depending on the arguments. @module */
 import { plainStatus, run } from "./mod/cli/mod.ts";
-import { runtimeCommand, unpackedFrom } from "./mod/host/linux/system/launcher.ts";
+import {
+  addLauncherVariables,
+  runtimeCommand,
+  unpackedFrom,
+} from "./mod/host/linux/system/launcher.ts";
 
 /**
  * Deno reads deno.json beside a program in a file, but not beside one that it loads by URL, which
@@ -13,7 +17,8 @@ const program = import.meta.filename === undefined
 const selfCommand: readonly [string, ...string[]] = Deno.build.standalone
   ? [Deno.execPath()]
   : runtimeCommand(program);
-if (lacksPackages()) {
+const isLinkedDaemon = Deno.build.standalone && Deno.args[0] === "daemon";
+if (isLinkedDaemon ? addLauncherVariables() : lacksPackages()) {
   const { execute } = await import("./mod/host/ffi/execute.ts");
   execute([...selfCommand, ...Deno.args]);
 }
@@ -39,13 +44,11 @@ const code = await run([...calledAs(), ...Deno.args], {
     const { runDaemon } = await import("./mod/daemon/run.ts");
     return await runDaemon(settings, selfCommand, flags);
   },
-  diskWorker: async () => (await import("./mod/host/linux/disk/disk_worker.ts")).diskWorker(),
   disks: async () => {
     const { DiskProcessPort } = await import("./mod/host/linux/disk/port.ts");
     return new DiskProcessPort({ selfCommand });
   },
   offline: async (path) => (await import("./mod/daemon/history/offline_node.ts")).openOffline(path),
-  keeper: async (args) => (await import("./mod/host/linux/keeper/keeper_main.ts")).keeperMain(args),
 });
 // Exit at once: a disk process that hangs in the kernel must not keep this process running.
 Deno.exit(code);

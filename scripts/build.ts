@@ -10,7 +10,11 @@
  * at its first start (`build/unpacking.ts`). It then contains the deno that builds it, or the deno
  * that `--runtime` (or DENO_BIN) names. For another architecture, one of these must name a deno. A
  * position in the unpacked program (`chunk-….js:47:11`) can be traced through the function's name,
- * which is the same in the sources. With --quick, that file is compressed less, which suits tests.
+ * which is the same in the sources.
+ *
+ * The build runs the file that it has made (`build/check.ts`). If a linked file fails, it packs one
+ * instead; if that fails, so does the build. With --quick, which suits tests, a packed file is
+ * compressed less and not checked.
  *
  * The executable reports the commit that it was built from. Outside a Git checkout, PENTAD_COMMIT
  * names that commit; without it, or with uncommitted changes, it reports a digest of the sources.
@@ -18,17 +22,19 @@
  * @module
  */
 import { createHash } from "node:crypto";
+import { resolve } from "node:path";
 import manifest from "../deno.json" with { type: "json" };
 import { billOfMaterials, type Lock } from "./build/bom.ts";
 import { bundle, compacted } from "./build/bundle.ts";
-import { npmPackages } from "./build/npm_packages.ts";
+import { findFault } from "./build/check.ts";
+import { type NpmPackage, npmPackages } from "./build/npm_packages.ts";
 import { papers } from "./build/papers.ts";
 import { aptIndex } from "./build/packages/apt_index.ts";
 import { noticesIn, packagesOf, sourceSeconds } from "./build/packages/packages.ts";
 import { copySources } from "./build/sources.ts";
 import { isVersion, ownTarget, runtimeFault, targetNamed } from "./build/target.ts";
 import { unpackingFile } from "./build/unpacking.ts";
-import { PAGE_ENTRY, WORKERS } from "./build/workers.ts";
+import { PAGE_ENTRY, WORKER_ENTRIES } from "./build/entries.ts";
 import { DAEMON_V8_FLAGS, V8_FLAGS } from "../mod/host/linux/system/runtime_flags.ts";
 import { parseArguments } from "./usage.ts";
 
@@ -54,6 +60,9 @@ const foreign = target !== own;
 const PLACE = values.output ?? `${ROOT}/dist/pentad${foreign ? `-${target.machine}` : ""}`;
 const NAME = PLACE.slice(PLACE.lastIndexOf("/") + 1);
 const FOLDER = PLACE.includes("/") ? PLACE.slice(0, PLACE.lastIndexOf("/")) || "/" : ".";
+/** The new file is checked beside its place, because /tmp may not allow running programs. */
+const SCRATCH = resolve(`${PLACE}.check`);
+const FRESH = `${SCRATCH}/pentad`;
 
 /** Links the executable. Returns null if it succeeds, and otherwise the reason why it failed. */
 async function compile(): Promise<string | null> {
@@ -67,15 +76,15 @@ async function compile(): Promise<string | null> {
 }
 
 async function compileIn(sources: string): Promise<string | null> {
-  const include = WORKERS.flatMap((worker) => ["--include", worker]);
-  // deno does not replace a file that it did not link itself, so it links to a new name.
-  const fresh = `${PLACE.startsWith("/") ? "" : `${Deno.cwd()}/`}${PLACE}.new`;
-  await Deno.mkdir(FOLDER, { recursive: true });
-  await Deno.remove(fresh).catch(() => {});
+  const include = WORKER_ENTRIES.flatMap((worker) => ["--include", worker]);
   const { success, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
       ...["compile", "-A", "--no-check", `--v8-flags=${V8_FLAGS},${DAEMON_V8_FLAGS}`],
-      ...["--target", target.name, ...include, "--output", fresh, "main.ts"],
+      // The runtime would keep compiled code in /tmp, where any user could put code for root to run.
+      "--no-code-cache",
+      // It would also contain the packages of the tests.
+      "--exclude-unused-npm",
+      ...["--target", target.name, ...include, "--output", FRESH, "main.ts"],
     ],
     env: { NO_COLOR: "1" },
     cwd: sources,
@@ -83,9 +92,8 @@ async function compileIn(sources: string): Promise<string | null> {
     stderr: "piped",
   }).output();
   if (success) {
-    if (!foreign && !await starts(fresh)) return "the linked file does not start";
-    Deno.renameSync(fresh, PLACE);
-    return null;
+    const fault = await check();
+    return fault === null ? null : `the linked file fails its check: ${fault}`;
   }
   const [told = ""] = new TextDecoder().decode(stderr).split("Stack backtrace:");
   const lines = told.split("\n").map((line) => line.trim());
@@ -93,14 +101,41 @@ async function compileIn(sources: string): Promise<string | null> {
   return causes.at(-1)?.replace(/^(error|\d+): /, "") ?? "deno compile gave no reason";
 }
 
-/**
- * True if the linked file is pentad. If DENORT_BIN does not name a `denort`, the file is another
- * program.
- */
-async function starts(file: string): Promise<boolean> {
-  const { success, stdout } = await new Deno.Command(file, { args: ["version"], stdin: "null" })
-    .output();
-  return success && new TextDecoder().decode(stdout).startsWith(`${manifest.name} `);
+/** Runs the new file if this host can, and returns what is wrong with it, or null. */
+async function check(): Promise<string | null> {
+  if (foreign) {
+    console.log(`unchecked: this host is no ${target.machine}; on one, run "${NAME} self-check"`);
+    return null;
+  }
+  const began = performance.now();
+  const fault = await findFault(FRESH, `${SCRATCH}/cache`);
+  const seconds = ((performance.now() - began) / 1000).toFixed(0);
+  if (fault === null) console.log(`checked in ${seconds} s: workers, helpers, assets, and a node`);
+  return fault;
+}
+
+/** Links or packs the executable. Only a file that has not failed its check replaces the old one. */
+async function makeExecutable(
+  named: string | null,
+  packages: readonly NpmPackage[],
+): Promise<void> {
+  await Deno.remove(SCRATCH, { recursive: true }).catch(() => {});
+  await Deno.mkdir(SCRATCH, { recursive: true });
+  try {
+    const unlinked = values.unpacking ? "--unpacking" : await compile();
+    if (unlinked !== null) {
+      const brought = { runtime: runtime(named), machine: target.machine };
+      console.log(`packed, not linked (${unlinked}): the file unpacks itself at its first start`);
+      const parts = { ...brought, program: await compacted(await bundle(ROOT)), packages };
+      write(`${NAME}.check/pentad`, unpackingFile(ROOT, parts, values.quick ? 1 : 9), 0o755);
+      if (values.quick) console.log("unchecked: --quick");
+      const fault = values.quick ? null : await check();
+      if (fault !== null) throw new Error(`The packed file fails its check: ${fault}`);
+    }
+    await Deno.rename(FRESH, PLACE);
+  } finally {
+    await Deno.remove(SCRATCH, { recursive: true });
+  }
 }
 
 /**
@@ -151,14 +186,8 @@ async function build(): Promise<void> {
   if (linker !== undefined) refuseWrong(linker, Deno.readFileSync(linker));
   const named = values.runtime ?? Deno.env.get("DENO_BIN") ?? null;
   if (named !== null || values.unpacking) runtime(named);
-  const packages = await npmPackages(ROOT, ["main.ts", PAGE_ENTRY, ...WORKERS]);
-  const unlinked = values.unpacking ? "--unpacking" : await compile();
-  if (unlinked !== null) {
-    const brought = { runtime: runtime(named), machine: target.machine };
-    console.log(`packed, not linked (${unlinked}): the file unpacks itself at its first start`);
-    const parts = { ...brought, program: await compacted(await bundle(ROOT)), packages };
-    write(NAME, unpackingFile(ROOT, parts, values.quick ? 1 : 9), 0o755);
-  }
+  const packages = await npmPackages(ROOT, ["main.ts", PAGE_ENTRY, ...WORKER_ENTRIES]);
+  await makeExecutable(named, packages);
   const bytes = Deno.readFileSync(PLACE);
   const digest = createHash("sha256").update(bytes).digest("hex");
   write(`${NAME}.sha256`, `${digest}  ${NAME}\n`);

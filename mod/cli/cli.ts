@@ -15,8 +15,6 @@ import { type Format, Printer } from "./output/print.ts";
 /** The parts of the program that main.ts provides to the command line. */
 export interface Wiring {
   daemon(settings: Settings, flags: DaemonFlags): Promise<number>;
-  diskWorker(args: readonly string[]): Promise<unknown>;
-  keeper(args: readonly string[]): Promise<unknown>;
   /** Provides access to this host's disks, through a separate process for each disk. */
   disks(): Promise<DiskPort>;
   /** The single executable that this program was started from; null if it runs from source. */

@@ -1,14 +1,15 @@
 /**
  * The command line: turns arguments into one command and an exit code. It knows the daemon only
- * through its API. The components that run inside this process (the daemon, disk workers, the
- * keeper) are passed in by main.ts.
+ * through its API. The daemon itself is passed in by main.ts.
  *
  * @module
  */
+import { PROBE } from "../base/build/probe.ts";
 import { decodeText } from "../base/codec/bytes.ts";
 import manifest from "../../deno.json" with { type: "json" };
 import { EXIT, type Problem, ProblemError, PROBLEMS } from "../base/problem/problem.ts";
 import { Cli, type Wiring } from "./cli.ts";
+import { HELPERS } from "./helpers.ts";
 import { type Io, realIo } from "./io.ts";
 import { problemText, wantsJson } from "./output/problem.ts";
 import { plainStatus } from "./plain_status.ts";
@@ -21,34 +22,14 @@ export async function run(
 ): Promise<number> {
   const cli = new Cli(io, wiring);
   try {
-    // pentad starts its helper processes with these command lines; users never type them.
-    if (argv[0] === "disk-worker") return codeOf(await wiring.diskWorker(argv.slice(1)));
-    if (argv[0] === "keeper") return codeOf(await wiring.keeper(argv.slice(1)));
-    if (argv[0] === "data-worker") {
-      return await (await import("../host/linux/data/data_worker.ts")).runDataWorker(argv.slice(1));
-    }
-    if (argv[0] === "inspector") {
-      return await (await import("../host/linux/footprint/inspector.ts")).runInspector();
-    }
-    if (argv[0] === "simulator") {
-      cli.globals = { socket: argv[1] };
-      return await (await import("./simulate/simulator.ts")).runSimulator(cli);
-    }
-    if (argv[0] === "console-server") {
-      cli.globals = { socket: argv[1] };
-      return await (await import("./console/serve.ts")).runConsoleServer(cli);
-    }
-    if (argv[0] === "adoption-step") {
-      cli.globals = argv[1] === undefined ? {} : { wait: Number(argv[1]) };
-      return await (await import("./adoption/agent.ts")).runAgent(cli);
-    }
-    if (argv[0] === "proxmox-faults") {
-      io.out(JSON.stringify(await (await import("../proxmox/host/findings.ts")).findHostFaults()));
+    const [name = "", ...args] = argv;
+    const helper = Object.hasOwn(HELPERS, name) ? await HELPERS[name]?.() : undefined;
+    if (helper !== undefined) {
+      if (args[0] !== PROBE) return await helper(args, cli);
+      io.out(PROBE);
       return EXIT.ok;
     }
-    if (argv[0] === "demo-server") {
-      return await (await import("../demo/web_server.ts")).serveWeb(argv.slice(1));
-    }
+    if (name === "self-check") return await (await import("./self_check.ts")).runSelfCheck(cli);
     if (argv[0] === "witness" && argv[1] === "serve") {
       const { plainOptions, serveWitness } = await import("./witness/serve.ts");
       const options = plainOptions(argv.slice(2));
@@ -84,10 +65,6 @@ async function mustBeUtf8(argv: readonly string[]): Promise<void> {
   if (raw === null || decodeText(raw) !== null) return;
   const why = `the argument ${JSON.stringify(replaced.slice(0, 80))} is not valid UTF-8`;
   throw new ProblemError("cli.usage", why);
-}
-
-function codeOf(result: unknown): number {
-  return typeof result === "number" ? result : EXIT.ok;
 }
 
 /**

@@ -10,7 +10,13 @@ import type { TarFile } from "../../mod/cli/bundle/tar.ts";
 import { withLateBuiltins } from "./late_builtins.ts";
 import { scripted } from "./scripted.ts";
 import { copySources } from "./sources.ts";
-import { DAEMON_ENTRY, STATUS_ENTRY, WITNESS_ENTRY, WORKERS } from "./workers.ts";
+import {
+  DAEMON_ENTRY,
+  relocateWorkers,
+  STATUS_ENTRY,
+  WITNESS_ENTRY,
+  WORKER_ENTRIES,
+} from "./entries.ts";
 
 /** The program's entry file. */
 export const BUNDLE_MAIN = "main.js";
@@ -21,7 +27,7 @@ export const BUNDLE_STATUS = STATUS_ENTRY.replace(/\.ts$/, ".js");
 /** The entry file for `daemon`. */
 export const BUNDLE_DAEMON = DAEMON_ENTRY.replace(/\.ts$/, ".js");
 /** The entry files of the daemon's threads. */
-const THREADS = [DAEMON_ENTRY, ...WORKERS].map((entry) => entry.replace(/\.ts$/, ".js"));
+const THREADS = [DAEMON_ENTRY, ...WORKER_ENTRIES].map((entry) => entry.replace(/\.ts$/, ".js"));
 const PLAIN = 0o644;
 /** Line length in the bundled files; longer lines are broken where possible. */
 const LINE_LENGTH = 200;
@@ -38,17 +44,18 @@ export async function bundle(root: string): Promise<readonly TarFile[]> {
     await copySources(root, program);
     await bundleOne(program, { entry: "main.ts", to: `${folder}/bundle` });
     // The first run has put the packages next to the program, so the others only read.
-    await Promise.all([WITNESS_ENTRY, STATUS_ENTRY, DAEMON_ENTRY, ...WORKERS].map((entry) => {
-      const to = `${folder}/bundle/${entry.slice(0, entry.lastIndexOf("/"))}`;
-      return bundleOne(program, { entry, to });
-    }));
-    return withWorkers(
-      filesBelow(`${folder}/bundle`).map((path) => ({
-        path,
-        data: Deno.readFileSync(`${folder}/bundle/${path}`),
-        mode: PLAIN,
-      })),
-    ).map(withLateImports).flatMap((file) => THREADS.includes(file.path) ? scripted(file) : file);
+    await Promise.all(
+      [WITNESS_ENTRY, STATUS_ENTRY, DAEMON_ENTRY, ...WORKER_ENTRIES].map((entry) => {
+        const to = `${folder}/bundle/${entry.slice(0, entry.lastIndexOf("/"))}`;
+        return bundleOne(program, { entry, to });
+      }),
+    );
+    return filesBelow(`${folder}/bundle`).map((path) => ({
+      path,
+      data: Deno.readFileSync(`${folder}/bundle/${path}`),
+      mode: PLAIN,
+    })).map(withWorkers).map(withLateImports)
+      .flatMap((file) => THREADS.includes(file.path) ? scripted(file) : file);
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
@@ -107,28 +114,12 @@ export async function compacted(files: readonly TarFile[]): Promise<readonly Tar
   }
 }
 
-/**
- * Corrects the paths of Workers. A module names its Worker by a path relative to itself. In the
- * bundle, the code of that module is in a file of the full program and in one of the daemon, but the
- * Worker's file is still in the subdirectory of its source.
- */
-function withWorkers(files: readonly TarFile[]): readonly TarFile[] {
-  const texts = new Map(files.map(({ path, data }) => [path, new TextDecoder().decode(data)]));
-  for (const worker of WORKERS) {
-    const named = `"./${worker.slice(worker.lastIndexOf("/") + 1)}"`;
-    const place = worker.replace(/\.ts$/, ".js");
-    let times = 0;
-    for (const [path, text] of texts) {
-      const parts = text.split(named);
-      const toTop = "../".repeat(path.split("/").length - 1) || "./";
-      times += parts.length - 1;
-      texts.set(path, parts.join(JSON.stringify(toTop + place)));
-    }
-    if (times !== 2 || !texts.has(place)) {
-      throw new Error(`The bundle starts "${place}" ${times} times`);
-    }
-  }
-  return files.map((file) => ({ ...file, data: new TextEncoder().encode(texts.get(file.path)) }));
+/** In the bundle, the table of Workers is in other directories than its source. */
+function withWorkers(file: TarFile): TarFile {
+  const toTop = "../".repeat(file.path.split("/").length - 1) || "./";
+  const locate = (entry: string) => toTop + entry.replace(/\.ts$/, ".js");
+  const text = relocateWorkers(new TextDecoder().decode(file.data), locate);
+  return { ...file, data: new TextEncoder().encode(text) };
 }
 
 /** Returns the paths of all files below a directory, sorted. */

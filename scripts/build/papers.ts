@@ -22,7 +22,7 @@ const COMPLETION_NAMES = { bash: "pentad", zsh: "_pentad", fish: "pentad.fish" }
 
 export async function papers(): Promise<readonly Paper[]> {
   const never = () => Promise.reject(new Error("Nothing runs in a build"));
-  const wiring = { daemon: never, diskWorker: never, keeper: never, disks: never, offline: never };
+  const wiring = { daemon: never, disks: never, offline: never };
   const program = await buildProgram(new Cli(realIo(), { ...wiring, file: null, command: [] }));
   return [
     { path: "pentad.service", text: UNIT },

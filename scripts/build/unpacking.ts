@@ -9,7 +9,9 @@ import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { tar, type TarFile } from "../../mod/cli/bundle/tar.ts";
 import {
+  ARENAS,
   DAEMON_V8_FLAGS,
+  EVENT_INTERVAL,
   STATUS_V8_FLAGS,
   UNCACHED_V8_FLAGS,
   V8_FLAGS,
@@ -38,18 +40,6 @@ const LENGTH = "@LENGTH@";
 const LOCK_SECONDS = 5;
 /** How long the script waits for another one that is unpacking, before it unpacks beside it. */
 const UNPACK_SECONDS = 30;
-/**
- * Number of tasks after which the runtime polls for new packets. By default it does so after 61
- * tasks if it is never idle, and on a busy node that can take longer than a heartbeat's period.
- */
-export const EVENT_INTERVAL = 1;
-/**
- * Number of arenas (mallopt(3)) from which the program's threads allocate, unless the caller has set
- * one. By default each thread gets its own, with free memory that no other thread can use: 9 MiB in
- * an idle daemon. And malloc_trim(3) does not shrink any arena but the first. The C library reads
- * this variable only when a program starts.
- */
-export const ARENAS = 1;
 const PLAIN = 0o644;
 const PROGRAM = 0o755;
 

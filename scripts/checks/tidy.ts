@@ -5,6 +5,13 @@
  *
  * @module
  */
+import {
+  DAEMON_ENTRY,
+  PAGE_ENTRY,
+  STATUS_ENTRY,
+  WITNESS_ENTRY,
+  WORKER_ENTRIES,
+} from "../build/entries.ts";
 import { importsOf, listSources } from "./imports.ts";
 
 /** Maximum number of columns in a line. */
@@ -13,23 +20,24 @@ export const LINE_COLUMNS_MAX = 120;
 /** Maximum number of files in a folder of sources. */
 const FOLDER_FILES_MAX = 25;
 
-/** Files of `mod/` that nothing imports, each with the reason. */
-const ENTRY_FILES: ReadonlySet<string> = new Set([
-  // Loaded as a Worker by host/linux/database/port.ts.
-  "host/linux/database/database_worker.ts",
-  // Loaded as a Worker by daemon/history/worker_pool.ts.
-  "daemon/history/archive_worker.ts",
-  // Loaded as a Worker by api/thread/api_thread.ts.
-  "api/thread/api_worker.ts",
-  // Loaded as a Worker by proxmox/ipc/ipc_thread.ts.
-  "proxmox/ipc/ipc_worker.ts",
-  // Started by the self-extracting executable; see scripts/build/unpacking.ts.
-  "cli/witness/main.ts",
-  "cli/status_main.ts",
-  "daemon_main.ts",
-  // Bundled for the browser by console/bundle.ts.
-  "console/browser/main.tsx",
-]);
+/** Files of `mod/` that nothing imports. */
+const ENTRY_FILES = [...WORKER_ENTRIES, WITNESS_ENTRY, STATUS_ENTRY, DAEMON_ENTRY, PAGE_ENTRY]
+  .map((path) => path.slice("mod/".length));
+
+/**
+ * The only files of `mod/` that may find others by their own place. The build follows imports, so
+ * what any other file found in this way would be missing from the executable.
+ */
+const LOCATING_FILES: readonly string[] = [
+  "mod/base/build/workers.ts",
+  // These run only in the packed form,
+  WITNESS_ENTRY,
+  STATUS_ENTRY,
+  DAEMON_ENTRY,
+  // and these look only when pentad runs from source.
+  "mod/console/bundle.ts",
+  "mod/host/linux/data/worker_command.ts",
+];
 
 /** A source file: its path from the root, and its text. */
 export interface Source {
@@ -74,6 +82,10 @@ function checkFile({ path, text }: Source): string[] {
   });
   if (path.startsWith("mod/") && !/^\s*\/\*\*/.test(text)) {
     faults.push(`${path}: does not begin with a sentence that says what it is for`);
+  }
+  const locates = /\bimport\.meta\b|\bawait import\(\s*[^\s"]/.test(text);
+  if (path.startsWith("mod/") && locates && !LOCATING_FILES.includes(path)) {
+    faults.push(`${path}: import files by name, and list Workers in mod/base/build/workers.ts`);
   }
   return faults;
 }

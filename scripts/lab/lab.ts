@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { relocateWorkers } from "../build/entries.ts";
 import { coresFor } from "./cores.ts";
 import { LabHost } from "./host.ts";
 import { LabNetwork } from "./network.ts";
@@ -172,6 +173,8 @@ export class Lab {
     // afterwards.
     const made = `${output}.js`;
     await must(Deno.execPath(), ...["bundle", "--platform", "deno", "--quiet", "-o", made, entry]);
+    const beside = (worker: string) => worker.replace(/^.*\//, "./");
+    await Deno.writeTextFile(made, relocateWorkers(await Deno.readTextFile(made), beside));
     await Deno.rename(made, output);
   }
 

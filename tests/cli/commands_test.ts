@@ -452,7 +452,7 @@ Deno.test("daemon starts with valid settings, and --check only reads them", asyn
 });
 
 Deno.test("disk workers and the keeper are internal commands", async () => {
-  assert.equal((await cli(["disk-worker"])).code, 0);
-  assert.equal((await cli(["keeper", "x"])).code, 0);
+  assert.equal((await cli(["disk-worker", "--load-only"])).code, 0);
+  assert.equal((await cli(["keeper", "--load-only"])).code, 0);
   assert.doesNotMatch((await cli(["help"])).out, /disk-worker|keeper/);
 });

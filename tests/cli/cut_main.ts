@@ -12,9 +12,7 @@ const wiring = {
   file,
   command: [],
   daemon: never,
-  diskWorker: never,
   disks: never,
   offline: never,
-  keeper: never,
 };
 await cutAt(Number(at), () => run(args, wiring), () => Deno.kill(Deno.pid, "SIGKILL"));

@@ -78,9 +78,7 @@ Deno.test("every command named in a remedy exists", async () => {
       file: null,
       command: [],
       daemon: () => Promise.resolve(0),
-      diskWorker: () => Promise.resolve(0),
       offline: () => Promise.reject(new Error("Nobody reads files")),
-      keeper: () => Promise.resolve(0),
       disks: () => Promise.reject(new Error("Nobody opens disks")),
     }),
   );

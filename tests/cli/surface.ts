@@ -52,7 +52,7 @@ interface Operation {
 /** The surface of the version in this tree. */
 export async function surfaceOf(): Promise<Surface> {
   const refuse = () => Promise.reject(new Error("Nothing runs here"));
-  const wiring = { daemon: refuse, diskWorker: refuse, keeper: refuse, disks: refuse };
+  const wiring = { daemon: refuse, disks: refuse };
   const program = await buildProgram(
     new Cli(realIo(), { ...wiring, offline: refuse, file: null, command: [] }),
   );

@@ -69,8 +69,6 @@ export async function cli(args: readonly string[], given: Given = {}): Promise<R
       out += `daemon ${settings.name}\n`;
       return Promise.resolve(0);
     },
-    diskWorker: () => Promise.resolve(0),
-    keeper: () => Promise.resolve(0),
     disks: () => Promise.resolve(given.disks ?? assert.fail("no disk is given")),
     offline: (path: string) => Promise.resolve().then(() => openOffline(path)),
   };

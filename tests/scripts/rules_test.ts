@@ -121,3 +121,10 @@ Deno.test("checkTidy() rejects a directory with more than 25 files", () => {
   assert.deepEqual(checkTidy(files(25)), []);
   assert.deepEqual(checkTidy(files(26)), ["tests/ha: 26 files, more than 25"]);
 });
+
+Deno.test("checkTidy() rejects files that the build would not find", () => {
+  for (const code of ['new URL("./a_worker.ts", import.meta.url)', "await import(name)"]) {
+    const faults = checkTidy([{ path: "mod/a.ts", text: `/** A. */\n${code};` }]);
+    assert.match(faults.join("\n"), /mod\/a\.ts: import files by name/);
+  }
+});

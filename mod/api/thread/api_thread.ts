@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { WORKERS } from "../../base/build/workers.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Outcome } from "../../streams.ts";
 import { problemOf } from "../http/problem_json.ts";
@@ -49,7 +50,7 @@ function plainWorker(module: URL, name: string): Worker {
   return new Worker(module, { type: "module", name });
 }
 
-const API = new URL("./api_worker.ts", import.meta.url);
+const API = WORKERS.api;
 
 /** An API server that runs in a thread of its own. */
 export interface ThreadedApi extends Omit<ApiServer, "look"> {

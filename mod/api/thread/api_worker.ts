@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { answerProbe } from "../../base/build/probe.ts";
 import { collectGarbage } from "../../host/linux/system/garbage.ts";
 import { problemOf } from "../http/problem_json.ts";
 import type { Stamp } from "../node/running_node.ts";
@@ -60,3 +61,5 @@ async function close(): Promise<void> {
 function post(message: ToNode): void {
   scope.postMessage(message);
 }
+
+answerProbe();

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { answerProbe } from "../../base/build/probe.ts";
 import { type Problem, problem, ProblemError } from "../../base/problem/problem.ts";
 import { DatabaseView } from "../../host/linux/database/read_only.ts";
 import { readPower } from "../../host/linux/system/power_counters.ts";
@@ -109,3 +110,5 @@ function problemOf(error: unknown): Problem {
   if (error instanceof ProblemError) return error.problem;
   return problem("config.no-history", error instanceof Error ? error.message : String(error));
 }
+
+answerProbe();

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { WORKERS } from "../../base/build/workers.ts";
 import { assert } from "../../base/assert.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { startWorker } from "../../host/ffi/priority.ts";
@@ -116,7 +117,7 @@ class Session {
 
   constructor(onEnd: () => void) {
     this.#onEnd = onEnd;
-    this.#worker = startWorker(new URL("./archive_worker.ts", import.meta.url), "archive");
+    this.#worker = startWorker(WORKERS.archive, "archive");
     this.#worker.onmessage = ({ data }: MessageEvent<ArchiveAnswer>) => {
       const waiting = this.#waiting;
       this.#waiting = null;

@@ -1,4 +1,5 @@
 /** The main thread's side of the IPC server: starts its thread, feeds it and replaces it. @module */
+import { WORKERS } from "../../base/build/workers.ts";
 import { startWorker } from "../../host/ffi/priority.ts";
 import type { NodeId } from "../../base/id.ts";
 import { ipcFaultText } from "../../explain/host_warnings.ts";
@@ -13,7 +14,6 @@ import { UpdateSender } from "./updates.ts";
 /** Where Proxmox VE looks for pmxcfs. */
 export const PMXCFS_PLACE: IpcPlace = { socketName: "pve2", runFolder: "/run/pve-cluster" };
 
-const MODULE = new URL("./ipc_worker.ts", import.meta.url);
 /** Well below the ten seconds for which clients try to connect. */
 const RESTART_MS = 1000;
 /** The pause doubles up to this while threads fail soon after their start. */
@@ -111,7 +111,7 @@ export class IpcThread {
   }
 
   #start(tree: readonly Change[]): void {
-    const { place, dialect, module = MODULE } = this.#parts;
+    const { place, dialect, module = WORKERS.proxmox } = this.#parts;
     this.#fault = "its thread is starting";
     const worker = startWorker(module, "proxmox");
     const post = (message: ToIpc) => worker.postMessage(message);

@@ -1,4 +1,5 @@
 /** The IPC thread: it answers Proxmox VE, so that no client can delay a heartbeat. @module */
+import { answerProbe } from "../../base/build/probe.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { groupId } from "../../host/linux/fuse/group.ts";
 import { isChangingCluster } from "../cluster_page/change_lock.ts";
@@ -138,3 +139,5 @@ scope.onmessage = ({ data: message }) => {
 for (const failure of ["error", "unhandledrejection"]) {
   addEventListener(failure, () => void service?.close().catch(() => {}));
 }
+
+answerProbe();

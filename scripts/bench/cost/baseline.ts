@@ -4,7 +4,7 @@ import {
   DAEMON_V8_FLAGS,
   UNCACHED_V8_FLAGS,
 } from "../../../mod/host/linux/system/runtime_flags.ts";
-import { ARENAS, EVENT_INTERVAL } from "../../build/unpacking.ts";
+import { ARENAS, EVENT_INTERVAL } from "../../../mod/host/linux/system/runtime_flags.ts";
 import { type Measured, VALUE, type Writer } from "../commits.ts";
 import { LeanHttp } from "../http_client.ts";
 

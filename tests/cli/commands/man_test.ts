@@ -19,7 +19,7 @@ async function program(): Promise<CommandUnknownOpts> {
   const io: Io = realIo();
   return await buildProgram(
     new Cli(io, {
-      ...{ daemon: refuse, diskWorker: refuse, keeper: refuse, disks: refuse, offline: refuse },
+      ...{ daemon: refuse, disks: refuse, offline: refuse },
       file: null,
       command: [],
     }),

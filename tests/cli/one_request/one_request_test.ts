@@ -63,7 +63,7 @@ function commandsBelow(parent: CommandUnknownOpts, words: readonly string[]): st
 
 Deno.test("every command is counted, is a known exception, or changes no cluster", async () => {
   const refuse = () => Promise.reject(new Error("Nothing runs here"));
-  const wiring = { daemon: refuse, diskWorker: refuse, keeper: refuse, disks: refuse };
+  const wiring = { daemon: refuse, disks: refuse };
   const program = await buildProgram(
     new Cli(realIo(), { ...wiring, offline: refuse, file: null, command: [] }),
   );

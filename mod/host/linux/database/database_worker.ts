@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { answerProbe } from "../../../base/build/probe.ts";
 import { useCrc32 } from "../../../base/codec/checksum.ts";
 import { collectGarbage } from "../system/garbage.ts";
 import { hostCrc32 } from "../../ffi/host_crc.ts";
@@ -185,3 +186,5 @@ function closeFile(): void {
     // If closing fails, nothing is lost: committed data is already on the disk.
   }
 }
+
+answerProbe();

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { WORKERS } from "../../../base/build/workers.ts";
 import { assert } from "../../../base/assert.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type {
@@ -206,7 +207,7 @@ class WorkerDatabase implements Database {
 
   #start(): void {
     if (this.#closed) return;
-    const worker = startWorker(new URL("./database_worker.ts", import.meta.url), "database");
+    const worker = startWorker(WORKERS.database, "database");
     this.#worker = worker;
     worker.onmessage = ({ data }: MessageEvent<DatabaseAnswer>) => this.#onAnswer(data);
     worker.onerror = (event) => {

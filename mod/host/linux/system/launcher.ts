@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { V8_FLAGS } from "./runtime_flags.ts";
+import { ARENAS, EVENT_INTERVAL, V8_FLAGS } from "./runtime_flags.ts";
 
 /**
  * Returns the path of the self-extracting executable; undefined if this program was started in
@@ -28,4 +28,17 @@ export function unpackedFrom(): string | undefined {
 export function runtimeCommand(program: readonly string[]): readonly [string, ...string[]] {
   const flags = Deno.env.has("PENTAD_FILE") ? [`--v8-flags=${V8_FLAGS}`] : [];
   return [Deno.execPath(), "run", "-A", "--quiet", "--no-check", ...flags, ...program];
+}
+
+/**
+ * Sets the launcher's variables in a linked executable, which has no launcher. Returns true if they
+ * were missing: they take effect only when a program starts.
+ */
+export function addLauncherVariables(): boolean {
+  if (Deno.env.has("DENO_TOKIO_EVENT_INTERVAL")) return false;
+  Deno.env.set("DENO_TOKIO_EVENT_INTERVAL", `${EVENT_INTERVAL}`);
+  Deno.env.set("MALLOC_ARENA_MAX", Deno.env.get("MALLOC_ARENA_MAX") ?? `${ARENAS}`);
+  // This one tells `process/session.ts` to keep them all from services.
+  Deno.env.set("PENTAD_FILE", Deno.execPath());
+  return true;
 }

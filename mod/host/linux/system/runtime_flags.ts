@@ -63,3 +63,16 @@ export const STATUS_V8_FLAGS = `${UNCACHED_V8_FLAGS},--jitless`;
  * executes damaged code, and crashes at each start until that code is deleted.
  */
 export const V8_FLAGS = `${UNCACHED_V8_FLAGS},--verify-snapshot-checksum`;
+
+/**
+ * Number of tasks after which the runtime polls for new packets. By default it does so after 61
+ * tasks if it is never idle, and on a busy node that can take longer than a heartbeat's period.
+ */
+export const EVENT_INTERVAL = 1;
+/**
+ * Number of arenas (mallopt(3)) from which the program's threads allocate, unless the caller has set
+ * one. By default each thread gets its own, with free memory that no other thread can use: 9 MiB in
+ * an idle daemon. And malloc_trim(3) does not shrink any arena but the first. The C library reads
+ * this variable only when a program starts.
+ */
+export const ARENAS = 1;

@@ -16,6 +16,7 @@
  *
  * @module
  */
+import { WORKERS } from "../../../base/build/workers.ts";
 import type { Millis } from "../../../base/time.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import { startWorker } from "../../ffi/priority.ts";
@@ -113,8 +114,7 @@ export class DeviceWatchdogPort implements WatchdogPort {
   #start(timeoutMs: Millis, done: Done, { isProbe = false } = {}): void {
     const orders = new WatchdogOrders();
     // A keepalive that waits for a processor is as bad as one that was never sent.
-    const module = new URL("./watchdog_worker.ts", import.meta.url);
-    const worker = device.spare ?? startWorker(module, "watchdog", { urgent: true });
+    const worker = device.spare ?? startWorker(WORKERS.watchdog, "watchdog", { urgent: true });
     device.spare = null;
     let closed = Promise.withResolvers<void>();
     const disarm = () => {

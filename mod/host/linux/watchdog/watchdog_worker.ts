@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { answerProbe } from "../../../base/build/probe.ts";
 import { instant, type Millis } from "../../../base/time.ts";
 import { RESTART_MS } from "../../../base/timing.ts";
 import { boottime } from "../../ffi/pidfd.ts";
@@ -184,3 +185,5 @@ function hold(file: WatchdogFile, orders: WatchdogOrders, lasts: () => boolean):
     if (lasts()) orders.await(turn, HOLD_MS);
   }
 }
+
+answerProbe();

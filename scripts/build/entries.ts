@@ -1,16 +1,18 @@
 /** Entry modules of the program that a bundler does not find by itself. @module */
+import { WORKERS } from "../../mod/base/build/workers.ts";
 
-/**
- * Modules that no import names: the database, the watchdog, the archive, the API and the IPC server
- * for Proxmox VE load them as Workers.
- */
-export const WORKERS: readonly string[] = [
-  "mod/host/linux/database/database_worker.ts",
-  "mod/host/linux/watchdog/watchdog_worker.ts",
-  "mod/daemon/history/archive_worker.ts",
-  "mod/api/thread/api_worker.ts",
-  "mod/proxmox/ipc/ipc_worker.ts",
-];
+/** The entry modules of the threads, as paths from the repository's root. */
+export const WORKER_ENTRIES: readonly string[] = Object.values(WORKERS).map(({ pathname }) =>
+  pathname.slice(pathname.lastIndexOf("/mod/") + 1)
+);
+
+/** Rewrites the table of Workers in a bundled file; `locate` returns an entry's path from that file. */
+export function relocateWorkers(text: string, locate: (entry: string) => string): string {
+  return WORKER_ENTRIES.reduce(
+    (text, entry) => text.replaceAll(`"${entry.replace("mod/", "../../")}"`, `"${locate(entry)}"`),
+    text,
+  );
+}
 
 /**
  * The entry module for `witness serve` in the self-extracting executable: a program that contains
