@@ -12,6 +12,7 @@ import type { Cli } from "./cli.ts";
 import { loadCommands } from "./commands/all.ts";
 import { shellWord } from "../base/text/shell_word.ts";
 import { PROGRAMS } from "./proxmox/programs.ts";
+import { OVERVIEW } from "./man/overview.ts";
 import { FORMATS } from "./output/print.ts";
 import { lookupFor, withRemedy } from "./remedy.ts";
 
@@ -64,6 +65,7 @@ function rootCommand(cli: Cli, name?: string) {
       "time limit for a change (default 60); with this option, ha and node commands also wait for the effect",
       seconds,
     )
+    .configureHelp({ formatHelp: () => OVERVIEW })
     .helpCommand(false);
   settle(whole, cli);
   return whole;

@@ -425,7 +425,7 @@ Deno.test("version, help and completion need no daemon", async () => {
     assert.equal(done(await cli(words)).out, version);
   }
   assert.equal(json(await cli(["--version", "--json"])).schema, "pentad.version/1");
-  assert.match(done(await cli(["help"])).out, /^Usage: pentad .*\n[^]*\n {2}storage /);
+  assert.match(done(await cli(["help", "--all"])).out, /^Usage: pentad .*\n[^]*\n {2}storage /);
   const help = done(await cli(["help", "ha", "add"])).out;
   assert.match(help, /^Usage: .*add .*<id>/);
   assert.equal(done(await cli(["ha", "add", "--help"])).out, help);
@@ -454,5 +454,5 @@ Deno.test("daemon starts with valid settings, and --check only reads them", asyn
 Deno.test("disk workers and the keeper are internal commands", async () => {
   assert.equal((await cli(["disk-worker", "--load-only"])).code, 0);
   assert.equal((await cli(["keeper", "--load-only"])).code, 0);
-  assert.doesNotMatch((await cli(["help"])).out, /disk-worker|keeper/);
+  assert.doesNotMatch((await cli(["help", "--all"])).out, /disk-worker|keeper/);
 });

@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { Cli } from "../../mod/cli/cli.ts";
+import { PROTECT_EXAMPLES } from "../../mod/cli/commands/protect/examples.ts";
+import { realIo } from "../../mod/cli/io.ts";
+import { OVERVIEW } from "../../mod/cli/man/overview.ts";
 import { buildProgram } from "../../mod/cli/program.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
@@ -76,13 +79,14 @@ const LEFT_OUT = ["commander.missingArgument", "commander.missingMandatoryOption
 async function fault({ where, words, isShort }: Shown): Promise<string | null> {
   // An ellipsis stands for something that the reader has to fill in.
   if (words.some((word) => word.includes("…"))) return null;
-  const program = await buildProgram(new Cli(null as never, null as never));
+  const program = await buildProgram(new Cli(realIo(), null));
   disarm(program);
   try {
     await program.parseAsync(words, { from: "user" });
     return null;
   } catch (error) {
     const { code = "", message = "" } = error as { code?: string; message?: string };
+    if (code === "commander.helpDisplayed") return null;
     if (isShort && LEFT_OUT.includes(code)) return null;
     return `${where}: pentad ${words.join(" ")}: ${message}`;
   }
@@ -95,6 +99,14 @@ Deno.test("the program accepts every command in the README and the docs", async 
   // deno-lint-ignore no-await-in-loop -- the parser is quick
   for (const each of shown) faults.push(...[await fault(each)].filter((text) => text !== null));
   assert.deepEqual(faults, []);
+});
+
+Deno.test("the program accepts every example in its help", async () => {
+  const examples = (OVERVIEW + PROTECT_EXAMPLES).match(/(?<= {2}pentad )\S+( \S+)*/g) ?? [];
+  assert.ok(examples.length > 20, `${examples.length} examples were found`);
+  for (const example of examples) {
+    assert.equal(await fault({ where: "help", words: example.split(" "), isShort: false }), null);
+  }
 });
 
 Deno.test("every link between pages leads to an existing page and heading", () => {

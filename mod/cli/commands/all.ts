@@ -1,5 +1,5 @@
 /**
- * All commands, in the order in which the help lists them. Only the command named on the command
+ * All commands, in the order in which the manual lists them. Only the command named on the command
  * line is loaded, because loading all of them takes longer than running most commands.
  *
  * @module

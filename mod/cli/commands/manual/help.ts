@@ -3,6 +3,7 @@ import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { nearest } from "../../../base/text/nearest.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Cli } from "../../cli.ts";
+import { listCommands } from "../../man/overview.ts";
 
 export function helpCommand(
   cli: Cli,
@@ -10,7 +11,12 @@ export function helpCommand(
 ): CommandUnknownOpts {
   return new Command("help").description("explain a command")
     .argument("[command...]")
-    .action(async (words) => cli.io.out(find(await whole(), words).helpInformation()));
+    .option("-a, --all", "list all commands by task, and the global options")
+    .action(async (words, { all }) => {
+      const program = await whole();
+      if (all && words.length === 0) cli.io.out(listCommands(program, cli.io.columns));
+      else find(program, words).outputHelp();
+    });
 }
 
 /**

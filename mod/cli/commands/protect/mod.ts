@@ -13,6 +13,7 @@ import {
 } from "../../client/operation.ts";
 import { ask } from "../../join/ask.ts";
 import { safeText } from "../../output/print.ts";
+import { PROTECT_EXAMPLES } from "./examples.ts";
 import { awaitsProof, prove, tellVerdict } from "./proof.ts";
 
 /** Before it answers, the daemon counts the service's files. */
@@ -35,9 +36,10 @@ interface Consent {
 export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
   const protect = new Command("protect")
     .description("let another node take over a service that runs on this host, with its data")
+    .addHelpText("after", PROTECT_EXAMPLES)
     .argument(
       "<service>",
-      "such as a systemd unit, or vm:100; a protected one takes in what is new",
+      "a systemd unit, compose file, database or guest; a protected one takes in what is new",
     )
     .argument("[units...]", "further units, which move with it")
     .option("--data <directory>", "a directory with more of its data; may be repeated", addPath)

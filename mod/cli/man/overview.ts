@@ -1,0 +1,67 @@
+/** The help of the program as a whole: one screen for newcomers, and the full list. Pure. @module */
+import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+
+/** With the next prompt, it fits 24 lines of 80 columns. */
+export const OVERVIEW =
+  `Usage: pentad COMMAND [options]        keeps services running when a host fails
+
+Set up    pentad init prod                  on the first host
+          pentad join nodeA                 on the second
+          pentad witness install --ticket   on a third machine, which only votes
+          pentad storage witness set -      on a host: paste that ticket
+Protect   pentad protect nginx --address 192.0.2.10/24
+          pentad protect --help             databases, compose, guests
+          pentad unprotect nginx            the way back
+          pentad drill kill nodeA           prove it: resets that host
+Maintain  pentad node drain --all --reboot  reboot one host after the other
+          pentad deploy nodeB --replace     replace a dead host
+Diagnose  pentad status                     does each service survive a failure?
+          pentad check                      test this host and its cluster
+          pentad explain                    what went wrong, and what to do
+          pentad ha logs group:nginx        a service's output, from any host
+          pentad page                       the cluster in a browser
+
+More      pentad help --all                 all commands, and the global options
+          pentad help protect               one command; also: pentad man
+`;
+
+/** A command that no group names is listed under {@link OTHER}. */
+const GROUPS: Readonly<Record<string, readonly string[]>> = {
+  "Set up a cluster": ["init", "join", "deploy", "leave", "witness", "storage", "heartbeat"],
+  "Protect services": ["protect", "unprotect", "service", "job", "database", "disk", "ha"],
+  "Maintain": ["update", "node", "operation", "config", "export", "apply", "ups"],
+  "Watch": ["status", "events", "page", "console", "notify", "metrics"],
+  "Diagnose": ["check", "explain", "bundle", "capture", "replay"],
+  "Try a failure": ["drill", "simulate", "demo"],
+  "Come from another cluster manager": ["import", "shadow", "adopt", "ha-manager", "pvecm"],
+  "Install pentad": ["install", "upgrade", "rollback", "uninstall", "daemon"],
+  "Look things up": ["help", "man", "completion", "version"],
+};
+const OTHER = "Other";
+
+/** Lists every command by task, with the names of its subcommands, and then the global options. */
+export function listCommands(program: CommandUnknownOpts, columns: number): string {
+  const help = program.createHelp();
+  help.prepareContext({ helpWidth: columns });
+  const formatSection = (title: string, rows: readonly (readonly [string, string])[]) => {
+    const width = Math.max(10, ...rows.map(([term]) => term.length));
+    const lines = rows.map(([term, text]) => help.formatItem(term, width, text, help));
+    return rows.length === 0 ? "" : `\n${title}:\n${lines.join("\n")}\n`;
+  };
+  const commands = new Map(program.commands.map((command) => [command.name(), command]));
+  const grouped = Object.values(GROUPS).flat();
+  const rest = [...commands.keys()].filter((name) => !grouped.includes(name));
+  const sections = Object.entries({ ...GROUPS, [OTHER]: rest }).map(([title, names]) =>
+    formatSection(title, names.flatMap((name) => commands.get(name) ?? []).map(describeCommand))
+  );
+  const options = help.visibleOptions(program)
+    .map((option) => [option.flags, help.optionDescription(option)] as const);
+  sections.push(formatSection("Global options", options));
+  return `Usage: pentad COMMAND [options]\n${sections.join("")}`;
+}
+
+function describeCommand(command: CommandUnknownOpts): readonly [string, string] {
+  const aliases = command.aliases().map((alias) => `; also called ${alias}`).join("");
+  const below = command.commands.map((each) => each.name()).join(", ");
+  return [command.name(), `${command.description()}${aliases}${below && `\n(${below})`}`];
+}
