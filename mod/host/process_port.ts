@@ -111,6 +111,25 @@ export interface AgentPlaces {
   readonly worker?: Readonly<Record<string, string>>;
 }
 
+/** An ext4 file system, or a directory that is shown at a second path. */
+export interface MountSpec {
+  readonly id: ResourceId;
+  readonly type: "ext4" | "bind";
+  readonly source: string;
+  readonly target: string;
+}
+
+/** `declined`: the case is not an ordinary one, or the kernel has refused. `late`: the call still runs. */
+export type MountOutcome = "done" | "declined" | "late";
+
+/** Mounts by system call. It ends no process and explains no failure; an agent does that. */
+export interface MountPort {
+  isMounted(spec: MountSpec): boolean;
+  /** Allowed only after {@link ProcessPort.hold}. */
+  mount(spec: MountSpec, limitMs: Millis, done: (outcome: MountOutcome) => void): void;
+  unmount(spec: MountSpec, limitMs: Millis, done: (outcome: MountOutcome) => void): void;
+}
+
 /**
  * Manages the resources' processes, which are identified by a control group and a token in their
  * environment, and records anything else that was created for each resource. All of this outlives
@@ -118,6 +137,7 @@ export interface AgentPlaces {
  */
 export interface ProcessPort {
   readonly places: AgentPlaces;
+  readonly mounts?: MountPort;
   /** Starts the resource in its own session; on failure, returns the reason. */
   start(spec: ProcessSpec, done: (failure: string | null) => void): void;
   /**

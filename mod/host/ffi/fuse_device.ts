@@ -14,6 +14,7 @@ const { O_RDWR, O_CLOEXEC, O_NONBLOCK, POLLIN } = HERE;
 export const MS_NOSUID = BigInt(HERE.MS_NOSUID);
 export const MS_NODEV = BigInt(HERE.MS_NODEV);
 export const MS_NOATIME = BigInt(HERE.MS_NOATIME);
+const MS_BIND = 4096n;
 /** Flags for umount2(2). */
 export const { MNT_FORCE, MNT_DETACH, UMOUNT_NOFOLLOW } = HERE;
 const EFD_FLAGS = HERE.EFD_CLOEXEC | HERE.EFD_NONBLOCK;
@@ -47,6 +48,12 @@ const SYMBOLS = {
   //           unsigned long mountflags, const void *data);
   // deno-lint-ignore pentad/no-disk-wait -- another thread has just looked up the path; errno is needed
   mount: { parameters: ["buffer", "buffer", "buffer", "u64", "buffer"], result: "i32" },
+  mountAside: {
+    name: "mount",
+    parameters: ["buffer", "buffer", "buffer", "u64", "pointer"],
+    result: "i32",
+    nonblocking: true,
+  },
   // int umount2(const char *target, int flags);
   umount2: { parameters: ["buffer", "i32"], result: "i32", nonblocking: true },
   openAside: {
@@ -80,6 +87,13 @@ async function aside<T>(buffer: Uint8Array, call: Promise<T>): Promise<T> {
   } finally {
     pinned.delete(buffer);
   }
+}
+
+/** Mounts with the default options, on another thread; returns false if the kernel refuses. */
+export async function mount(source: string, target: string, type: string): Promise<boolean> {
+  const [from, to, name] = [cString(source), cString(target), cString(type)];
+  const call = library().mountAside(from, to, name, type === "bind" ? MS_BIND : 0n, null);
+  return await aside(from, aside(to, aside(name, call))) === 0;
 }
 
 /**

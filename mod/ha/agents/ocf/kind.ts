@@ -6,6 +6,7 @@ import { INSTANCES } from "../property.ts";
 import type { LogSource, ResourceKind, WrittenProperties } from "../resource_kind.ts";
 import { exclusiveMount } from "../systemd/boot.ts";
 import { OcfDriver } from "./ocf_driver.ts";
+import { findOwnMount } from "./own_mount.ts";
 import { engineOf } from "./promotable.ts";
 import { inspectAgent, providedByAgent } from "./readiness.ts";
 
@@ -59,7 +60,7 @@ export const ocfKind: ResourceKind<OcfAction> = {
   refusal: agentFault,
   startSettings: (action) => [action.provider, action.type, action.checkLevel, sorted(action)],
   identity: (action) => [action.provider, action.type, sorted(action)],
-  preparesStop: (action) => engineOf(action) !== null,
+  preparesStop: (action) => engineOf(action) !== null || findOwnMount(action)?.type === "ext4",
   restartsAtOnce: (action) => engineOf(action) !== null,
   endpoint: ({ parameters }) => parameters.ip ?? parameters.directory ?? null,
   inspect: inspectAgent,

@@ -15,6 +15,7 @@ import { agentPath, failureOf, forcedParameters, healthOf, isCertainlyDown } fro
 import { isNeverStarted, isRefusal, type OcfCall, ocfEnvironment, verdictOf } from "./ocf.ts";
 import { advisedTimeout, isPromotable, type OcfMetadata, parameterDoubts } from "./metadata.ts";
 import { misspelled, parseMetadata, pidFileOf } from "./metadata.ts";
+import { findOwnMount, OWN_MOUNT_METADATA } from "./own_mount.ts";
 import { agentCommand, engineOf, ENGINES, findBuiltInAgent, pidFile } from "./promotable.ts";
 import { showUnits } from "../systemd/systemd_driver.ts";
 
@@ -73,10 +74,27 @@ export class OcfDriver implements KindDriver<OcfAction> {
     holdFor(this.#processes, { spec, undo: [this.#undoOf(spec, metadata)] }, (refused) => {
       if (refused !== null) return done(once(refused));
       this.#refused.delete(spec.id);
-      this.#run({ ...spec, operation: "start", timeoutMs }, "start", (result) => {
-        if (isRefusal(result)) this.#refused.add(spec.id);
-        done(failureOf("start", result));
+      this.#tryCall("mount", { ...spec, timeoutMs }, (outcome) => {
+        if (outcome !== "declined") return done(outcome);
+        this.#run({ ...spec, operation: "start", timeoutMs }, "start", (result) => {
+          if (isRefusal(result)) this.#refused.add(spec.id);
+          done(failureOf("start", result));
+        });
       });
+    });
+  }
+
+  /** Does the agent's work with a system call, if the resource is one of pentad's own mounts. */
+  #tryCall(
+    verb: "mount" | "unmount",
+    { id, action, timeoutMs }: StartSpec<OcfAction> & { readonly timeoutMs: Millis },
+    done: (outcome: Failure | null | "declined") => void,
+  ): void {
+    const [own, { mounts }] = [findOwnMount(action), this.#processes];
+    if (own === null || mounts === undefined) return done("declined");
+    mounts[verb]({ id, ...own }, timeoutMs, (outcome) => {
+      if (outcome !== "late") return done(outcome === "done" ? null : outcome);
+      done(once(`the kernel did not ${verb} ${own.target} in ${timeoutMs} ms`));
     });
   }
 
@@ -101,7 +119,8 @@ export class OcfDriver implements KindDriver<OcfAction> {
    */
   #askBoot({ id, action }: Starting<OcfAction>, done: Done): void {
     const unit = exclusiveMount(action);
-    if (unit === null) return done(null);
+    // DRBD lets nobody mount the copy of a host that has just booted.
+    if (unit === null || findOwnMount(action) !== null) return done(null);
     const show = showUnits(this.#processes, id);
     show([unit], (units) => {
       // If systemd does not respond, assume that it will not mount the disk at boot.
@@ -150,7 +169,17 @@ export class OcfDriver implements KindDriver<OcfAction> {
   }
 
   prepareStop(spec: StartSpec<OcfAction>, done: () => void): void {
-    this.#databases.prepareStop(spec, done);
+    const own = findOwnMount(spec.action);
+    if (own === null) return this.#databases.prepareStop(spec, done);
+    // Otherwise the unmount would write all that the service has left in the cache.
+    this.#processes.operate({
+      id: spec.id,
+      command: ["sync", "-f", own.target],
+      environment: { PATH: this.#processes.places.path },
+      timeoutMs: TIMEOUT_MS,
+      role: "look",
+      output: "all",
+    }, () => done());
   }
 
   stop(spec: StartSpec<OcfAction>, graceMs: Millis | null, done: Done): void {
@@ -158,6 +187,15 @@ export class OcfDriver implements KindDriver<OcfAction> {
     const { id } = spec;
     const advised = advisedTimeout(this.#metadata.get(id) ?? NOTHING, "stop");
     const timeoutMs = graceMs ?? advised ?? TIMEOUT_MS;
+    this.#tryCall("unmount", { ...spec, timeoutMs }, (outcome) => {
+      if (outcome === "declined") return this.#stop(spec, timeoutMs, done);
+      if (outcome === null) this.#processes.free(id);
+      done(outcome);
+    });
+  }
+
+  #stop(spec: StartSpec<OcfAction>, timeoutMs: Millis, done: Done): void {
+    const { id } = spec;
     const end = () => endHeld(this.#processes, id, done);
     this.#run({ ...spec, operation: "stop", timeoutMs }, "undo", (result) => {
       const failure = failureOf("stop", result);
@@ -183,6 +221,8 @@ export class OcfDriver implements KindDriver<OcfAction> {
 
   monitor(spec: MonitorSpec<OcfAction>, tell: (health: ProcessHealth) => void): void {
     const { id, action, intervalMs } = spec;
+    const own = findOwnMount(action);
+    if (own && this.#processes.mounts?.isMounted({ id, ...own })) return tell({ state: "running" });
     const done = (health: ProcessHealth) => {
       if (health.state === "running") this.#watch(spec);
       tell(health);
@@ -214,7 +254,9 @@ export class OcfDriver implements KindDriver<OcfAction> {
     const { id, action } = spec;
     const name = `ocf:${action.provider}:${action.type}`;
     const call = { ...spec, operation: "meta-data", timeoutMs: METADATA_TIMEOUT_MS } as const;
-    const builtIn = findBuiltInAgent(action);
+    const builtIn = findOwnMount(action)
+      ? { metadata: OWN_MOUNT_METADATA }
+      : findBuiltInAgent(action);
     const read = (done: Operate) =>
       builtIn !== null
         ? done({ status: 0, failure: null, output: builtIn.metadata })

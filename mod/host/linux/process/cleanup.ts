@@ -109,6 +109,25 @@ export class Holdings {
   }
 
   /**
+   * Creates something with a system call that may block, and that nothing can kill. Until it returns,
+   * the keeper counts no cleanup as complete; if it comes too late for one, `takeBack` follows.
+   */
+  async create(
+    id: ResourceId,
+    call: () => Promise<boolean>,
+    takeBack: () => Promise<unknown>,
+  ): Promise<boolean> {
+    if (this.refusal(id) !== null) return false;
+    this.#unmade.delete(id);
+    const exists = await call();
+    const isAllowed = this.refusal(id) === null;
+    if (exists && !isAllowed) await takeBack();
+    if (exists || !isAllowed) this.made(id);
+    else this.#unmade.add(id);
+    return exists && isAllowed;
+  }
+
+  /**
    * Called once the process that starts a resource has been forked. The caller is responsible for
    * sending its pid to the keeper.
    */

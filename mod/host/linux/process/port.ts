@@ -28,6 +28,7 @@ import { hasMemory, isAlive, lookAt, type ProcessName, readStat } from "./proc.t
 import { UNREAD } from "./proc_file.ts";
 import { describeLeft, KILL_LIMIT_MS, livingOf, pause } from "./process_tracker.ts";
 import { ProcessHunt, signalAll } from "./process_tracker.ts";
+import { LinuxMounts } from "./mounts.ts";
 import { lastLine } from "./output.ts";
 import { runPaths } from "./run_directory.ts";
 import { boundLog, readRecords, runMonitor } from "./session.ts";
@@ -58,6 +59,7 @@ export type BuiltInCommand = (words: readonly string[], limitMs: Millis) => Prom
 /** Runs the resources of a Linux host. */
 export class LinuxProcessPort implements ProcessPort {
   readonly places: AgentPlaces;
+  readonly mounts: LinuxMounts;
   readonly #keeper: Keeper;
   readonly #hunt: ProcessHunt;
   /** Trackers for the processes that monitor resources or clean up after them. */
@@ -104,6 +106,7 @@ export class LinuxProcessPort implements ProcessPort {
       killing: this.#killing > 0,
       lease: this.#lease,
     }));
+    this.mounts = new LinuxMounts(this.#holdings);
     this.places = agentPlaces(this.#paths.standIns, options.ocf);
     inMemory(this.#paths.logs, (logs) => Deno.mkdirSync(logs, { recursive: true, mode: 0o700 }));
     this.#adopted = this.#adopt();

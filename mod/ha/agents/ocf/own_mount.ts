@@ -1,0 +1,29 @@
+/**
+ * The mounts that `pentad protect` defines. Their agent, `Filesystem`, starts dozens of programs for
+ * one system call, so the driver tries that call first. The agent still gets every unusual case, and
+ * the keeper's cleanup. Pure.
+ *
+ * @module
+ */
+import { MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
+import type { MountSpec } from "../../../host/process_port.ts";
+import type { OcfAction } from "../action.ts";
+import { formatMetadata } from "./built_in.ts";
+
+const PARAMETERS = ["device", "directory", "fstype", "options", "force_unmount"];
+/** With the agent's own timeouts. */
+export const OWN_MOUNT_METADATA: string = formatMetadata("Filesystem", PARAMETERS, 40);
+
+/** Returns null for any other resource, and once an administrator has added an option. */
+export function findOwnMount(action: OcfAction): Omit<MountSpec, "id"> | null {
+  const { provider, type, parameters, checkLevel } = action;
+  if (provider !== "heartbeat" || type !== "Filesystem" || checkLevel !== 0) return null;
+  if (Object.keys(parameters).some((name) => !PARAMETERS.includes(name))) return null;
+  const { device: source = "", directory: target = "", fstype, options } = parameters;
+  const isOwn = (path: string) => path.startsWith(`${MOUNTS_FOLDER}/`);
+  if (fstype === "none" && options === "bind" && isOwn(source) && target.startsWith("/")) {
+    return { type: "bind", source, target };
+  }
+  const isDisk = fstype === "ext4" && options === undefined && /^\/dev\/drbd\d+$/.test(source);
+  return isDisk && isOwn(target) ? { type: "ext4", source, target } : null;
+}

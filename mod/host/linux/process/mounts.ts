@@ -1,0 +1,72 @@
+/** Mounts and unmounts for resources without starting a program. @module */
+import type { Millis } from "../../../base/time.ts";
+import { mount, UMOUNT_NOFOLLOW, unmount } from "../../ffi/fuse_device.ts";
+import type { MountOutcome, MountPort, MountSpec } from "../../process_port.ts";
+import { offThread } from "../fs/off_thread.ts";
+import { mountAt, readMounts } from "../fuse/mountinfo.ts";
+import type { Holdings } from "./cleanup.ts";
+
+/** If other disks that hang have taken all threads, a program must do the work. */
+const THREAD_WAIT_MS: Millis = 1000;
+
+export class LinuxMounts implements MountPort {
+  readonly #holdings: Holdings;
+
+  constructor(holdings: Holdings) {
+    this.#holdings = holdings;
+  }
+
+  isMounted({ target }: MountSpec): boolean {
+    try {
+      return mountAt(readMounts(), target) !== null;
+    } catch {
+      // Without a free descriptor, the agent's check knows what to report.
+      return false;
+    }
+  }
+
+  mount(spec: MountSpec, limitMs: Millis, done: (outcome: MountOutcome) => void): void {
+    const { id, type, source, target } = spec;
+    offThreadWithin(target, limitMs, async () => {
+      await Deno.mkdir(target, { recursive: true, mode: 0o755 });
+      if (await Deno.realPath(target) !== target) return false;
+      if (readMounts().some((each) => `${each.target}/`.startsWith(`${target}/`))) return false;
+      const takeBack = () => unmount(target, UMOUNT_NOFOLLOW);
+      return await this.#holdings.create(id, () => mount(source, target, type), takeBack);
+    }).then(done);
+  }
+
+  unmount(spec: MountSpec, limitMs: Millis, done: (outcome: MountOutcome) => void): void {
+    offThreadWithin(spec.target, limitMs, () => unmountOnly(spec)).then(done);
+  }
+}
+
+/** Unmounts the target, unless more than that one mount would have to go. */
+async function unmountOnly({ type, target }: MountSpec): Promise<boolean> {
+  const mounts = readMounts();
+  const own = mountAt(mounts, target);
+  const related = mounts.filter((each) =>
+    each.target === target || (type !== "bind" && each.device === own?.device)
+  );
+  return related.length === 1 && await unmount(target, UMOUNT_NOFOLLOW);
+}
+
+async function offThreadWithin(
+  target: string,
+  limitMs: Millis,
+  call: () => Promise<boolean>,
+): Promise<MountOutcome> {
+  const end = Promise.withResolvers<MountOutcome>();
+  let isOver = false;
+  let timer = setTimeout(() => end.resolve("declined"), THREAD_WAIT_MS);
+  void offThread(target, async () => {
+    if (isOver) return;
+    clearTimeout(timer);
+    timer = setTimeout(() => end.resolve("late"), limitMs);
+    end.resolve(await call().catch(() => false) ? "done" : "declined");
+  });
+  const outcome = await end.promise;
+  isOver = true;
+  clearTimeout(timer);
+  return outcome;
+}
