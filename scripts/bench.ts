@@ -24,9 +24,11 @@
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
  * Further arguments select cells, as in `outage postgresql-move pair standard 3 log`:
  *   rows: address-cut, address-move, postgresql-cut, postgresql-kill, postgresql-move, service-cut
+ *   rows of protected services: year (all of them), nginx, database, and each of these two with
+ *     -move, -reboot, -standby-reboot, -cut or -standby-cut; commits: only the commits per second
  *   topologies: three, pair
- *   contenders: pentad (standard, fast, unpadded, release), peers (keepalived, patroni, pacemaker,
- *     and each of them with -tuned)
+ *   contenders: pentad (standard, fast, unpadded, storage, release), peers (keepalived, patroni,
+ *     pacemaker, and each of them with -tuned)
  *   a number: the rounds, 10 by default; log: prints the logs of all hosts
  *
  * `soak`: half an hour of the profile `fast` on one processor with 40 busy processes, memory pressure

@@ -78,6 +78,18 @@ Deno.test("the table compares medians with the bound, and shows what failed or w
   ]);
 });
 
+Deno.test("a year has twelve moves, two reboots of a standby for each, and a power cut of each host", () => {
+  const year = (contender: string, ...outagesMs: readonly number[]) =>
+    ["move", "standby-reboot", "cut", "standby-cut", "reboot"].map((part, at) =>
+      resultOf(`database-${part} ${contender}`, outagesMs[at] ?? NaN)
+    );
+  const own = year("standard", 500, 100, 12_000, 7000, 900);
+  const text = markdown([...own, ...year("patroni", 1500, 50, 27_000, 30_000, 4000)]);
+  assert.match(text, /a year\*\* \| 27.4 \| 76.2 \|.* 0.36 × Patroni \| 0.5 ×: met/);
+  assert.match(text, /, reboot, .* 0.60 × Patroni, planned move \| 0.5 ×: \*\*missed/);
+  assert.doesNotMatch(markdown(own.slice(1)), /a year/);
+});
+
 Deno.test("a task that runs alone meets no other, and one that fails gives its place back", async () => {
   const turns = new Turns(2);
   const running = new Set<string>();

@@ -180,14 +180,16 @@ export class SystemdHost {
     return host;
   }
 
+  /** The words before a command that runs on this host. */
+  get prefix(): readonly [string, ...string[]] {
+    const path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+    return ["nsenter", "--all", `--target=${this.#first}`, "env", "-i", path, "HOME=/root"];
+  }
+
   /** Returns a command that runs on this host. */
   command(words: readonly string[], options: Deno.CommandOptions = {}): Deno.Command {
-    const path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-    return new Deno.Command("nsenter", {
-      args: ["--all", `--target=${this.#first}`, "env", "-i", path, "HOME=/root", ...words],
-      stdin: "null",
-      ...options,
-    });
+    const [program, ...args] = [...this.prefix, ...words];
+    return new Deno.Command(program, { args, stdin: "null", ...options });
   }
 
   /** Returns the path by which this machine reaches a file of the host. */

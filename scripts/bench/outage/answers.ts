@@ -11,7 +11,7 @@ export interface Answer {
   readonly source: string;
   readonly sentAt: number;
   readonly at: number;
-  /** The number that a database has confirmed. */
+  /** The number that the service has confirmed. */
   readonly written?: number;
 }
 

@@ -7,7 +7,7 @@ import { PatroniCluster, type PatroniSettings } from "./clusters/patroni.ts";
 import { PentadCluster } from "./clusters/pentad.ts";
 import { PROGRAMS, VERSION } from "./clusters/postgresql.ts";
 import { WEB_SERVER } from "./clusters/web.ts";
-import type { Cell, Contender, Fault, Service } from "./rows.ts";
+import type { Cell, Contender, Fault, Scene, Service } from "./rows.ts";
 import type { Site } from "./site.ts";
 
 /** Debian's packages, each with one of its files. */
@@ -24,7 +24,7 @@ interface Setup {
   readonly version?: keyof Commands;
   /** How many faults of a kind one cluster may meet, if there is a limit. */
   readonly roundsMax?: Partial<Record<Fault, number>>;
-  create(site: Site, service: Service, commands: Commands): Cluster;
+  create(site: Site, scene: Scene, commands: Commands): Cluster;
 }
 
 /**
@@ -33,14 +33,16 @@ interface Setup {
  */
 const PENTAD_ROUNDS_MAX = { "power cut": 5, "server killed": 4 };
 
-function pentad(version: keyof Commands, ...init: readonly string[]): Setup {
+function pentad(version: keyof Commands, options: string, ...protect: readonly string[]): Setup {
+  const more = protect.length === 0 ? [] : [`pentad protect ${protect.join(" ")}`];
+  const init = options.split(" ");
   return {
-    settings: `\`pentad init ${init.join(" ")}\``,
+    settings: quoted([`pentad init ${options}`, ...more]),
     packages: {},
     version,
     roundsMax: PENTAD_ROUNDS_MAX,
-    create: (site, service, commands) =>
-      new PentadCluster(site, { service, init, command: commands[version] }),
+    create: (site, scene, commands) =>
+      new PentadCluster(site, { scene, init, protect, command: commands[version] }),
   };
 }
 
@@ -83,15 +85,16 @@ function pacemaker(settings: PacemakerSettings): Setup {
       "resource-agents": "/usr/lib/ocf/resource.d/heartbeat/IPaddr2",
       "fence-agents": "/usr/sbin/fence_dummy",
     },
-    create: (site, service) => new PacemakerCluster(site, service, settings),
+    create: (site, scene) => new PacemakerCluster(site, scene, settings),
   };
 }
 
 export const SETUPS: Readonly<Record<Contender, Setup>> = {
-  standard: pentad("current", "--profile", "standard"),
-  fast: pentad("current", "--profile", "fast"),
-  unpadded: pentad("current", "--profile", "standard", "--no-padding"),
-  release: pentad("release", "--profile", "standard"),
+  standard: pentad("current", "--profile standard"),
+  fast: pentad("current", "--profile fast"),
+  unpadded: pentad("current", "--profile standard --no-padding"),
+  storage: pentad("current", "--profile standard", "--recover-on", "storage"),
+  release: pentad("release", "--profile standard"),
   keepalived: keepalived(),
   // Only version 3 of VRRP has intervals of less than a second.
   "keepalived-tuned": keepalived("version 3", "advert_int 0.1"),
@@ -116,7 +119,11 @@ const SERVICE_PACKAGES: Readonly<Record<Service, Packages>> = {
 /** The packages that these cells need, and that are not installed. */
 export function missingPackages(cells: readonly Cell[]): readonly string[] {
   const needed = cells.flatMap(({ scene, contender }) =>
-    Object.entries({ ...SERVICE_PACKAGES[scene.service], ...SETUPS[contender].packages })
+    Object.entries({
+      ...SERVICE_PACKAGES[scene.service],
+      ...SETUPS[contender].packages,
+      ...(scene.hosts === "lab" && { "drbd-utils": "/sbin/drbdadm" }),
+    })
   );
   return [...new Set(needed.filter(([, file]) => infoAt(file) === null).map(([name]) => name))];
 }

@@ -9,25 +9,29 @@ import { EXIT } from "../../../mod/base/problem/exit.ts";
 import { builtRelease, releaseMissing } from "../../../tests/daemon/built.ts";
 import { namespacesMissing } from "../../../tests/support/namespaces.ts";
 import { executable } from "../../../tests/support/pentad_command.ts";
-import { buildFile } from "../../build/build_file.ts";
+import { buildFile, BUILT_VARIABLE, UNPACKING } from "../../build/build_file.ts";
+import { labMissing } from "../../lab/missing.ts";
 import { must } from "../../lab/shell.ts";
 import { refuseArguments } from "../../usage.ts";
+import { measureCommits } from "./commits.ts";
 import { type Commands, missingPackages, SETUPS } from "./contenders.ts";
 import { cgroupMount, Rig } from "./rig.ts";
 import { type Cell, selectCells, WORDS } from "./rows.ts";
-import { Run } from "./run.ts";
+import { Run, type RunOptions } from "./run.ts";
 import { markdown, type Result, TITLES } from "./table.ts";
 
 const ROUNDS = 10;
 const COUNT = /^[1-9]\d*$/;
 
-/** `words` may select cells, give the number of rounds, and ask for the `log`. */
+/** `words` may select cells or only the `commits`, give the number of rounds, and ask for the `log`. */
 export async function benchOutage(words: readonly string[]): Promise<void> {
-  const unknown = words.find((word) => ![...WORDS, "log"].includes(word) && !COUNT.test(word));
+  const known = [...WORDS, "commits", "log"];
+  const unknown = words.find((word) => !known.includes(word) && !COUNT.test(word));
   if (unknown !== undefined) {
-    refuseArguments(`"${unknown}" is not a number of rounds, nor one of: ${WORDS.join(", ")}, log`);
+    refuseArguments(`"${unknown}" is not a number of rounds, nor one of: ${known.join(", ")}`);
   }
-  const cells = selectCells(words);
+  const databases = selectCells(["database-move"]);
+  const cells = words.includes("commits") ? databases : selectCells(words);
   if (cells.length === 0) refuseArguments("none of these contenders is in one of these rows");
   const missing = await whatIsMissing(cells);
   if (missing !== null) {
@@ -37,8 +41,17 @@ export async function benchOutage(words: readonly string[]): Promise<void> {
   const rounds = Number(words.find((word) => COUNT.test(word)) ?? ROUNDS);
   using rig = Rig.open();
   const commands = await buildCommands(cells, rig.folder);
-  const run = new Run({ rig, commands, rounds, showsLogs: words.includes("log") });
-  const results = await run.measure(cells);
+  if (!words.includes("commits")) {
+    await reportOutages(cells, { rig, commands, rounds, showsLogs: words.includes("log") });
+  }
+  if (databases.every((cell) => cells.includes(cell))) {
+    console.log(`\n${await measureCommits(databases, { rig, commands })}`);
+  }
+}
+
+async function reportOutages(cells: readonly Cell[], options: RunOptions): Promise<void> {
+  const { rounds } = options;
+  const results = await new Run(options).measure(cells);
   console.log(`\nSeconds without an answer: the median (and the worst) of ${rounds} rounds.\n`);
   console.log(`${markdown(results)}\n\n${settingsOf(cells)}`);
   if (results.some(isBad)) Deno.exitCode = EXIT.failed;
@@ -49,7 +62,9 @@ async function whatIsMissing(cells: readonly Cell[]): Promise<string | null> {
   if (packages.length > 0) return `run: apt-get install ${packages.join(" ")}`;
   if (cgroupMount() === null) return "cgroup2 is not mounted";
   const hasRelease = cells.some(({ contender }) => contender === "release");
-  return await namespacesMissing() ?? (hasRelease ? releaseMissing(SECOND_RELEASE) : null);
+  const hasLab = cells.some(({ scene }) => scene.hosts === "lab");
+  return await namespacesMissing() ?? (hasLab ? labMissing() : null) ??
+    (hasRelease ? releaseMissing(SECOND_RELEASE) : null);
 }
 
 /** Builds the versions that the cells need, and lets them unpack themselves. */
@@ -69,7 +84,12 @@ async function buildCommands(cells: readonly Cell[], folder: string): Promise<Co
   return {
     current: await prepare(
       "current",
-      async () => executable() ?? await buildFile(`${folder}/pentad`),
+      async () => {
+        const file = executable() ?? await buildFile(`${folder}/pentad`, { flags: UNPACKING });
+        // The sites with systemd copy it from there.
+        Deno.env.set(BUILT_VARIABLE, file);
+        return file;
+      },
     ),
     release: await prepare("release", () => builtRelease(SECOND_RELEASE)),
   };

@@ -14,6 +14,8 @@ export function cgroupMount(): string | null {
 export class Rig implements Disposable {
   readonly folder: string;
   readonly group: string;
+  /** What a signal must close besides, because it has directories and control groups of its own. */
+  readonly outside = new Set<{ close(): Promise<void> }>();
 
   private constructor(folder: string, group: string) {
     this.folder = folder;
@@ -28,7 +30,8 @@ export class Rig implements Disposable {
     Deno.chmodSync(folder, 0o755);
     const rig = new Rig(folder, `${cgroupMount()}/${folder.split("/").at(-1)}`);
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-      Deno.addSignalListener(signal, () => {
+      Deno.addSignalListener(signal, async () => {
+        await Promise.allSettled([...rig.outside].map((each) => each.close()));
         rig[Symbol.dispose]();
         Deno.exit(INTERRUPTED);
       });

@@ -3,10 +3,17 @@
 export const TOPOLOGIES = ["three", "pair"] as const;
 export type Topology = typeof TOPOLOGIES[number];
 export type Service = "address" | "postgresql" | "web";
-export type Fault = "power cut" | "server killed" | "planned move";
+export type Fault = "power cut" | "server killed" | "planned move" | "reboot";
 export type Peer = "keepalived" | "patroni" | "pacemaker";
-/** A product with its settings: pentad in three set-ups, its last release, or a peer. */
-export type Contender = "standard" | "fast" | "unpadded" | "release" | Peer | `${Peer}-tuned`;
+/** A product with its settings: pentad in four set-ups, its last release, or a peer. */
+export type Contender =
+  | "standard"
+  | "fast"
+  | "unpadded"
+  | "storage"
+  | "release"
+  | Peer
+  | `${Peer}-tuned`;
 
 /** A service and what happens to it. */
 export interface Scene {
@@ -15,6 +22,10 @@ export interface Scene {
   readonly title: string;
   readonly service: Service;
   readonly fault: Fault;
+  /** True if the fault strikes the host that does not serve. Its return then counts too. */
+  readonly strikesStandby?: true;
+  /** Present for a service that `pentad protect` sets up: the kind of its hosts, in `sites/`. */
+  readonly hosts?: "systemd" | "lab";
   /** The interval of the client's requests, and so the resolution of the result. */
   readonly everyMs: number;
   readonly peers: readonly Peer[];
@@ -26,8 +37,89 @@ export interface Row {
   readonly own: Contender;
   /** The contender by whose median pentad's is divided. */
   readonly reference: Contender;
+  /** The scene of that median, if it is another one. */
+  readonly referenceScene?: string;
   /** The highest ratio that is wanted. */
   readonly bound?: number;
+}
+
+/** A protected service, whose scenes add up to a year. */
+export interface Year extends Pick<Scene, "name" | "title" | "service" | "everyMs"> {
+  readonly hosts: NonNullable<Scene["hosts"]>;
+  readonly peer: Peer;
+  readonly powerCut: readonly Row[];
+  /** The peer's scene with which a reboot is compared. */
+  readonly rebootReference: "move" | "reboot";
+}
+
+export const YEARS: readonly Year[] = [
+  {
+    name: "nginx",
+    title: "nginx with data",
+    service: "web",
+    everyMs: 100,
+    hosts: "lab",
+    peer: "pacemaker",
+    powerCut: [
+      { own: "standard", reference: "pacemaker", bound: 1 },
+      { own: "storage", reference: "pacemaker", bound: 0.6 },
+    ],
+    rebootReference: "reboot",
+  },
+  {
+    name: "database",
+    title: "protected PostgreSQL",
+    service: "postgresql",
+    everyMs: 25,
+    hosts: "systemd",
+    peer: "patroni",
+    powerCut: [{ own: "standard", reference: "patroni", bound: 0.6 }],
+    rebootReference: "move",
+  },
+];
+
+/**
+ * How often each scene happens in a year. In a round of updates, every product's manual has the
+ * standby reboot, the service move, and the new standby reboot.
+ */
+export const TIMES_A_YEAR = { "move": 12, "standby-reboot": 24, "cut": 1, "standby-cut": 1 };
+
+function listScenes(year: Year): readonly Scene[] {
+  const { name, title, service, everyMs, hosts, peer } = year;
+  const half: Row = { own: "standard", reference: peer, bound: 0.5 };
+  const parts: readonly Pick<Scene, "name" | "title" | "fault" | "strikesStandby" | "rows">[] = [
+    { name: "move", title: "planned move", fault: "planned move", rows: [half] },
+    {
+      name: "reboot",
+      title: "reboot",
+      fault: "reboot",
+      rows: [{ ...half, referenceScene: `${name}-${year.rebootReference}` }],
+    },
+    {
+      name: "standby-reboot",
+      title: "reboot of the standby",
+      fault: "reboot",
+      strikesStandby: true,
+      rows: [{ own: "standard", reference: "standard", referenceScene: `${name}-move`, bound: 1 }],
+    },
+    { name: "cut", title: "power cut", fault: "power cut", rows: year.powerCut },
+    {
+      name: "standby-cut",
+      title: "power cut of the standby",
+      fault: "power cut",
+      strikesStandby: true,
+      rows: [{ own: "standard", reference: peer }],
+    },
+  ];
+  return parts.map((part) => ({
+    ...part,
+    name: `${name}-${part.name}`,
+    title: `${title}, ${part.title}`,
+    service,
+    everyMs,
+    hosts,
+    peers: [peer],
+  }));
 }
 
 export const SCENES: readonly Scene[] = [
@@ -97,6 +189,7 @@ export const SCENES: readonly Scene[] = [
       { own: "unpadded", reference: "pacemaker" },
     ],
   },
+  ...YEARS.flatMap(listScenes),
 ];
 
 /** One figure of the table. */
@@ -111,9 +204,10 @@ export function nameOf({ scene, topology, contender }: Cell): string {
 }
 
 const CELLS: readonly Cell[] = SCENES.flatMap((scene) => {
-  const peers = scene.peers.flatMap((peer) => [peer, `${peer}-tuned`] as const);
+  const isBare = scene.hosts === undefined;
+  const peers = scene.peers.flatMap((peer) => isBare ? [peer, `${peer}-tuned`] as const : [peer]);
   const contenders = [...scene.rows.map(({ own }) => own), ...peers];
-  return TOPOLOGIES.flatMap((topology) =>
+  return TOPOLOGIES.filter((topology) => isBare || topology === "pair").flatMap((topology) =>
     contenders.map((contender) => ({ scene, topology, contender }))
   );
 });
@@ -124,7 +218,7 @@ function groupOf(contender: Contender): string {
 
 /** For each way to narrow the selection, the words that select a cell. */
 const CRITERIA: readonly ((cell: Cell) => readonly string[])[] = [
-  ({ scene }) => [scene.name],
+  ({ scene: { name, hosts } }) => hosts ? [name, name.replace(/-.*/, ""), "year"] : [name],
   ({ topology }) => [topology],
   ({ contender }) => [contender, groupOf(contender)],
 ];

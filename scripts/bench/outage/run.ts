@@ -3,9 +3,12 @@ import type { Cluster } from "./clusters/cluster.ts";
 import { type Commands, SETUPS } from "./contenders.ts";
 import type { Rig } from "./rig.ts";
 import { type Cell, nameOf } from "./rows.ts";
-import { Series } from "./series.ts";
-import { Site } from "./site.ts";
-import { cellText, type Result, type Round, seconds } from "./table.ts";
+import { Series, type Trial } from "./series.ts";
+import type { Site } from "./site.ts";
+import { BareSite } from "./sites/bare.ts";
+import { LabSite } from "./sites/lab.ts";
+import { SystemdSite } from "./sites/systemd.ts";
+import { type Result, type Round, seconds } from "./table.ts";
 import { Turns } from "./turns.ts";
 
 /** Each cluster that waits, with its client, takes about 4 % of a processor. */
@@ -27,8 +30,30 @@ export interface RunOptions {
 
 /** The cells that take longest come first, so that the run does not end with one of them. */
 function rank({ scene, contender }: Cell): number {
+  if (scene.hosts !== undefined) return contender === "storage" ? 7 : 6;
   const isSlowPeer = contender === "patroni" || contender === "pacemaker";
   return (scene.fault === "power cut" ? 0 : 2) + (isSlowPeer ? 0 : 3);
+}
+
+/** The trials of each cluster. Hosts with systemd take long to set up, so all scenes share them. */
+function planClusters(cells: readonly Cell[], rounds: number): readonly (readonly Trial[])[] {
+  const trials = cells.toSorted((a, b) => rank(a) - rank(b)).flatMap((cell) => {
+    const { scene, contender } = cell;
+    const clusters = Math.ceil(rounds / (SETUPS[contender].roundsMax?.[scene.fault] ?? rounds));
+    const name = scene.hosts === undefined ? nameOf(cell) : `${scene.hosts} ${contender}`;
+    return Array.from({ length: rounds }, (_, at) => ({
+      cluster: `${name} ${at % clusters}`,
+      cell,
+      // One fault strikes in each part of the cycle, which keeps the median of few rounds steady.
+      phase: (at + Math.random()) / rounds,
+    }));
+  });
+  return [...Map.groupBy(trials, ({ cluster }) => cluster).values()];
+}
+
+function countPlaces({ scene }: Cell): number {
+  if (scene.hosts !== undefined) return SITES_PER_PROCESSOR;
+  return scene.service === "postgresql" ? DATABASE_SITES : 1;
 }
 
 /** Progress goes to standard error, so that standard output has only the tables. */
@@ -37,6 +62,7 @@ export class Run {
   readonly #turns = new Turns(navigator.hardwareConcurrency);
   readonly #sites = new Turns(navigator.hardwareConcurrency * SITES_PER_PROCESSOR);
   readonly #began = Date.now();
+  readonly #rounds = new Map<Cell, Round[]>();
   #serial = 0;
 
   constructor(options: RunOptions) {
@@ -44,50 +70,49 @@ export class Run {
   }
 
   async measure(cells: readonly Cell[]): Promise<readonly Result[]> {
-    let done = 0;
-    const measuring = cells.toSorted((a, b) => rank(a) - rank(b)).map(async (cell) => {
-      const result = await this.#measureCell(cell);
-      this.#say(cell, `= ${cellText(result)}; ${++done} of ${cells.length} cells are done`);
-      return result;
-    });
-    return await Promise.all(measuring);
-  }
-
-  async #measureCell(cell: Cell): Promise<Result> {
     const count = this.#options.rounds;
-    // One fault strikes in each part of the cycle, which keeps the median of few rounds steady.
-    const phases = Array.from({ length: count }, (_, at) => (at + Math.random()) / count);
-    const clusters = Math.ceil(
-      count / (SETUPS[cell.contender].roundsMax?.[cell.scene.fault] ?? count),
-    );
-    const shares = Map.groupBy(phases, (_, at) => at % clusters).values();
-    const rounds: Round[] = [];
-    const places = cell.scene.service === "postgresql" ? DATABASE_SITES : 1;
+    for (const cell of cells) this.#rounds.set(cell, []);
     await Promise.all(
-      shares.map((share) =>
-        this.#sites.shared(() => this.#measureSite(cell, share, rounds), places)
-      ),
+      planClusters(cells, count).map((trials) => {
+        const first = trials[0]?.cell;
+        return first &&
+          this.#sites.shared(() => this.#measureSite(first, trials), countPlaces(first));
+      }),
     );
-    return { cell, rounds, hasFailed: rounds.length < count };
+    return [...this.#rounds].map(([cell, rounds]) => ({
+      cell,
+      rounds,
+      hasFailed: rounds.length < count,
+    }));
   }
 
-  /** Adds a round for each phase, unless the cluster fails. */
-  async #measureSite(cell: Cell, phases: readonly number[], rounds: Round[]): Promise<void> {
+  /** Adds a round for each trial, unless the cluster fails. `first` says what it consists of. */
+  async #measureSite(first: Cell, trials: readonly Trial[]): Promise<void> {
     const { rig, commands, showsLogs } = this.#options;
-    const { scene, topology, contender } = cell;
-    const site = new Site(rig.part(`site${++this.#serial}`), topology);
-    const cluster = SETUPS[contender].create(site, scene.service, commands);
-    const series = new Series(scene, { site, cluster, turns: this.#turns });
+    const site = await this.#turns.shared(() => this.#makeSite(first));
+    const cluster = SETUPS[first.contender].create(site, first.scene, commands);
+    const series = new Series({ site, cluster, turns: this.#turns });
     try {
-      for await (const round of series.rounds(phases)) {
-        this.#say(cell, `round ${rounds.push(round)}: ${describe(round)}`);
+      for await (const { cell, round } of series.rounds(trials)) {
+        this.#say(cell, `round ${this.#rounds.get(cell)?.push(round)}: ${describe(round)}`);
       }
       if (showsLogs) console.error(await logsOf(site, cluster, Infinity));
     } catch (error) {
       const logs = await logsOf(site, cluster, showsLogs ? Infinity : LOG_LINES);
-      this.#say(cell, `FAILED: ${error}\n${logs}`);
+      this.#say(first, `FAILED: ${error}\n${logs}`);
     }
-    await site.close().catch((error) => this.#say(cell, `its hosts are not removed yet: ${error}`));
+    await site.close().catch((error) =>
+      this.#say(first, `its hosts are not removed yet: ${error}`)
+    );
+    rig.outside.delete(site);
+  }
+
+  async #makeSite({ scene: { hosts }, topology }: Cell): Promise<Site> {
+    const { rig } = this.#options;
+    if (hosts === undefined) return new BareSite(rig.part(`site${++this.#serial}`), topology);
+    const site = await (hosts === "lab" ? LabSite : SystemdSite).make();
+    rig.outside.add(site);
+    return site;
   }
 
   #say(cell: Cell, text: string): void {

@@ -11,8 +11,9 @@ import {
 import { Client } from "./client/client.ts";
 import { type Cluster, eventually } from "./clusters/cluster.ts";
 import { killServer, storedNumbers } from "./clusters/postgresql.ts";
+import { listUploads } from "./clusters/web.ts";
 import type { Host } from "./host.ts";
-import type { Scene } from "./rows.ts";
+import type { Cell, Scene } from "./rows.ts";
 import type { Site } from "./site.ts";
 import type { Round } from "./table.ts";
 import type { Turns } from "./turns.ts";
@@ -26,9 +27,15 @@ const ALONE_MAX_MS = 2500;
 /** The service must answer for this many requests before a fault, and after it. */
 const STEADY_REQUESTS = { before: 5, after: 20 };
 
+/** A fault to come. */
+export interface Trial {
+  readonly cell: Cell;
+  /** When it strikes, as a fraction of the cluster's cycle. */
+  readonly phase: number;
+}
+
 /** A fault that has struck. */
 interface Strike {
-  readonly client: Client;
   readonly at: number;
   /** Resolves with the host that serves afterwards. */
   readonly recovery: Promise<Host>;
@@ -38,38 +45,35 @@ interface Strike {
 
 /** The rounds of one cluster. Closing its site ends whatever a failed round leaves running. */
 export class Series {
-  readonly #scene: Scene;
   readonly #site: Site;
   readonly #cluster: Cluster;
   readonly #turns: Turns;
 
-  constructor(scene: Scene, parts: { site: Site; cluster: Cluster; turns: Turns }) {
-    this.#scene = scene;
+  constructor(parts: { site: Site; cluster: Cluster; turns: Turns }) {
     this.#site = parts.site;
     this.#cluster = parts.cluster;
     this.#turns = parts.turns;
   }
 
-  /** Forms the cluster, and yields a round for each phase: a fraction of the cluster's cycle. */
-  async *rounds(phases: readonly number[]): AsyncGenerator<Round> {
-    const { fault } = this.#scene;
+  /** Forms the cluster, and yields a round for each trial. */
+  async *rounds(trials: readonly Trial[]): AsyncGenerator<{ cell: Cell; round: Round }> {
     await this.#turns.shared(async () => {
       await this.#site.open();
       await this.#cluster.form();
     });
-    for (const [index, phase] of phases.entries()) {
+    for (const [index, { cell, phase }] of trials.entries()) {
+      const { fault, strikesStandby } = cell.scene;
       await this.#serving();
-      await pause(SETTLE_MS + phase * (fault === "planned move" ? 1000 : this.#cluster.cycleMs));
-      const victim = await this.#serving();
-      yield await this.#round(victim);
-      if (index < phases.length - 1) await this.#repair(victim);
+      await pause(SETTLE_MS + phase * (isPlanned(cell.scene) ? 1000 : this.#cluster.cycleMs));
+      const active = await this.#serving();
+      yield { cell, round: await this.#round(cell.scene, active) };
+      if (index < trials.length - 1 && !strikesStandby) await this.#repair(fault, active);
     }
   }
 
   /** Makes the next round independent of this one. */
-  async #repair(victim: Host): Promise<void> {
-    const { fault } = this.#scene;
-    if (fault === "power cut") {
+  async #repair(fault: Scene["fault"], victim: Host): Promise<void> {
+    if (fault === "power cut" || fault === "reboot") {
       await this.#turns.shared(async () => {
         await this.#site.powerOn(victim);
         await this.#cluster.start(victim);
@@ -85,59 +89,79 @@ export class Series {
     return eventually("the cluster is ready", () => this.#cluster.serving(), READY_LOOK_MS);
   }
 
-  async #round(victim: Host): Promise<Round> {
-    const { fault, service } = this.#scene;
-    const { client, at, recovery, command } = fault === "power cut"
-      ? await this.#strike(victim)
+  async #round(scene: Scene, active: Host): Promise<Round> {
+    const { fault, service, everyMs, strikesStandby, hosts: kind } = scene;
+    const { hasAddress } = this.#cluster;
+    await using client = new Client(this.#site.client, {
+      service,
+      hosts: this.#site.nodes.map(({ name, address }) => ({ name, address })),
+      floating: hasAddress ? this.#site.floating : null,
+      everyMs,
+    });
+    const { at, recovery, command } = fault === "power cut"
+      ? await this.#strike(scene, client, active)
       : await this.#turns.alone(async () => {
-        const strike = await this.#strike(victim);
-        await Promise.race([strike.recovery, pause(ALONE_MAX_MS)]);
+        const strike = await this.#strike(scene, client, active);
+        await (kind ? strike.recovery : Promise.race([strike.recovery, pause(ALONE_MAX_MS)]));
         return strike;
       });
     const heir = await recovery;
-    await client.stop();
     await command;
+    if (strikesStandby) {
+      await this.#repair(fault, this.#site.after(active));
+      await this.#serving();
+    }
+    await this.#untilSteady(client, Date.now(), STEADY_REQUESTS.before * everyMs);
+    await client.stop();
     const { answers } = client;
+    const hasWritten = answers.some(({ written }) => written !== undefined);
+    const listStored = service === "postgresql" ? storedNumbers : listUploads;
     return {
-      outageMs: longestGap(usersAnswers(answers, this.#cluster.hasAddress), at),
-      lostWrites: service === "postgresql" ? lostWrites(answers, await storedNumbers(heir)) : 0,
+      outageMs: longestGap(usersAnswers(answers, hasAddress), at),
+      lostWrites: hasWritten ? lostWrites(answers, await listStored(heir)) : 0,
       doubleAnswers: doubleAnswers(answers),
     };
   }
 
-  async #strike(victim: Host): Promise<Strike> {
-    const { service, fault, everyMs } = this.#scene;
-    const { hasAddress } = this.#cluster;
-    const hosts = this.#site.nodes.map(({ name, address }) => ({ name, address }));
-    const client = new Client(this.#site.client, { service, hosts, hasAddress, everyMs });
-    await client.next(`${victim.name} answers`, LIMIT_MS, ({ source }) => source === victim.name);
-    await this.#untilSteady(client, Date.now(), STEADY_REQUESTS.before);
+  async #strike(scene: Scene, client: Client, active: Host): Promise<Strike> {
+    const { fault, everyMs, strikesStandby } = scene;
+    const victim = strikesStandby ? this.#site.after(active) : active;
+    client.start();
+    await client.next(`${active.name} answers`, LIMIT_MS, ({ source }) => source === active.name);
+    await this.#untilSteady(client, Date.now(), STEADY_REQUESTS.before * everyMs);
     const at = Date.now();
-    if (fault === "power cut") await this.#site.powerCut(victim);
-    if (fault === "server killed") await killServer(victim);
-    const command = fault === "planned move" ? this.#cluster.move(victim) : Promise.resolve();
-    const recovery = this.#recover(client, victim);
+    const command = this.#cause(fault, victim);
+    if (!isPlanned(scene) || strikesStandby) await command;
+    const recovery = this.#recover(scene, client, victim);
     // A command that fails ends the wait; one that succeeds does not.
-    return {
-      client,
-      at,
-      command,
-      recovery: Promise.race([recovery, command.then(() => recovery)]),
-    };
+    return { at, command, recovery: Promise.race([recovery, command.then(() => recovery)]) };
+  }
+
+  #cause(fault: Scene["fault"], victim: Host): Promise<void> {
+    switch (fault) {
+      case "power cut":
+        return this.#site.powerCut(victim);
+      case "server killed":
+        return killServer(victim);
+      case "planned move":
+        return this.#cluster.move(victim);
+      case "reboot":
+        return this.#site.shutDown(victim);
+    }
   }
 
   /** A server that was killed may restart in place. Otherwise another host must answer. */
-  async #recover(client: Client, victim: Host): Promise<Host> {
+  async #recover({ fault, everyMs }: Scene, client: Client, victim: Host): Promise<Host> {
     const struckAt = Date.now();
-    const mayStay = this.#scene.fault === "server killed";
+    const mayStay = fault === "server killed";
     const isHeir = ({ source, sentAt }: Answer) =>
       source !== THROUGH_ADDRESS && sentAt > struckAt && (mayStay || source !== victim.name);
     const { source, at } = await client.next("the service answers again", LIMIT_MS, isHeir);
-    await this.#untilSteady(client, at, STEADY_REQUESTS.after);
+    await this.#untilSteady(client, at, STEADY_REQUESTS.after * everyMs);
     return this.#site.node(source) ?? victim;
   }
 
-  async #untilSteady(client: Client, since: number, requests: number): Promise<void> {
+  async #untilSteady(client: Client, since: number, steadyMs: number): Promise<void> {
     const answerAfter = (time: number) =>
       client.next(
         "a user gets an answer",
@@ -145,6 +169,10 @@ export class Series {
         (answer) => answer.at > time && usersAnswers([answer], this.#cluster.hasAddress).length > 0,
       );
     const first = await answerAfter(since);
-    await answerAfter(first.at + requests * this.#scene.everyMs);
+    await answerAfter(first.at + steadyMs);
   }
+}
+
+function isPlanned({ fault }: Scene): boolean {
+  return fault === "planned move" || fault === "reboot";
 }

@@ -8,8 +8,11 @@ import {
   type Row,
   type Scene,
   SCENES,
+  TIMES_A_YEAR,
   TOPOLOGIES,
   type Topology,
+  type Year,
+  YEARS,
 } from "./rows.ts";
 
 /** What the client saw of one fault. */
@@ -32,6 +35,7 @@ export const TITLES: Readonly<Record<Contender | Topology, string>> = {
   standard: "`standard`",
   fast: "`fast`",
   unpadded: "`standard` without padding",
+  storage: "`recover_on storage`",
   release: `release ${SECOND_RELEASE.build}`,
   keepalived: "keepalived",
   "keepalived-tuned": "keepalived, tuned",
@@ -42,7 +46,7 @@ export const TITLES: Readonly<Record<Contender | Topology, string>> = {
 };
 const NONE = "–";
 
-type Lookup = (contender: Contender) => Result | undefined;
+type Lookup = (contender: Contender, scene?: string) => Result | undefined;
 
 /** The median of the outages. With an even number, it is the mean of the two in the middle. */
 export function medianMs(rounds: readonly Round[]): number {
@@ -63,19 +67,46 @@ export function cellText(result: Result | undefined): string {
   return `${seconds(medianMs(result.rounds))} (${seconds(worst)})`;
 }
 
-function ratioTexts({ own, reference, bound }: Row, find: Lookup): readonly string[] {
-  const median = (result: Result | undefined) =>
-    result === undefined || result.hasFailed ? NaN : medianMs(result.rounds);
-  const ratio = median(find(own)) / median(find(reference));
-  const text = Number.isNaN(ratio) ? NONE : `${ratio.toFixed(2)} × ${TITLES[reference]}`;
+function findMedian(result: Result | undefined): number {
+  return result === undefined || result.hasFailed ? NaN : medianMs(result.rounds);
+}
+
+function ratioTexts(
+  { own, reference, referenceScene, bound }: Row,
+  find: Lookup,
+): readonly string[] {
+  const other = find(reference, referenceScene);
+  const scene = other?.cell.scene === find(own)?.cell.scene ? "" : `, ${other?.cell.scene.fault}`;
+  return formatRatio(findMedian(find(own)) / findMedian(other), TITLES[reference] + scene, bound);
+}
+
+function formatRatio(ratio: number, reference: string, bound?: number): readonly string[] {
+  const text = Number.isNaN(ratio) ? NONE : `${ratio.toFixed(2)} × ${reference}`;
   if (bound === undefined) return [text, ""];
   const verdict = Number.isNaN(ratio) ? "unknown" : ratio <= bound ? "met" : "**missed**";
   return [text, `${bound} ×: ${verdict}`];
 }
 
+function findResult(results: readonly Result[], contender: Contender, scene: string) {
+  return results.find(({ cell }) => cell.scene.name === scene && cell.contender === contender);
+}
+
+/** Adds up the medians. There is no line unless one of the two sums is complete. */
+function formatYear({ name, title, peer }: Year, results: readonly Result[]): string[][] {
+  const addUp = (contender: Contender) =>
+    Object.entries(TIMES_A_YEAR)
+      .map(([part, times]) => times * findMedian(findResult(results, contender, `${name}-${part}`)))
+      .reduce((sum, ms) => sum + ms);
+  const [own, other] = [addUp("standard"), addUp(peer)];
+  if (Number.isNaN(own) && Number.isNaN(other)) return [];
+  const format = (ms: number) => Number.isNaN(ms) ? NONE : seconds(ms);
+  const peers = [NONE, NONE, NONE, NONE].with(peer === "pacemaker" ? 2 : 0, format(other));
+  const ratio = formatRatio(own / other, TITLES[peer], 0.5);
+  return [[`${title}, **a year**`, format(own), ...peers, ...ratio]];
+}
+
 function linesOf(scene: Scene, results: readonly Result[]): readonly (readonly string[])[] {
-  const find: Lookup = (contender) =>
-    results.find(({ cell }) => cell.scene === scene && cell.contender === contender);
+  const find: Lookup = (contender, name = scene.name) => findResult(results, contender, name);
   const both = (peer: Peer | undefined) =>
     peer === undefined ? [NONE, NONE] : [cellText(find(peer)), cellText(find(`${peer}-tuned`))];
   if (!results.some(({ cell }) => cell.scene === scene)) return [];
@@ -92,7 +123,10 @@ function tableOf(topology: Topology, results: readonly Result[]): string {
   const peers = ["keepalived or Patroni", "tuned", "Pacemaker", "tuned"];
   const head = [TITLES[topology], "pentad", ...peers, "ratio", "wanted, at most"];
   const own = results.filter(({ cell }) => cell.topology === topology);
-  const lines = SCENES.flatMap((scene) => linesOf(scene, own));
+  const lines = [
+    ...SCENES.flatMap((scene) => linesOf(scene, own)),
+    ...YEARS.flatMap((year) => formatYear(year, own)),
+  ];
   if (lines.length === 0) return "";
   return [head, head.map(() => "---"), ...lines].map((line) => `| ${line.join(" | ")} |`).join(
     "\n",

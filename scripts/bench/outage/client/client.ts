@@ -1,23 +1,27 @@
 /** Runs the client in a process of its own, so that nothing else delays its requests. @module */
 import { pause } from "../../../../mod/host/linux/process/process_tracker.ts";
 import type { Answer } from "../answers.ts";
-import type { Host } from "../host.ts";
 import type { Order } from "./client_main.ts";
 
 const MAIN = new URL("./client_main.ts", import.meta.url).pathname;
 const LOOK_MS = 50;
 
-/** It asks from its creation until it is stopped, or its host is. */
-export class Client {
+export class Client implements AsyncDisposable {
   readonly answers: Answer[] = [];
-  readonly #child: Deno.ChildProcess;
-  readonly #reading: Promise<void>;
+  readonly #command: Deno.Command;
+  #child: Deno.ChildProcess | null = null;
+  #reading: Promise<void> | null = null;
 
-  constructor(host: Host, order: Order) {
+  /** `prefix` runs a program in the client's network. */
+  constructor(prefix: readonly string[], order: Order) {
     const deno = [Deno.execPath(), "run", "-A", "--no-config", "--no-check"];
-    const [program, ...args] = host.command(...deno, MAIN, JSON.stringify(order));
-    this.#child = new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
-    this.#reading = this.#read();
+    const args = [...prefix, ...deno, MAIN, JSON.stringify(order)];
+    this.#command = new Deno.Command("env", { args, stdin: "piped", stdout: "piped" });
+  }
+
+  start(): void {
+    this.#child = this.#command.spawn();
+    this.#reading = this.#read(this.#child);
   }
 
   /** Waits for an answer that satisfies `isWanted`, and returns it. */
@@ -36,13 +40,17 @@ export class Client {
   }
 
   async stop(): Promise<void> {
-    await this.#child.stdin.close().catch(() => {});
-    await Promise.all([this.#child.status, this.#reading]);
+    await this.#child?.stdin.close().catch(() => {});
+    await Promise.all([this.#child?.status, this.#reading]);
   }
 
-  async #read(): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  async #read({ stdout }: Deno.ChildProcess): Promise<void> {
     let rest = "";
-    for await (const text of this.#child.stdout.pipeThrough(new TextDecoderStream())) {
+    for await (const text of stdout.pipeThrough(new TextDecoderStream())) {
       const lines = (rest + text).split("\n");
       rest = lines.pop() ?? "";
       for (const line of lines) this.answers.push(JSON.parse(line));

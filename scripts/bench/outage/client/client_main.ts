@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { FLOATING } from "../addresses.ts";
 import { type Answer, THROUGH_ADDRESS } from "../answers.ts";
 import type { Service } from "../rows.ts";
 import { addressProbe } from "./address_probe.ts";
@@ -19,7 +18,8 @@ const BESIDE_ADDRESS_MS = 100;
 export interface Order {
   readonly service: Service;
   readonly hosts: readonly Target[];
-  readonly hasAddress: boolean;
+  /** Null if the service has no address of its own. */
+  readonly floating: string | null;
   readonly everyMs: number;
 }
 
@@ -33,10 +33,10 @@ function ask(service: Service, target: Target, everyMs: number): void {
   setInterval(() => probe.send(), everyMs);
 }
 
-function start({ service, hosts, hasAddress, everyMs }: Order): void {
+function start({ service, hosts, floating, everyMs }: Order): void {
   if (service === "address") return void setInterval(addressProbe(hosts, report), everyMs);
-  if (hasAddress) ask(service, { name: THROUGH_ADDRESS, address: FLOATING }, everyMs);
-  for (const host of hosts) ask(service, host, hasAddress ? BESIDE_ADDRESS_MS : everyMs);
+  if (floating) ask(service, { name: THROUGH_ADDRESS, address: floating }, everyMs);
+  for (const host of hosts) ask(service, host, floating ? BESIDE_ADDRESS_MS : everyMs);
 }
 
 start(JSON.parse(Deno.args[0] ?? ""));

@@ -41,3 +41,8 @@ export async function eventually<T>(
   }
   throw new Error(`${what}: not within ${LIMIT_MS / 1000} s${cause}`);
 }
+
+/** A power cut must not take what the set-up has written. */
+export async function flushHosts(hosts: readonly Host[]): Promise<void> {
+  await Promise.all(hosts.map((host) => host.run("sync", "-f", "/etc", "/var/lib")));
+}

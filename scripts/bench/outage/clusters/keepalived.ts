@@ -35,7 +35,7 @@ export class KeepalivedCluster implements Cluster {
       ...this.#lines,
       `virtual_ipaddress {\n${FLOATING}/24\n}`,
     ];
-    node.write(PATH, `vrrp_instance front {\n${lines.join("\n")}\n}\n`);
+    await node.write(PATH, `vrrp_instance front {\n${lines.join("\n")}\n}\n`);
     const starts = () => node.log().split("Entering BACKUP STATE").length;
     const before = starts();
     await node.start("keepalived", "--dont-fork", "--log-console", "--vrrp", "--use-file", PATH);

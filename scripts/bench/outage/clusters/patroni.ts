@@ -1,11 +1,19 @@
 /** Patroni in synchronous mode, with a member of etcd on each of the three hosts. @module */
+import { infoAt } from "../../../../mod/host/linux/fs/files.ts";
+import { must } from "../../../lab/shell.ts";
 import type { Host } from "../host.ts";
 import type { Site } from "../site.ts";
-import { type Cluster, eventually } from "./cluster.ts";
+import { type Cluster, eventually, flushHosts } from "./cluster.ts";
 import * as postgresql from "./postgresql.ts";
 
 const PATH = "/etc/patroni.yml";
 const LOOP_WAIT_DEFAULT = 10;
+/** Debian's package turns this on if the certificate exists. */
+const TLS = {
+  ssl: "on",
+  ssl_cert_file: "/etc/ssl/certs/ssl-cert-snakeoil.pem",
+  ssl_key_file: "/etc/ssl/private/ssl-cert-snakeoil.key",
+};
 
 /** Entries of Patroni's dynamic configuration. */
 export type PatroniSettings = Readonly<Record<string, number>>;
@@ -52,7 +60,10 @@ export class PatroniCluster implements Cluster {
       "WHERE state = 'streaming'";
     const followers = (await postgresql.sql(leader, query)).split("\n");
     if (followers.length < nodes.length - 1 || !followers.includes(`${standby}|sync`)) return null;
-    if (!this.#hasSchema) await postgresql.sql(leader, postgresql.CLIENT_SCHEMA);
+    if (!this.#hasSchema) {
+      await postgresql.sql(leader, postgresql.CLIENT_SCHEMA);
+      await flushHosts(nodes);
+    }
     this.#hasSchema = true;
     this.#standby = standby;
     return leader;
@@ -66,7 +77,7 @@ export class PatroniCluster implements Cluster {
 
   #ask({ address }: Host, path: string, ...options: readonly string[]): Promise<string> {
     const url = `http://${address}:8008/${path}`;
-    return this.#site.client.run("curl", "-sS", "--fail-with-body", ...options, url);
+    return must(...this.#site.client, "curl", "-sS", "--fail-with-body", ...options, url);
   }
 
   async #startEtcd(host: Host): Promise<void> {
@@ -81,7 +92,7 @@ export class PatroniCluster implements Cluster {
   }
 
   async #startPatroni(node: Host): Promise<void> {
-    node.write(PATH, JSON.stringify(this.#configuration(node)));
+    await node.write(PATH, JSON.stringify(this.#configuration(node)));
     await node.shell("install -d -o postgres -g postgres /var/lib/postgresql");
     await node.start(...postgresql.asPostgres("patroni", PATH));
     const listening = () => node.run("ss", "-Htl", "sport = 8008").then(Boolean);
@@ -91,7 +102,8 @@ export class PatroniCluster implements Cluster {
   /** The server has the same settings as under pentad. */
   #configuration({ name, address }: Host): object {
     const password = postgresql.PASSWORD;
-    const parameters = { wal_keep_size: "1GB", wal_log_hints: "on" };
+    const tls = infoAt(TLS.ssl_cert_file) === null ? {} : TLS;
+    const parameters = { wal_keep_size: "1GB", wal_log_hints: "on", ...tls };
     return {
       scope: "shop",
       name,

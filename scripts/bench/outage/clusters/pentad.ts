@@ -1,13 +1,15 @@
 /** A cluster of pentad, set up as the manual says. @module */
+import { UNIT } from "../../../../mod/cli/install/places.ts";
 import type { StatusDocument } from "../../../../mod/node/view.ts";
 import { must } from "../../../lab/shell.ts";
-import { FLOATING } from "../addresses.ts";
 import type { Host } from "../host.ts";
-import type { Service } from "../rows.ts";
+import type { Scene, Service } from "../rows.ts";
 import type { Site } from "../site.ts";
-import { type Cluster, eventually } from "./cluster.ts";
+import { UnitHost } from "../sites/unit_host.ts";
+import { type Cluster, eventually, flushHosts } from "./cluster.ts";
+import { DISK } from "./drbd.ts";
 import * as postgresql from "./postgresql.ts";
-import { installWeb, WEB_SERVER } from "./web.ts";
+import { installSite, installWeb, PREPARE_UPLOADS, WEB_SERVER } from "./web.ts";
 
 const SETTINGS = "/etc/pentad-node.json";
 const SOCKET = "/run/pentad/api.sock";
@@ -20,11 +22,13 @@ const RESOURCES: Readonly<Record<Service, string>> = {
 const VOTES = 3;
 
 export interface PentadOptions {
-  readonly service: Service;
+  readonly scene: Scene;
   /** The words that start pentad. */
   readonly command: readonly string[];
   /** The options of `pentad init`. */
   readonly init: readonly string[];
+  /** Further options of `pentad protect`. */
+  readonly protect: readonly string[];
 }
 
 export class PentadCluster implements Cluster {
@@ -33,18 +37,23 @@ export class PentadCluster implements Cluster {
   readonly countsCrashes = true;
   readonly #site: Site;
   readonly #options: PentadOptions;
+  readonly #resource: string;
+  #command: readonly string[] = [];
 
   constructor(site: Site, options: PentadOptions) {
     this.#site = site;
     this.#options = options;
-    this.hasAddress = options.service !== "web";
+    const { service, hosts } = options.scene;
+    this.#resource = hosts === "lab" ? "systemd:nginx" : RESOURCES[service];
+    this.hasAddress = service !== "web" || hosts === "lab";
     // A database's monitor runs every 10 s; otherwise there is only the heartbeat.
-    this.cycleMs = options.service === "postgresql" ? 10_000 : 1000;
+    this.cycleMs = service === "postgresql" ? 10_000 : 1000;
   }
 
   async form(): Promise<void> {
     const { nodes, witness } = this.#site;
     const [first, ...others] = nodes;
+    this.#command = await this.#site.providePentad(this.#options.command);
     for (const node of nodes) await this.start(node);
     await this.#run(first, "init", "bench", ...this.#options.init);
     for (const node of others) {
@@ -59,7 +68,8 @@ export class PentadCluster implements Cluster {
       }
     }
     if (witness !== null) await this.#addWitness(witness);
-    await this.#run(first, ...await this.#prepareService());
+    if (this.#options.scene.hosts) await this.#protect();
+    else await this.#run(first, ...await this.#prepareService());
   }
 
   async start(node: Host): Promise<void> {
@@ -70,25 +80,32 @@ export class PentadCluster implements Cluster {
       links: [`${node.address}:5405`],
       peer: `${node.address}:5406`,
       disks: [],
-      watchdog: "process",
+      watchdog: this.#options.scene.hosts === "lab" ? "auto" : "process",
       mount: "off",
     };
-    node.write(SETTINGS, JSON.stringify(settings));
-    await node.start(...this.#options.command, "daemon", "--settings", SETTINGS);
+    await node.write(SETTINGS, JSON.stringify(settings));
+    const daemon = [...this.#command, "daemon", "--settings", SETTINGS];
+    await (node instanceof UnitHost ? startUnit(node, daemon) : node.start(...daemon));
     await eventually(`the daemon of ${node.name} answers`, () => statusOf(node), 100);
   }
 
   async serving(): Promise<Host | null> {
     const statuses = await Promise.all(this.#site.nodes.map(statusOf));
     if (!statuses.every(isReady)) return null;
-    const id = RESOURCES[this.#options.service];
+    const id = this.#resource;
     return this.#site.node(statuses[0]?.resources.find((each) => each.id === id)?.node);
   }
 
   async move(from: Host): Promise<void> {
-    const { service } = this.#options;
+    const { service } = this.#options.scene;
     const verb = service === "postgresql" ? "switchover" : "relocate";
-    await this.#run(from, "ha", verb, RESOURCES[service], this.#site.after(from).name);
+    await this.#run(
+      from,
+      "ha",
+      verb,
+      this.#resource.replace("systemd:", "group:"),
+      this.#site.after(from).name,
+    );
   }
 
   events(node: Host): Promise<string> {
@@ -96,11 +113,11 @@ export class PentadCluster implements Cluster {
   }
 
   #run(host: Host, ...words: readonly string[]): Promise<string> {
-    return host.run(...this.#options.command, "--socket", SOCKET, ...words);
+    return host.run(...this.#command, "--socket", SOCKET, ...words);
   }
 
   async #addWitness(host: Host): Promise<void> {
-    const witness = [...this.#options.command, "witness"];
+    const witness = [...this.#command, "witness"];
     await host.start(...witness, "serve", "--state", WITNESS_STATE, "--listen", "5407");
     await eventually("the witness listens", () => host.run("ss", "-Htl").then(Boolean), 100);
     const place = ["--state", WITNESS_STATE, "--address", host.address];
@@ -108,14 +125,39 @@ export class PentadCluster implements Cluster {
     await this.#run(this.#site.nodes[0], "storage", "witness", "set", ticket?.[0] ?? "");
   }
 
+  /** Protects the service as its package has set it up. */
+  async #protect(): Promise<void> {
+    const { nodes, floating } = this.#site;
+    const [first] = nodes;
+    const protect = async (...words: readonly string[]) => {
+      await eventually(
+        "the pair is ready",
+        async () => (await Promise.all(nodes.map(statusOf))).every(isWhole),
+      );
+      const options = ["--address", `${floating}/24`, "--yes", ...this.#options.protect];
+      await this.#run(first, "protect", ...words, ...options);
+    };
+    if (this.#options.scene.service === "postgresql") {
+      await Promise.all(nodes.map(postgresql.installServer));
+      await postgresql.sql(first, postgresql.CLIENT_SCHEMA);
+      await protect("postgresql", "--name", "shop");
+    } else {
+      await installSite(first);
+      await first.run("systemctl", "enable", "--now", "nginx");
+      await protect("nginx", "--data", "/var/www", "--size", DISK.size, "--place", "/disk/volumes");
+      await first.shell(PREPARE_UPLOADS);
+    }
+    await flushHosts(nodes);
+  }
+
   /** Returns the command that adds the service. */
   async #prepareService(): Promise<readonly string[]> {
-    const { service } = this.#options;
+    const { service } = this.#options.scene;
     const { nodes } = this.#site;
-    const address = ["--address", `${FLOATING}/24`];
+    const address = ["--address", `${this.#site.floating}/24`];
     if (service === "address") return ["ha", "add", RESOURCES.address, ...address];
     if (service === "web") {
-      nodes.forEach(installWeb);
+      await Promise.all(nodes.map(installWeb));
       const command = `${WEB_SERVER.program} ${WEB_SERVER.options}`;
       return ["ha", "add", RESOURCES.web, "--command", command];
     }
@@ -129,17 +171,29 @@ export class PentadCluster implements Cluster {
   }
 }
 
+/** A shutdown depends on the order and the limits in pentad's own unit. */
+async function startUnit(node: UnitHost, daemon: readonly string[]): Promise<void> {
+  const lines = `ExecStart=${daemon.join(" ")}\nStandardOutput=${node.output}`;
+  await node.write("/etc/systemd/system/pentad.service", UNIT.replace(/^ExecStart=.*/m, lines));
+  await node.run("systemctl", "start", "pentad");
+}
+
 async function statusOf(node: Host): Promise<StatusDocument> {
-  using client = Deno.createHttpClient({ proxy: { transport: "unix", path: node.path(SOCKET) } });
+  const path = await node.reach(SOCKET);
+  using client = Deno.createHttpClient({ proxy: { transport: "unix", path } });
   const signal = AbortSignal.timeout(10_000);
   return await (await fetch("http://127.0.0.1/v1/status", { client, signal })).json();
 }
 
+function isWhole({ votes, guard, nodes }: StatusDocument): boolean {
+  return votes.expected === VOTES && guard.state === "held" &&
+    nodes.every(({ state }) => state === "online");
+}
+
 /** The last release does not say whether its services are protected. */
 function isReady(status: StatusDocument): boolean {
-  const { votes, guard, nodes, resources, databases = [], protection } = status;
-  return votes.expected === VOTES && guard.state === "held" && protection?.protected !== false &&
-    nodes.every(({ state }) => state === "online") &&
+  const { nodes, resources, databases = [], protection } = status;
+  return isWhole(status) && protection?.protected !== false &&
     resources.every(({ state }) => state === "started") &&
     databases.every(({ current }) => current.length === nodes.length);
 }
@@ -163,7 +217,8 @@ async function installPostgresql([first, ...others]: Site["nodes"]): Promise<voi
   await postgresql.sql(first, `${role}; ${CLIENT_SCHEMA}`);
   for (const node of others) {
     await node.shell(prepare);
-    await must("cp", "-a", first.path(`/etc/postgresql/${VERSION}`), node.path("/etc/postgresql"));
+    const from = await first.reach(`/etc/postgresql/${VERSION}`);
+    await must("cp", "-a", from, await node.reach("/etc/postgresql"));
     const copy = `${postgresql.PROGRAMS}/pg_basebackup -h ${first.name} -U pentad -R -c fast`;
     await node.shell(`runuser -u postgres -- ${copy} -D ${DATA}`);
   }

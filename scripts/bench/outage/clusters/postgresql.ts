@@ -10,6 +10,14 @@ export const PASSWORD = "example";
 export const CLIENT_ACCESS = "host postgres client samenet trust";
 export const CLIENT_SCHEMA = "CREATE ROLE client SUPERUSER LOGIN; CREATE TABLE written (n bigint)";
 
+/** Does what the installation of the package does, and lets the client in. */
+export async function installServer(host: Host): Promise<void> {
+  await host.shell(`pg_createcluster ${VERSION} main --port 5432 -- --no-sync
+    echo '${CLIENT_ACCESS}' >>${CONFIGURATION}/pg_hba.conf
+    pg_conftool ${VERSION} main set listen_addresses '*'
+    systemctl daemon-reload; systemctl enable --now postgresql`);
+}
+
 /** Runs statements on a host's server; returns a line for each row. */
 export function sql(host: Host, statements: string): Promise<string> {
   const psql = [`${PROGRAMS}/psql`, "-XAtq", "-v", "ON_ERROR_STOP=1"];
