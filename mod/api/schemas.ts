@@ -354,6 +354,7 @@ function copyFields() {
       flaws: z.array(
         z.strictObject({ node: z.string(), flaw: z.enum(["incomplete", "rolled-back"]) }),
       ).optional(),
+      public_addresses: z.array(z.string()).optional(),
       last_current: z.array(z.string()).optional(),
     })).optional().meta({
       description: "Disks that are replicated between two nodes, and which copies contain all data",

@@ -1,5 +1,7 @@
 /** Warnings about members whose addresses are not those that the cluster knows. Pure. @module */
 import type { AddressStatus, StatusDocument } from "../node/view.ts";
+import { LINK_REMEDY } from "../base/cluster/own_network.ts";
+import { firstOf } from "../base/text/first_of.ts";
 import type { Warning } from "./warning.ts";
 
 /** True if this node's own addresses are not those that the cluster knows. */
@@ -36,4 +38,23 @@ function commandFor({ node, actual: { links, peer } }: AddressStatus): string {
 
 function textOf({ links, peer }: AddressStatus["known"]): string {
   return `${links.join(" ")} (peer ${peer})`;
+}
+
+export function notePublicLinks(
+  { disks = [], databases = [] }: Pick<StatusDocument, "disks" | "databases">,
+): Omit<Warning, "grade">[] {
+  const notes = databases.flatMap(({ name, findings = [] }) =>
+    findings.filter(({ key, waived }) => key.startsWith("link:") && !waived)
+      .map(({ what, remedy }) => ({
+        code: "storage.public-link",
+        what: `database ${name}: ${what}`,
+        fix: remedy,
+      }))
+  );
+  const exposed = disks.filter((disk) => disk.public_addresses !== undefined);
+  if (exposed.length === 0) return notes;
+  const ends = [...new Set(exposed.flatMap((disk) => disk.public_addresses ?? []))].join(", ");
+  const names = firstOf(exposed.map(({ name }) => `disk ${name}`), 5);
+  const what = `${names}: the data crosses a public network (${ends}) unencrypted`;
+  return [{ code: "storage.public-link", what, fix: LINK_REMEDY }, ...notes];
 }

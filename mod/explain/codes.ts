@@ -105,6 +105,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "storage.database-current": "the set of nodes that have every confirmed transaction has changed",
   "storage.database-fault": "a node cannot run its database instance",
   "ha.service-finding": "the inspection of a protected service has found something worth knowing",
+  "storage.public-link": "data is replicated over a public network",
   "storage.database-finding": "the inspection of a database has found something to put right",
   "storage.database-refused": "a database instance is not allowed to become the writer",
 };

@@ -41,7 +41,7 @@ import {
   LOW_SPACE_BYTES,
   lowSpaceText,
 } from "../base/cluster/vitals.ts";
-import { hasMoved, warningsOfAddresses } from "./address_warnings.ts";
+import { hasMoved, notePublicLinks, warningsOfAddresses } from "./address_warnings.ts";
 import { warningsOfNotifications } from "./notification_warnings.ts";
 import { warningsOfDatabases } from "./database_warnings.ts";
 import { warningsOfBootTests, warningsOfDisks, warningsOfScheduled } from "./disk_warnings.ts";
@@ -106,6 +106,7 @@ export function notesOf(status: StatusDocument): Note[] {
   return [
     ...doubtsOfProtection(status).map(({ code, what, fix }) => ({ code, what, fix })),
     ...listServiceFindings(status, ["note"]),
+    ...notePublicLinks(status),
     ...noteGuestsOutsideHa(status),
     ...ofDeath(status),
     ...ofLosses(status),

@@ -197,6 +197,8 @@ export interface DiskStatus {
   readonly flaws?:
     | readonly { readonly node: string; readonly flaw: "incomplete" | "rolled-back" }[]
     | undefined;
+  /** Those of the addresses between which it is replicated that the internet routes. */
+  readonly public_addresses?: readonly string[] | undefined;
   /** If no copy is current: the nodes whose copies were current last. */
   readonly last_current?: readonly string[] | undefined;
 }

@@ -7,6 +7,7 @@ import { RESTART } from "./control/restart.ts";
 import { DATABASE_OPERATIONS } from "./databases/operations.ts";
 import { DISK_OPERATIONS } from "./disks/operations.ts";
 import { DRILL_OPERATIONS } from "./drills/operations.ts";
+import { STORAGE_LINK } from "./links/change.ts";
 import type { AnyOperation } from "./operation.ts";
 import { UPDATE } from "./protect/compose/update.ts";
 import { PROTECT } from "./protect/protect.ts";
@@ -20,6 +21,7 @@ export const OPERATIONS: readonly AnyOperation[] = [
   ...DATABASE_OPERATIONS,
   ...DRILL_OPERATIONS,
   ...DISK_OPERATIONS,
+  STORAGE_LINK,
   VOLUME_ADD,
   PROTECT,
   UNPROTECT,

@@ -7,7 +7,7 @@ import type { SimulationDocument, SimulationRequest } from "../explain/simulatio
 import type { DeviceAnswer, FenceAction, FenceDevice, FenceDeviceView } from "../ha/mod.ts";
 import type { Answer, Expectation } from "../streams.ts";
 import type { Imported } from "./cluster/imported.ts";
-import type { MemberCall } from "./control/calls.ts";
+import type { MemberCall, MemberQuestion } from "./control/calls.ts";
 import type { NewContainer, Prepared } from "./files/new_container.ts";
 import type { Job, JobState, Lack, Script, ScriptResult, Watch } from "./protect/host_calls.ts";
 import type { PastEvent, StatusDocument } from "../node/view.ts";
@@ -52,6 +52,8 @@ export interface NodeQuestions {
   simulate(request: SimulationRequest): SimulationDocument;
   /** Says which of these devices is known not to cut the power, and why; null if none is. */
   unsafeDevice(devices: readonly FenceDevice[]): string | null;
+  /** Throws `ha.node-silent` if the member does not answer. */
+  askMember(node: string, question: MemberQuestion): Answer;
   memberAddresses(): readonly Pick<Member, "name" | "peer" | "links">[];
   /** Returns the path of the volume that this node would create for a disk. Throws if it has no room. */
   planVolume(volume: { name: string; from: string; size: number }): string;

@@ -20,6 +20,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
     ],
     [
       ...nameTests("twin", "upgrade"),
+      ...nameTests("lab", "protect/wireguard"),
       ...nameTests("daemon", "systemd", "upgrade", "files/mount"),
       ...nameTests("cli", "install_cut"),
     ],
@@ -40,7 +41,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
     [
       "tests/lab: two machines and a witness",
       ...nameTests("lab", "replace/replace"),
-      ...nameTests("daemon", "operations/killed"),
+      ...nameTests("daemon", "operations/killed", "network/database_link"),
       ...nameTests("host", "compose/compose"),
     ],
   ],

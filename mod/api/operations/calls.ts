@@ -32,6 +32,7 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
   settledStatus: settledStatusOf,
   simulate: async (node, request) => JSON.parse(await node.simulate(JSON.stringify(request))),
   unsafeDevice: findUnsafeDevice,
+  askMember: (node, name, question) => node.callMember(name, question),
   memberAddresses: (node) => Promise.try(() => node.describe().nodes),
   planVolume: (node, volume) => node.storage.planVolume(volume),
   lookAtHost: (node, script) => node.lookAtHost(script),

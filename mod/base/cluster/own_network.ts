@@ -1,7 +1,6 @@
 /**
  * A dedicated network for large transfers between nodes: `migration: network=…` in
- * `datacenter.cfg`, as in Proxmox VE. A node can only use an address that it has announced to the
- * cluster, so it needs a link on that network.
+ * `datacenter.cfg`, as in Proxmox VE. Also tells private networks from public ones.
  *
  * @module
  */
@@ -24,6 +23,30 @@ export function parseNetwork(text: string): OwnNetwork | null {
   return address === null || prefix < 1 || prefix > 8 * address.length ? null : { address, prefix };
 }
 
+export function isInNetwork(host: string, { address, prefix }: OwnNetwork): boolean {
+  const bytes = parseIp(host);
+  return bytes !== null && sameNetwork(bytes, address, prefix);
+}
+
+/** What the internet does not route (RFC 6890). */
+const UNROUTED = [
+  "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 fc00::/7 fec0::/10",
+  // Carrier-grade NAT, which Tailscale uses too.
+  "100.64.0.0/10",
+  "0.0.0.0/8 127.0.0.0/8 169.254.0.0/16 240.0.0.0/4 ::/127 fe80::/10",
+  // Documentation and benchmarks.
+  "192.0.2.0/24 198.51.100.0/24 203.0.113.0/24 198.18.0.0/15 2001:db8::/32 3fff::/20 2001:2::/48",
+].join(" ").split(" ").flatMap((text) => parseNetwork(text) ?? []);
+
+export const LINK_REMEDY = "connect the hosts by a private network or WireGuard " +
+  "(docs/encryption.md), and run pentad storage link INTERFACE";
+
+/** False for a host name, which says nothing about its network. */
+export function isPublicAddress(text: string): boolean {
+  const host = text.replace(/^::ffff:(?=\d+\.)/i, "");
+  return parseIp(host) !== null && !UNROUTED.some((network) => isInNetwork(host, network));
+}
+
 /** Returns the migration network configured in `datacenter.cfg`; null if there is none. */
 export function migrationNetworkIn(datacenter: string): OwnNetwork | null {
   const setting = /^\s*migration\s*:(.*)$/im.exec(datacenter)?.[1] ?? "";
@@ -32,13 +55,12 @@ export function migrationNetworkIn(datacenter: string): OwnNetwork | null {
 
 /** Returns a member's address in a network; null if it has no link there. */
 export function hostIn(
-  { address, prefix }: OwnNetwork,
+  network: OwnNetwork,
   { peer, links }: Pick<Member, "peer" | "links">,
 ): string | null {
-  return [peer, ...links].map((each) => parseAddress(each)?.hostname ?? "").find((host) => {
-    const bytes = parseIp(host);
-    return bytes !== null && sameNetwork(bytes, address, prefix);
-  }) ?? null;
+  return [peer, ...links].map((each) => parseAddress(each)?.hostname ?? "").find((host) =>
+    isInNetwork(host, network)
+  ) ?? null;
 }
 
 /**

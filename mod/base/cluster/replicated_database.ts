@@ -9,6 +9,7 @@
 import { decodeText, encodeText } from "../codec/bytes.ts";
 import { isNodeName, isResourceId, type ResourceId } from "../id.ts";
 import { DATABASES_FOLDER } from "../tree_paths.ts";
+import { parseIp } from "../ip.ts";
 import {
   type DataRecord,
   dataRecordOf,
@@ -62,6 +63,8 @@ export interface ReplicatedDatabase extends DataRecord {
    * none, null if not yet known.
    */
   readonly checks: Readonly<Record<string, string | null>>;
+  /** IP addresses for replication, by node; a node that is not listed uses its peer address. */
+  readonly addresses?: Readonly<Record<string, string>> | undefined;
 }
 
 export function databasePath(name: string): string {
@@ -109,7 +112,8 @@ export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
   } catch {
     // Invalid JSON, which pentad never writes: another program must have changed the file.
   }
-  const { writer, current, generation, at, rejected, checks } = Object(value);
+  const { writer, current, generation, at, rejected, checks, addresses } = Object(value);
+  if (addresses !== undefined && !areAddresses(addresses)) return null;
   if (!isRecord(current) || !isRecord(checks) || !Array.isArray(rejected)) return null;
   const nodes = Object.keys(checks);
   const isPart = (names: readonly unknown[]) =>
@@ -122,12 +126,27 @@ export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
     (writer === null || isPart([writer])) && isBetween(generation, 0) && isBetween(at, 0);
   const data = dataRecordOf(Object(value));
   return isWhole && data !== null
-    ? { writer, current, generation, at, rejected, checks, ...data } as ReplicatedDatabase
+    ? {
+      writer,
+      current,
+      generation,
+      at,
+      rejected,
+      checks,
+      ...data,
+      ...addresses && { addresses },
+    } as ReplicatedDatabase
     : null;
 }
 
+function areAddresses(value: unknown): boolean {
+  return isRecord(value) &&
+    Object.values(value).every((text) => typeof text === "string" && parseIp(text) !== null);
+}
+
 /** Serializes a database's record for the file `ha/databases/NAME`. */
-export function printDatabase(database: ReplicatedDatabase): Uint8Array {
+export function printDatabase({ addresses = {}, ...rest }: ReplicatedDatabase): Uint8Array {
+  const database = Object.keys(addresses).length === 0 ? rest : { ...rest, addresses };
   // Texts are the only parts without a bound, so they give way until the record fits.
   for (let length = TEXT_MAX;; length >>= 1) {
     const bytes = encodeText(`${JSON.stringify(withTextsCut(database, length))}\n`);

@@ -26,6 +26,12 @@ export const DISK_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "storage.no-link": {
+    title: "Cannot replicate over that link",
+    remedy: "connect the hosts, or name another interface or network; see docs/encryption.md",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "storage.copy-unready": {
     title: "Cannot change the disk: one of its copies is not ready",
     remedy: "fix the reported problem and try again; pentad disk list shows the copies",

@@ -27,7 +27,7 @@ export function diskCommand(cli: Cli): CommandUnknownOpts {
     .option(
       "--network <cidr>",
       "replicate over this network, such as 10.1.0.0/24 (default: the migration network in " +
-        "datacenter.cfg, otherwise the heartbeat network)",
+        "datacenter.cfg, otherwise a private one, or that of the heartbeats)",
     )
     .option("--no-resource", NO_RESOURCE)
     .option(

@@ -224,6 +224,13 @@ export const FEATURES: readonly Feature[] = [
     uses: sectionsIn(RESOURCES_FILE, sharesConfig),
   },
   {
+    // An older daemon would replicate between the peer addresses, which may be public.
+    name: "database-links",
+    what: "databases that replicate over a link of their own",
+    remedy: "pentad storage link NETWORK, with the network of the heartbeats",
+    uses: (cluster) => recordsIn(cluster, DATABASES_FOLDER, (record) => "addresses" in record),
+  },
+  {
     name: "health-checks",
     what: "health checks",
     remedy: "pentad ha check remove",

@@ -101,6 +101,7 @@ const CHANGE = `
   POST /v1/disks/{name}/recreate
   GET /v1/storage
   POST /v1/storage/format
+  POST /v1/storage/link
   GET PUT /v1/storage/witness
   PUT /v1/storage/witness/place
   POST /v1/init

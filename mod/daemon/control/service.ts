@@ -14,12 +14,17 @@ import {
 import type { ProcessPort } from "../../host/ports.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
 import { runBounded } from "../../host/linux/system/command.ts";
-import { LOG_LINES_MAX, type MemberCall } from "../../operations/control/calls.ts";
+import { ADDRESSES_MAX, LOG_LINES_MAX, type MemberCall } from "../../operations/control/calls.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
 import type { Answer, Request, Tag } from "../../streams.ts";
 import { reasonOf } from "../databases/parts.ts";
 import type { ReplicatedDatabases } from "../databases/service.ts";
 import type { NodeRequests } from "../requests.ts";
+import { parseAddress } from "../../base/address.ts";
+import { memberOf } from "../../base/cluster/cluster.ts";
+import { inMemory } from "../../host/linux/fs/lease_thread.ts";
+import { reachFrom } from "../../host/linux/net/reach.ts";
+import { listHostAddresses } from "../../host/linux/system/host_facts.ts";
 import { logCommand, type LogRange } from "./log_commands.ts";
 import { LogReaders } from "./log_readers.ts";
 import { MemberCalls } from "./member_calls.ts";
@@ -98,6 +103,17 @@ export class ResourceControl {
         return command === null
           ? { outcome: "unsupported", text: `${id} runs no program that has a log` }
           : this.#logs.open(reader, command);
+      }
+      case "list-addresses": {
+        const all = inMemory("/proc/net", listHostAddresses).slice(0, ADDRESSES_MAX);
+        return { ...DONE, text: all.map(({ address, name }) => `${address} ${name}`).join("\n") };
+      }
+      case "reach": {
+        const { spec, self } = this.#parts.runtime;
+        // The peer port is the one that a firewall most likely lets through.
+        const port = parseAddress(memberOf(spec, self)?.peer ?? "")?.port ?? 0;
+        const target = { hostname: call.to, port };
+        return { ...DONE, text: await reachFrom(call.from, target) ?? "" };
       }
       case "read-log":
         return await this.#logs.read(call.reader);

@@ -3,19 +3,25 @@ import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import type { ScheduledCopy } from "../../base/cluster/scheduled_copy.ts";
 import type { DiskStatus, ScheduledStatus } from "../../node/view.ts";
 import type { DrbdState } from "../../storage/mod.ts";
+import { isPublicAddress } from "../../base/cluster/own_network.ts";
 import type { BlockWork } from "./block_work.ts";
 import { diskBytes } from "./setup.ts";
 
 export function diskStatus(
   name: string,
-  { nodes, current, lastCurrent, at, minor, faults, flaws, identities }: ReplicatedDisk,
-  { self, state, work }: {
+  { nodes, current, lastCurrent, at, minor, faults, flaws, identities, addresses }: ReplicatedDisk,
+  { self, state, work, hosts }: {
+    /** The peer address of each member. */
+    readonly hosts: Readonly<Record<string, string>>;
     readonly self: string;
     readonly state: DrbdState | null;
     readonly work: BlockWork | null;
   },
 ): DiskStatus {
   const peer = nodes.find((node) => node !== self) ?? null;
+  const exposed = nodes.flatMap((node) => addresses[node] ?? hosts[node] ?? []).filter(
+    isPublicAddress,
+  );
   const pools = Object.entries(identities).flatMap(([node, { pool }]) =>
     pool ? [{ node, name: pool.name, percent: pool.percent }] : []
   );
@@ -27,6 +33,7 @@ export function diskStatus(
     work: work && { doing: work.doing, percent: work.percent, left_ms: work.leftMs },
     faults: Object.entries(faults).map(([node, why]) => ({ node, why })),
     flaws: Object.entries(flaws).map(([node, flaw]) => ({ node, flaw })),
+    ...(exposed.length > 0 && { public_addresses: exposed }),
     ...(pools.length > 0 && { pools }),
     ...(current.length === 0 && { last_current: lastCurrent }),
   };

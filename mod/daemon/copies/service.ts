@@ -126,7 +126,10 @@ export class ReplicatedDisks {
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     // DRBD's configuration contains the addresses of the members.
-    if (fact.fact === "config.spec") { for (const name of this.#own.keys()) this.#enqueue(name); }
+    if (fact.fact === "config.spec") {
+      this.#resting.clear();
+      for (const name of this.#own.keys()) this.#enqueue(name);
+    }
     if (fact.fact !== "config.applied" || !touches(fact, DISKS_FOLDER)) return;
     const changed = fact.whole
       ? this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? []
@@ -180,9 +183,17 @@ export class ReplicatedDisks {
       self,
       state: states.of(name),
       work: this.#work.of(name),
+      hosts: this.#hosts,
     });
     if (!this.#attention.has(name)) this.#resting.set(name, status);
     return status;
+  }
+
+  get #hosts(): Readonly<Record<string, string>> {
+    const { members } = this.#parts.runtime.spec;
+    return Object.fromEntries(
+      members.map(({ name, peer }) => [name, parseAddress(peer)?.hostname ?? ""]),
+    );
   }
 
   #wake(name: string | null): void {
@@ -253,7 +264,6 @@ export class ReplicatedDisks {
       this.#watch().catch((error) => this.#fail(error));
     }
     await this.#pipes.open(name);
-    const { members } = this.#parts.runtime.spec;
     const { self, states } = this.#records;
     const secret = peerSecret(this.#parts.runtime, name, disk);
     if (secret.isCertain) this.#secrets.set(name, secret.value);
@@ -264,9 +274,7 @@ export class ReplicatedDisks {
     };
     return await setUpCopy(name, disk, {
       places: this.#places,
-      hosts: Object.fromEntries(
-        members.map(({ name: node, peer }) => [node, parseAddress(peer)?.hostname ?? ""]),
-      ),
+      hosts: this.#hosts,
       self,
       state: () => states.of(name),
       secret,

@@ -15,6 +15,7 @@ import type { Millis } from "../../base/time.ts";
 import { offThread } from "../../host/linux/fs/off_thread.ts";
 import { serverProcess } from "../control/server_restarts.ts";
 import { type CheckedHost, checkRequirement } from "../requirements/host_check.ts";
+import { isPublicAddress, LINK_REMEDY } from "../../base/cluster/own_network.ts";
 import { type LocalDatabase, reasonOf } from "./parts.ts";
 import type { Instance } from "./server.ts";
 import { findDropIns, runsOutsideUnit } from "./unit/server_unit.ts";
@@ -89,7 +90,9 @@ export class DatabaseInspector {
     const known = this.#parts.read().requirements;
     const findings = [...program.findings, ...isWriter ? [] : seen.filter(isFinding)];
     const requirements: Requirement[] = [];
-    for (const need of isWriter ? [...program.requirements, ...seen] : known) {
+    for (
+      const need of isWriter ? [...program.requirements, ...seen, ...this.#inspectLink()] : known
+    ) {
       const lack = await checkRequirement(need, this.#parts);
       // The server may name a file that it can do without. It counts once a writer has had it.
       if (lack !== null && !known.some((each) => isSameNeed(each, need))) continue;
@@ -98,6 +101,19 @@ export class DatabaseInspector {
     }
     this.#failures = 0;
     return isWriter ? { requirements, findings } : { findings };
+  }
+
+  #inspectLink(): readonly Requirement[] {
+    const { name, instance } = this.#parts;
+    const exposed = instance()?.connections?.filter(({ address }) => isPublicAddress(address)) ??
+      [];
+    if (exposed.length === 0) return [];
+    const [key, how] = exposed.every(({ isEncrypted }) => isEncrypted)
+      ? ["link:tls", "with TLS, but pentad does not insist on that"]
+      : ["link:unencrypted", "unencrypted"];
+    const ends = exposed.map(({ address }) => address).join(", ");
+    const what = `its data crosses a public network (${ends}) ${how}`;
+    return [{ kind: "note", key, what, remedy: `${LINK_REMEDY} ${name}` }];
   }
 
   /** What the host lacks may be the very reason why its server does not run. */

@@ -26,10 +26,18 @@ export interface Instance extends InstanceIdentity {
   /** The followers that must have a transaction before it is confirmed; null if unknown. */
   readonly waitsFor: readonly string[] | null;
   readonly followers: ReadonlyMap<string, Follower>;
+  /** On the writer: how its followers are connected. */
+  readonly connections?: readonly ReplicaConnection[];
   /** The directory with the data; null if the server keeps it only in memory. */
   readonly folder: string | null;
   /** A setting that endangers confirmed transactions, with the remedy; null if there is none. */
   readonly warning: string | null;
+}
+
+export interface ReplicaConnection {
+  /** Of one of its ends. */
+  readonly address: string;
+  readonly isEncrypted: boolean;
 }
 
 /** The state of an instance that is about to follow the writer. */

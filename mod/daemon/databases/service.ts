@@ -260,12 +260,12 @@ export class ReplicatedDatabases {
   #serverOf(name: string, agent: DatabaseAgent): DatabaseServer {
     switch (agent.parts.engine) {
       case "mariadb":
-        return new MariaDb(agent, (node) => this.#addressOf(node));
+        return new MariaDb(agent, (node) => this.#addressOf(name, node));
       case "postgresql":
         return new PostgreSql(agent, () => this.#othersOf(name));
       case "redis":
         return new Redis(agent, {
-          nodeAt: (address) => this.#nodeAt(address),
+          nodeAt: (address) => this.#nodeAt(name, address),
           clusterKey: () => this.#parts.runtime.node.join.keys.clusterKey,
         });
     }
@@ -319,7 +319,7 @@ export class ReplicatedDatabases {
         }),
       barrier: () => member.barrier(),
       isAlive: (node) => this.#peers.isAlive(node),
-      addressOf: (node) => this.#addressOf(node),
+      addressOf: (node) => this.#addressOf(name, node),
       isLeftAlone: () => this.#isLeftAlone(),
       questions: () => questions.open,
       answer: (question, status) => questions.answer(question, status),
@@ -347,22 +347,25 @@ export class ReplicatedDatabases {
   /** The addresses of the other nodes that have an instance of a database. */
   #othersOf(name: string): readonly string[] {
     const nodes = Object.keys(this.#read(name).database?.checks ?? {});
-    return nodes.filter((node) => node !== this.#self).map((node) => this.#addressOf(node));
+    return nodes.filter((node) => node !== this.#self).map((node) => this.#addressOf(name, node));
   }
 
-  #addressOf(node: string): string {
-    return this.#addressesOf(node)[0] ?? node;
+  #addressOf(name: string, node: string): string {
+    return this.#addressesOf(name, node)[0] ?? node;
   }
 
-  /** The addresses of a member, starting with its peer address. */
-  #addressesOf(node: string): readonly string[] {
+  /** The addresses of a member, starting with the one at which a database replicates. */
+  #addressesOf(database: string, node: string): readonly string[] {
     const member = this.#parts.runtime.spec.members.find(({ name }) => name === node);
     const all = member === undefined ? [] : [member.peer, ...member.links];
-    return all.flatMap((address) => parseAddress(address)?.hostname ?? []);
+    const hosts = all.flatMap((address) => parseAddress(address)?.hostname ?? []);
+    const chosen = this.#read(database).database?.addresses?.[node];
+    return typeof chosen === "string" ? [chosen, ...hosts] : hosts;
   }
 
-  #nodeAt(address: string): string | null {
+  #nodeAt(database: string, address: string): string | null {
     const { members } = this.#parts.runtime.spec;
-    return members.find(({ name }) => this.#addressesOf(name).includes(address))?.name ?? null;
+    return members.find(({ name }) => this.#addressesOf(database, name).includes(address))?.name ??
+      null;
   }
 }

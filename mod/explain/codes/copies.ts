@@ -9,6 +9,18 @@ export const COPIES: Explanations = {
     "or not mounted, or root cannot log in to the other node over SSH",
     "fix the reported problem; pentad retries every 30 seconds",
   ],
+  "storage.no-link": [
+    "each host must get an answer from the others over the link; nothing was changed",
+    "the interface is missing or down, a firewall drops both ping and the peer port, or a node is " +
+    "offline or runs an older version",
+  ],
+  "storage.public-link": [
+    "a disk or database is replicated between addresses that the internet routes; without " +
+    "encryption, anyone on the way can read and change the data",
+    "the hosts shared no private network when it was set up, or an older version set it up",
+    "connect the hosts by a private network or WireGuard (docs/encryption.md), and run pentad " +
+    "storage link INTERFACE",
+  ],
   "config.bad-record": [
     "no node could have used its copy with that file; nothing was written",
     "a file in ha/disks, ha/copies or ha/databases was edited by hand",

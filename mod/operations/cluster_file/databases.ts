@@ -4,6 +4,7 @@ import { beginDatabase, type NewDatabase, startDatabase, undoDatabase } from "..
 import { definitionIn } from "../databases/definition.ts";
 import { DATABASE_KIND } from "../databases/kind.ts";
 import { databaseIn, partsOf } from "../databases/stored.ts";
+import { announceLink } from "../links/choice.ts";
 import { type Entry, entryOf, listAt, pairsIn, textOf } from "./entries.ts";
 import type { MadeFor } from "./parts.ts";
 import type { StorageKind } from "./storage_kind.ts";
@@ -30,20 +31,25 @@ export const DATABASES: StorageKind<NewDatabase> = {
     return [{ key: "nodes", why }];
   },
   *begin(cluster, name, entry) {
-    yield;
+    const nodes = [...listAt(entry, "nodes")];
+    const addresses = yield* announceLink({ kind: "database", nodes }, cluster);
     const text = (key: string) => textOf(entry[key]) ?? undefined;
-    const [first, ...others] = listAt(entry, "nodes");
+    const [first, ...others] = nodes;
     cluster.note(
       `${first} must hold the data, because ${others.join(" and ")} will copy it`,
     );
-    return beginDatabase({
-      name,
-      agent: text("agent") ?? "",
-      nodes: [...listAt(entry, "nodes")],
-      params: text("params"),
-      address: text("address"),
-      interface: text("interface"),
-    }, cluster);
+    return beginDatabase(
+      {
+        name,
+        agent: text("agent") ?? "",
+        nodes,
+        params: text("params"),
+        address: text("address"),
+        interface: text("interface"),
+      },
+      cluster,
+      addresses,
+    );
   },
   finish(cluster, state) {
     const step = startDatabase(state, cluster);

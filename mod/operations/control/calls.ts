@@ -12,6 +12,8 @@ export const LOG_LINES_MAX = 10_000;
 const ID = text(100);
 const IDS = list(ID, RESOURCES_MAX);
 const KEY = text(200);
+const IP = text(64);
+export const ADDRESSES_MAX = 256;
 
 /** The tags are part of the wire format. */
 export const MEMBER_CALL = union({
@@ -28,8 +30,14 @@ export const MEMBER_CALL = union({
   "close-log": [7, struct({ reader: KEY })],
   /** Has the writer of a database store its shared configuration now. */
   "share-config": [8, struct({ id: ID })],
+  /** The answer has a line `ADDRESS INTERFACE` for each address of the host. */
+  "list-addresses": [20, struct({})],
+  /** The answer is the one of the addresses `from` with which the host reaches `to`, or empty. */
+  reach: [21, struct({ from: list(IP, ADDRESSES_MAX), to: IP })],
 });
 export type MemberCall = Infer<typeof MEMBER_CALL>;
+/** The calls that change nothing. */
+export type MemberQuestion = Extract<MemberCall, { kind: "list-addresses" | "reach" }>;
 
 /** True for a node whose version would not answer. */
 export function isTooOld({ version }: Pick<NodeStatus, "version">): boolean {

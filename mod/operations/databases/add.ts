@@ -8,6 +8,8 @@ import {
 import { ProblemError } from "../../base/problem/problem.ts";
 import { resourceIn, setResource } from "../files/definitions.ts";
 import { type Cluster, type Finish, operation, UNDONE, type Wait } from "../operation.ts";
+import { announceLink } from "../links/choice.ts";
+import type { Addresses } from "../links/search.ts";
 import {
   checkNodes,
   type DatabaseDefinition,
@@ -50,13 +52,14 @@ export const DATABASE_ADD = operation({
   ],
   subject: ({ name }) => name,
   locks: ({ name }) => [`database ${name}`],
-  begin(input, cluster) {
-    const { name } = input;
+  *begin(input, cluster) {
+    const { name, nodes } = input;
     if (input.if_missing === true && cluster.files.read(databasePath(name)) !== null) {
       cluster.note(`the database ${name} already exists; nothing changes`);
       return { result: { resource: partsOf(name).writer } };
     }
-    const state = beginDatabase(input, cluster);
+    const addresses = yield* announceLink({ kind: "database", nodes }, cluster);
+    const state = beginDatabase(input, cluster, addresses);
     if (cluster.isDryRun) cluster.note(rolesOf(input.nodes));
     return { state, progress: "checking the instances" };
   },
@@ -64,7 +67,11 @@ export const DATABASE_ADD = operation({
 });
 
 /** Writes the record, and the stopped resources with their rules. */
-export function beginDatabase(definition: DatabaseDefinition, cluster: Cluster): NewDatabase {
+export function beginDatabase(
+  definition: DatabaseDefinition,
+  cluster: Cluster,
+  addresses: Addresses = {},
+): NewDatabase {
   const { name, nodes, address } = definition;
   const { writer, address: ip } = partsOf(name);
   checkNodes(cluster, nodes);
@@ -73,7 +80,8 @@ export function beginDatabase(definition: DatabaseDefinition, cluster: Cluster):
     ? [writer, ip].find(isTaken)
     : writer;
   if (taken !== undefined) throw new ProblemError("ha.exists", `"${taken}" already exists`);
-  cluster.files.write(databasePath(name), printDatabase(newDatabase(nodes, cluster.now)));
+  const record = { ...newDatabase(nodes, cluster.now), addresses };
+  cluster.files.write(databasePath(name), printDatabase(record));
   defineDatabase(cluster, definition);
   return { name, hasAddress: address !== undefined };
 }

@@ -18,6 +18,9 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { DiskStatus } from "../../node/view.ts";
 import { editRule, resourceIn, ruleIn } from "../files/definitions.ts";
 import { type Cluster, type Finish, type Ground, operation } from "../operation.ts";
+import type { Asking } from "../calls.ts";
+import { chooseLink, describeLink, isPublic } from "../links/choice.ts";
+import { type Addresses, findLink } from "../links/search.ts";
 import { placeText } from "./definition.ts";
 import { isAt, placeOf } from "./new_disk.ts";
 import {
@@ -74,7 +77,14 @@ export const DISK_MOVE = operation({
   summary: "Moves one of the two copies of a disk to another node",
   input: () => ({ name: diskName(), from: nodeName(), to: nodeName(), place: placeField() }),
   result: movedResult,
-  problems: [...PROBLEMS, "ha.bad-rule", "ha.rule-conflict", "ha.bad-file"],
+  problems: [
+    ...PROBLEMS,
+    "storage.no-link",
+    "ha.node-silent",
+    "ha.bad-rule",
+    "ha.rule-conflict",
+    "ha.bad-file",
+  ],
   subject: ({ name }) => name,
   locks: ({ name }) => [`disk ${name}`],
   begin: ({ name, from, to, place }, cluster) => moveCopy(name, { from, node: to, place }, cluster),
@@ -101,7 +111,7 @@ export const DISK_REPLACE = operation({
     moveCopy(name, { from: node, node, place, acceptLoss }, cluster),
 });
 
-function moveCopy(name: string, move: CopyMove, cluster: Cluster): Finish<Moved> {
+function* moveCopy(name: string, move: CopyMove, cluster: Cluster): Asking<Finish<Moved>> {
   const { from, node } = move;
   mustBeMembers(membersOf(cluster), [node]);
   const disk = diskIn(cluster.files, name);
@@ -115,13 +125,30 @@ function moveCopy(name: string, move: CopyMove, cluster: Cluster): Finish<Moved>
   const shown = statusOfDisk(cluster, name);
   if (shown !== undefined && node !== from) refuseWriter(shown, from);
   const next = withCopyAt(disk, { ...move, size: shown?.size_bytes ?? null, now: cluster.now });
-  writeDisk(cluster.files, name, next);
+  const addresses = from === node ? next.addresses : yield* extendLink(next, cluster);
+  writeDisk(cluster.files, name, { ...next, addresses });
   if (from !== node) followWithRule(cluster, name, next.nodes);
   const other = next.nodes.find((each) => each !== node);
   cluster.note(`${other} will copy the disk to ${node}; you can use the disk in the meantime`);
   if (from !== node) cluster.note(`${from} keeps its old copy until you delete it`);
   const did = `${node} gets a new copy to replace the one on ${from}`;
   return { result: { nodes: [...next.nodes] }, did };
+}
+
+/** The copy that stays keeps its address if the new node reaches that. */
+function* extendLink({ nodes, addresses }: ReplicatedDisk, cluster: Cluster): Asking<Addresses> {
+  const [name] = Object.values(addresses);
+  const same = name === undefined ? null : yield* findLink(nodes, { name }, cluster);
+  if (same !== null) return same;
+  const link = yield* chooseLink({ kind: "disk", nodes }, cluster);
+  if (name !== undefined && !isPublic(addresses) && isPublic(link.hosts)) {
+    throw new ProblemError(
+      "storage.no-link",
+      `the disk would leave its private link; first connect the new node to ${name}`,
+    );
+  }
+  describeLink(link, "disk").forEach((line) => cluster.note(line));
+  return link.addresses;
 }
 
 /** True if the same request has been carried out before, and nothing suggests starting over. */

@@ -8,7 +8,7 @@ import {
   isPlace,
   isToBeMade,
 } from "../../base/cluster/disk_place.ts";
-import { hostIn, migrationNetworkIn, parseNetwork } from "../../base/cluster/own_network.ts";
+import { parseNetwork } from "../../base/cluster/own_network.ts";
 import {
   FIRST_PORT,
   MINORS,
@@ -20,6 +20,8 @@ import { parseIp } from "../../base/ip.ts";
 import { formatBytes, parseSize } from "../../base/size.ts";
 import { ask, type Asking } from "../calls.ts";
 import type { Cluster } from "../operation.ts";
+import { announceLink } from "../links/choice.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
 import { type DiskDefinition, originOf } from "./definition.ts";
 import {
   allDisks,
@@ -143,14 +145,11 @@ export function isAt(
   return place === ANYWHERE || asked.includes(device) || asked.includes(originOf(name, device));
 }
 
-/**
- * Returns the addresses for replication: the given ones, or those in the given network, or those in
- * the migration network of `datacenter.cfg`. A node without one uses its heartbeat address.
- */
+/** Returns the addresses for the record. A node without one uses its heartbeat address. */
 function* addressesOf(
   { addresses, network: asked }: DiskDefinition,
   nodes: readonly string[],
-  { files }: Cluster,
+  cluster: Cluster,
 ): Asking<ReplicatedDisk["addresses"]> {
   if (addresses !== undefined) {
     if (asked !== undefined) throw usage("specify either network or addresses");
@@ -160,23 +159,16 @@ function* addressesOf(
     }
     return addresses;
   }
-  const given = asked === undefined ? null : parseNetwork(asked);
-  if (asked !== undefined && given === null) {
+  if (asked !== undefined && parseNetwork(asked) === null) {
     throw usage(`"${asked}" is not a valid network (for example, 10.1.0.0/24)`);
   }
-  const network = given ?? migrationNetworkIn(files.text("datacenter.cfg"));
-  if (network === null) return {};
-  const members = yield* ask("memberAddresses");
-  const found = members.filter(({ name }) => nodes.includes(name)).flatMap((member) => {
-    const host = hostIn(network, member);
-    return host === null ? [] : [[member.name, host] as const];
-  });
-  const without = nodes.filter((node) => !found.some(([name]) => name === node));
-  if (without.length === 0) return Object.fromEntries(found);
-  if (given === null) return {};
-  throw usage(
-    `there is no link in ${asked} on ${without.join(" or ")}; add one with pentad node readdress`,
-  );
+  try {
+    return yield* announceLink({ kind: "disk", nodes, link: asked }, cluster);
+  } catch (error) {
+    // Scripts know an unusable --network by this code.
+    const isNoLink = error instanceof ProblemError && error.problem.code === "storage.no-link";
+    throw isNoLink ? usage(error.problem.why) : error;
+  }
 }
 
 /** A dry run names the volume, and checks its room. Only the node that answers can look at its own. */

@@ -1,4 +1,4 @@
-/** What a repeated `protect` changes in the records alone: the waivers, and the observation. Pure. @module */
+/** What a repeated `protect` changes in the records alone: the waivers, the link, and the observation. Pure. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import {
   ENTRIES_MAX,
@@ -12,6 +12,9 @@ import {
 import { firstOf } from "../../base/text/first_of.ts";
 import { membersOf } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
+import type { Asking } from "../calls.ts";
+import { describeLinkChange, type LinkChange, writeLink } from "../links/change.ts";
+import { planRelink } from "./link.ts";
 import { readRequirements } from "./outline.ts";
 import { type Plan, type ProtectRequest, readUnitLayout } from "./plan.ts";
 import { writeRecord } from "./record.ts";
@@ -21,15 +24,16 @@ const NAMED_MAX = 5;
 export interface Amendment {
   readonly plan: Plan;
   readonly waived: readonly string[];
+  readonly links: readonly LinkChange[];
   /** What changes, as sentences. */
   readonly lines: readonly string[];
 }
 
-export function planAmendment(
+export function* planAmendment(
   plan: Plan,
   { request, revoked }: { readonly request: ProtectRequest; readonly revoked: readonly string[] },
   cluster: Cluster,
-): Amendment {
+): Asking<Amendment> {
   const record = readRequirements(cluster.files, plan.service.resource);
   const waived = [...new Set([...record.waived, ...request.waive ?? []])]
     .filter((key) => !revoked.includes(key)).sort();
@@ -43,7 +47,9 @@ export function planAmendment(
     );
     return firstOf(matching, NAMED_MAX, "; ") || `${waiver}, which matches no present finding`;
   };
+  const links = yield* planRelink(plan, request.link, cluster);
   const lines = [
+    ...links.map(describeLinkChange),
     ...waived.filter((key) => !record.waived.includes(key)).map((key) =>
       `accepted: ${describe(key)}`
     ),
@@ -53,13 +59,13 @@ export function planAmendment(
   ];
   // A service that version 0.2.0 has protected keeps the host's mounts until its owner asks.
   const isolated = plan.service.layout === undefined ? record.footprint?.isolable ?? [] : [];
-  if (isolated.length === 0) return { plan, waived, lines };
+  if (isolated.length === 0) return { plan, waived, links, lines };
   const service = { ...plan.service, layout: { ...readUnitLayout(plan), isolated } };
   lines.push(`from its next start, ${isolated.join(", ")} has PrivateMounts=yes, and is observed`);
-  return { plan: { ...plan, service }, waived, lines };
+  return { plan: { ...plan, service }, waived, links, lines };
 }
 
-export function amend({ plan, waived, lines }: Amendment, { files, note }: Cluster): void {
+export function amend({ plan, waived, links, lines }: Amendment, { files, note }: Cluster): void {
   if (lines.length === 0) return;
   const path = requirementsPath(plan.service.resource);
   const record = parseRequirements(files.read(path));
@@ -71,6 +77,7 @@ export function amend({ plan, waived, lines }: Amendment, { files, note }: Clust
   }
   files.write(path, printRequirements({ ...record, waived }));
   writeRecord(files, { ...plan, request: { ...plan.request, waive: waived } });
+  for (const change of links) writeLink(files, change);
   lines.forEach((line) => note(line));
 }
 

@@ -14,6 +14,7 @@ import {
   mustStay,
   resolveDirectories,
 } from "./directories.ts";
+import { addLink } from "./link.ts";
 import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
 import { type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
@@ -45,7 +46,7 @@ export function* firstLook(
   }
   const { disk, owners } = yield* measure(service, request.size);
   const plan = { recipe: recipe.name, request, service, address, source, standby, hosts: {}, disk };
-  return yield* addNeeds(plan, owners, cluster);
+  return yield* addNeeds(yield* addLink(plan, cluster), owners, cluster);
 }
 
 export function* addNeeds(

@@ -1,6 +1,7 @@
 /** What `protect` has found out, from which its tasks follow. Pure. @module */
 import { matchesWaiver } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
+import type { Link } from "../links/choice.ts";
 
 /** The first version that understands a service of several units, and a change. */
 export const SEVERAL_UNITS = "0.3.0";
@@ -25,6 +26,8 @@ export interface ProtectRequest {
   /** The volume group or directory in which each host creates the disk. */
   readonly place?: string | undefined;
   readonly standby?: string | undefined;
+  /** The interface or network for replication. */
+  readonly link?: string | undefined;
 }
 
 /** A directory that goes onto the replicated disk. */
@@ -118,6 +121,8 @@ export interface Plan<Details = unknown> {
   readonly hosts: Readonly<Record<string, HostFacts>>;
   /** Null if the service has no directories. */
   readonly disk: DiskPlan | null;
+  /** Where its data is replicated. Not recorded, and absent from a change. */
+  readonly link?: Link;
   /** For `unprotect` and a change: the resources that were meant to run when it began. */
   readonly started?: readonly string[];
   /** For `unprotect`: true if its resources have been removed by hand, and only the disk is left. */
@@ -129,7 +134,7 @@ export interface Plan<Details = unknown> {
 }
 
 /** Returns the plan that is recorded in the end. */
-export function applyChange({ before, owners: _, ...plan }: Plan): Plan {
+export function applyChange({ before, owners: _, link: _link, ...plan }: Plan): Plan {
   if (before === undefined) return plan;
   const { service, request, disk } = before;
   const hosts = Object.entries(plan.hosts).map(([node, { units, directories }]) => [node, {

@@ -4,6 +4,7 @@ import { encodeText, toHex } from "../../base/codec/bytes.ts";
 import { sha256 } from "../../base/codec/seal.ts";
 import { formatBytes } from "../../base/size.ts";
 import { counted } from "../../base/text/counted.ts";
+import { listLinkLines } from "./link.ts";
 import { isGrowing, isRestarting, originalOf, type Plan } from "./plan.ts";
 
 /** For the manager's rounds and the commits between the stop and the start. */
@@ -42,7 +43,7 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     node: source,
     standby,
     plan: [...lines, ...service.notes ?? [], ...isRestarting(plan) ? [pause] : []],
-    plan_id: hashPlan(essence),
+    plan_id: hashPlan([...essence, ...listLinkLines(plan)]),
     pause_s: isRestarting(plan) ? pauseS : 0,
   };
 }
@@ -68,6 +69,7 @@ export function protectLines(plan: Plan, own: readonly string[]): string[] {
       : `${service.resource} is changed on ${source}, where it runs`,
     ...diskLines(plan),
     ...own,
+    ...listLinkLines(plan),
     ...(hosts[standby]?.settings ?? []).map((path) =>
       `${standby} gets a copy of ${path}, and keeps its own as ${originalOf(path)}`
     ),

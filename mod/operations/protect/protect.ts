@@ -17,6 +17,7 @@ import {
   type Wait,
   waitOrFail,
 } from "../operation.ts";
+import { linkText } from "../links/choice.ts";
 import { amend, planAmendment, recordProof } from "./amendment.ts";
 import { findActiveNode, findPlan, lookAgain, wantsChange } from "./change.ts";
 import { firstLook } from "./first_look.ts";
@@ -106,6 +107,7 @@ export const PROTECT = operation({
       place: placeText().optional().meta({
         description: "A volume group or directory for the disk",
       }),
+      link: linkText().optional(),
       standby: nodeName().optional().meta({ description: "Needed with more than two nodes" }),
       plan_only: z.boolean().optional().meta({
         description: "End with the plan. Unlike dry_run, this inspects the other hosts too",
@@ -124,10 +126,13 @@ export const PROTECT = operation({
     "ha.task-failed",
     "ha.guest-task-failed",
     "ha.disarmed",
+    "ha.node-silent",
+    "storage.disk-used",
     "ha.exists",
     "ha.bad-file",
     "storage.disk-exists",
     "storage.no-copy",
+    "storage.no-link",
     "storage.copy-unready",
   ],
   timeoutS: 600,
@@ -150,7 +155,7 @@ export const PROTECT = operation({
       return keep(same, cluster, true);
     }
     if (same !== undefined) {
-      return beginChange(same, { request, revoked, isPlanOnly, agreed }, cluster);
+      return yield* beginChange(same, { request, revoked, isPlanOnly, agreed }, cluster);
     }
     const orphan = findPlan(listOrphans(cluster.files), request)?.service.name;
     if (orphan !== undefined && (request.name ?? orphan) === orphan) {
@@ -174,14 +179,14 @@ function keep(plan: Plan, { note }: Cluster, isAmended = false): Finish<Outcome>
 }
 
 /** What needs no host is done at once. Only the host of the service can find out the rest. */
-function beginChange(
+function* beginChange(
   recorded: Plan,
   { request, revoked, ...terms }: Terms & Pick<Locating, "request"> & {
     readonly revoked: readonly string[];
   },
   cluster: Cluster,
-): FirstStep<State, Outcome> {
-  const amendment = planAmendment(recorded, { request, revoked }, cluster);
+): Asking<FirstStep<State, Outcome>> {
+  const amendment = yield* planAmendment(recorded, { request, revoked }, cluster);
   const { plan, lines, waived } = amendment;
   const wish = { ...request, waive: waived };
   const isChanging = wantsChange(plan, wish, cluster);

@@ -105,6 +105,10 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
     resources("ocf: shop\n\tagent heartbeat:redis\n\tparams port=1 shared_config=/etc/redis\n"),
     "ocf:shop",
   ],
+  "database-links": [
+    { files: { "ha/databases/a": '{"addresses": {}}', "ha/databases/b": "{}" } },
+    "a",
+  ],
   "health-checks": [
     { files: { "ha/checks.cfg": "link: cable\n\tinterface eth0\n" } },
     "link:cable",

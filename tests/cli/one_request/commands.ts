@@ -229,6 +229,7 @@ export const CHANGES: readonly Change[] = [
   operation("disk grow", "data +1G"),
   operation("disk move", "data --from nodeB --to nodeC", { react: finishing }),
   operation("disk replace", "data --on nodeB", { react: finishing }),
+  operation("storage link", "10.1.0.0/24 data"),
   operation("disk tune", "data --min-rate 20M"),
   operation("disk verify", "data", { react: finishing }),
   operation("disk use", "data --on nodeB --accept-loss"),

@@ -42,16 +42,18 @@ class DebianPair implements Pair {
     this.#rack = rack;
   }
 
-  async open(): Promise<void> {
+  async open(net?: string): Promise<void> {
     const { given } = this.#rack;
     Deno.copyFileSync(executable() ?? await build(`${given}/built`), `${given}/pentad`);
     Deno.mkdirSync(`${given}/witness`);
     for (const [at, name] of NAMES.entries()) {
       await this.#rack.boot(name);
+      const address = net === undefined ? this.#rack.address(name) : `${net}.${at + 1}`;
+      if (net !== undefined) await this.on(at, `ip address add ${address}/24 dev eth0`);
       // These hosts have no watchdog device.
       await this.on(
         at,
-        `/given/pentad install --no-start --name ${name} --address ${this.#rack.address(name)}
+        `/given/pentad install --no-start --name ${name} --address ${address}
         sed -i 's/"auto"/"process"/' /etc/pentad/settings.json
         systemctl -q enable pentad\n${INSTALL}`,
       );
@@ -108,12 +110,18 @@ function findName(at: number): string {
   return NAMES[at] ?? `host ${at}`;
 }
 
-/** Runs `work` on a new pair, and prints the state of both hosts if it fails. */
-export async function withDebianPair(work: (pair: Pair) => Promise<void>): Promise<void> {
+/**
+ * Runs `work` on a new pair, and prints the state of both hosts if it fails. With `net`, the
+ * heartbeats use that further /24, which does not outlast a boot.
+ */
+export async function withDebianPair(
+  work: (pair: Pair) => Promise<void>,
+  net?: string,
+): Promise<void> {
   const rack = await Rack.make({ names: [...NAMES, "client"] });
   const pair = new DebianPair(rack);
   try {
-    await setUp(() => pair.open());
+    await setUp(() => pair.open(net));
     await work(pair);
   } catch (error) {
     const report =

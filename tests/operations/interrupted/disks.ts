@@ -126,6 +126,16 @@ export const DISK_ROWS: readonly Row[] = [
     request: ["POST", "/v1/disks/data/tune", { min_rate: "20M" }],
     prepare: withDisk,
   },
+  {
+    kind: "storage link",
+    request: ["POST", "/v1/storage/link", { link: "10.1.0.0/24" }],
+    prepare(node) {
+      putDisk(node);
+      withAddresses(node);
+      const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.3.0" }));
+      node.document = { ...node.document, nodes };
+    },
+  },
   { kind: "disk verify", request: ["POST", "/v1/disks/data/verify", {}], prepare: withDisk },
   {
     kind: "disk use",

@@ -47,7 +47,7 @@ Deno.test("every run has README's commands on DRBD, and NFS and compose take tur
   );
   assert.deepEqual(runs, [
     "readme,services,thin_pool",
-    "readme",
+    "readme,wireguard",
     "compose,readme,reboot",
     "readme",
   ]);

@@ -53,6 +53,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     )
     .addOption(new Option("--from <place>", "the same as --place").conflicts("place"))
     .option("--standby <node>", "the node that takes over, if there are more than two")
+    .option("--link <link>", "the interface or network for replication; default: a private one")
     .option("--disk", "keep even a database on a replicated disk")
     .option("--waive <key>", "accept a finding, or leave a path behind; may be repeated", addKey)
     .option("--revoke <key>", "end such a waiver; may be repeated", addKey)

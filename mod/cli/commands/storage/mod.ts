@@ -3,6 +3,7 @@ import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { EXIT } from "../../../base/problem/problem.ts";
 import type { Cli } from "../../cli.ts";
 import { printView } from "../../output/tree_view.ts";
+import { DRY_RUN_HELP, runOperation } from "../../client/operation.ts";
 import { checkCommand } from "./check.ts";
 import { reservationsCommand } from "./reservations.ts";
 import { witnessCommand } from "./witness.ts";
@@ -36,9 +37,18 @@ export function storageCommand(cli: Cli): CommandUnknownOpts {
       cli.print.line(`${path}\t${commit ? "labelled" : answer.found}\t${answer.uuid}`);
       if (!commit) cli.print.note("nothing was written; to write the label, use --commit");
     });
+  const link = new Command("link")
+    .description("move the replication of disks and databases to another link")
+    .argument("<link>", "an interface or a network, such as wg0 or 10.1.0.0/24")
+    .argument("[names...]", "disks and databases; default: all")
+    .option("--dry-run", DRY_RUN_HELP)
+    .action(async (link, names, { dryRun }) => {
+      const input = { link, names };
+      await runOperation(cli, { method: "POST", path: "/v1/storage/link", input, dryRun });
+    });
   return new Command("storage").description(
     "manage shared disks, the witness and SCSI reservations",
   ).addCommand(show)
     .addCommand(format).addCommand(witnessCommand(cli)).addCommand(reservationsCommand(cli))
-    .addCommand(checkCommand(cli));
+    .addCommand(checkCommand(cli)).addCommand(link);
 }

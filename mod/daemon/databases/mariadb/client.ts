@@ -175,12 +175,15 @@ export class Client {
 
   async replicateFrom(address: string, point: string): Promise<void> {
     const { user, password } = await this.replicationAccount();
-    const needsTls =
-      (await this.ask("select @@require_secure_transport as tls")).get("tls") === "1";
+    // A writer that does not answer, or refuses a client without TLS, is taken to be like this server.
+    const query = "select @@have_ssl as tls";
+    const writer = await this.askAt(address, query).catch(() => this.ask(query));
     await this.runApart(`set global gtid_slave_pos = ${quoteText(point)};
       change master to master_host = ${quoteText(address)}, master_port = ${Number(this.port)},
       master_user = ${quoteText(user)}, master_password = ${quoteText(password)},
-      ${needsTls ? "master_ssl = 1, " : ""}master_use_gtid = current_pos; start slave`);
+      master_ssl = ${
+      writer.get("tls") === "YES" ? 1 : 0
+    }, master_use_gtid = current_pos; start slave`);
   }
 
   /** Runs a shell script, in which `log_in PROGRAM` connects one of MariaDB's programs to the server. */

@@ -20,6 +20,9 @@ show global status like 'rpl_semi_sync_slave_status'; show slave status`;
 export interface FollowerReport {
   /** The index up to which the follower has received the log. */
   readonly index: number;
+  /** The address at which it reaches the writer. */
+  readonly address: string;
+  readonly wantsTls: boolean;
   /** True if it is working off older transactions. */
   readonly isBusy: boolean;
   /** True if it was asked after the last call of {@link Followers.outdate}. */
@@ -81,6 +84,8 @@ export class Followers {
       filterFault(fields) === null;
     probe.answer = !isMine ? null : {
       index: indexOf(fields.get("Gtid_IO_Pos") ?? ""),
+      address: fields.get("Master_Host") ?? "",
+      wantsTls: fields.get("Master_SSL_Allowed") === "Yes",
       isBusy: Number(fields.get("Seconds_Behind_Master")) > 1 &&
         !isLockWait(fields.get("Slave_SQL_Running_State")),
       round,

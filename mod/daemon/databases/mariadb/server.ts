@@ -142,7 +142,8 @@ export class MariaDb implements DatabaseServer {
     const followers = new Map<string, Follower>();
     // No follower has what a filter keeps out of the log, or what came after its reset.
     const isLogWhole = seen.warning === null && !self.has("reset_from");
-    for (const [node, { index, isRecent }] of isLogWhole ? await this.#followers.look() : []) {
+    const reports = isLogWhole ? [...await this.#followers.look()] : [];
+    for (const [node, { index, isRecent }] of reports) {
       const isComplete = waits !== null && isRecent && index >= waits.index;
       followers.set(node, { run: "", isDurable: true, isComplete, index });
     }
@@ -155,6 +156,10 @@ export class MariaDb implements DatabaseServer {
       role: "writer",
       savedIndex: Number(self.get("marker_index") ?? 0),
       isMarkDue,
+      connections: reports.map(([, { address, wantsTls }]) => ({
+        address,
+        isEncrypted: wantsTls && self.get("tls") === "YES",
+      })),
       waitsFor: waits?.nodes ?? null,
       followers,
     };

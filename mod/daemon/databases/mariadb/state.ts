@@ -26,7 +26,8 @@ export const WAIT_FOR_FOLLOWER = `set global rpl_semi_sync_master_wait_no_slave 
 
 const LOOK =
   `set ${ROLE} = if(concat(@@read_only) in ('0', 'OFF') or ${ROLE} = ${WRITER}, ${WRITER}, ${FOLLOWER});
-select @@report_host as host, @@log_bin as logs, @@rpl_semi_sync_master_enabled as waits,
+select @@report_host as host, @@log_bin as logs, @@have_ssl as tls,
+  @@rpl_semi_sync_master_enabled as waits,
   @@rpl_semi_sync_master_wait_no_slave and @@rpl_semi_sync_master_timeout = ${SEMI_SYNC_TIMEOUT_MS} as insists,
   @@gtid_binlog_pos as written, @@gtid_slave_pos as received, @@event_scheduler as scheduler;
 show global status like 'rpl_semi_sync_master_status'; ${READ_ROLE}`;

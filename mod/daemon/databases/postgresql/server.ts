@@ -154,7 +154,8 @@ export class PostgreSql implements DatabaseServer {
       const warning = (replication.heldBytes ?? 0) > HELD_BYTES_MAX
         ? "its replay is far behind: run SELECT pg_wal_replay_resume() there, and end its long queries"
         : null;
-      return { ...seen, role: "follower", position, isFollowing: replication.isStreaming, warning };
+      const isFollowing = replication.isStreaming && !this.#usesFormerLink(replication);
+      return { ...seen, role: "follower", position, isFollowing, warning };
     }
     const isKnown = this.#waits?.run === run && !replication.isWeak &&
       replication.waitsFor === listOf(this.#waits.nodes);
@@ -172,8 +173,13 @@ export class PostgreSql implements DatabaseServer {
       savedIndex,
       waitsFor: waits?.nodes ?? null,
       followers,
+      connections: replication.followers.filter(({ isAwaited }) => isAwaited),
       warning: warningOf(replication),
     };
+  }
+
+  #usesFormerLink({ isStreaming, sender }: Replication): boolean {
+    return isStreaming && sender !== null && !this.#others().includes(sender);
   }
 
   async #running(): Promise<Running | null> {
@@ -282,6 +288,11 @@ export class PostgreSql implements DatabaseServer {
       throw new Error("Its primary_conninfo leads to a server that is not the writer");
     }
     if (how.isPartial) return await this.#copy(conninfo, how);
+    if (own?.replication && this.#usesFormerLink(own.replication)) {
+      // While it receives, it may be ahead of the writer's answer, so the two cannot be compared.
+      await this.#stop();
+      return await this.#programs.start(conninfo);
+    }
     const obstacle = await this.#rejoin(conninfo, writer, how);
     if (obstacle === null) return;
     const isKept = (obstacle.isOutdated || how.isDiscarded) && !await this.isEmpty() &&

@@ -50,6 +50,8 @@ export const REPLICATION_QUERY = `
   select json_build_object(
     'waitsFor', current_setting('synchronous_standby_names'),
     'isStreaming', exists (select from pg_stat_wal_receiver where status = 'streaming'),
+    'sender', (select sender_host from pg_stat_wal_receiver
+      where current_setting('primary_conninfo') ~ 'fallback_application_name=pentad( |$)'),
     'isAttached', current_setting('primary_conninfo') <> '',
     'hasArchive', current_setting('restore_command') <> '',
     'syncs', current_setting('fsync')::bool,
@@ -78,6 +80,8 @@ export const REPLICATION_QUERY = `
       select distinct on (application_name) application_name as name,
         case current_setting('synchronous_commit') when 'remote_apply' then replay_lsn
           else flush_lsn end as end,
+        coalesce(host(client_addr), '') as address,
+        exists (select from pg_stat_ssl as tls where tls.pid = pg_stat_replication.pid and ssl) as "isEncrypted",
         state = 'streaming' as "isStreaming", sync_state in ('sync', 'quorum') as "isAwaited"
       from pg_stat_replication order by application_name, backend_start desc) as newest)
   )`;
@@ -86,6 +90,8 @@ export const REPLICATION_QUERY = `
 export interface Replication {
   readonly waitsFor: string;
   readonly isStreaming: boolean;
+  /** The address from which a follower receives; null if an administrator has chosen it. */
+  readonly sender: string | null;
   /** False if the server was started without a connection to a writer. */
   readonly isAttached: boolean;
   readonly hasArchive: boolean;
@@ -106,6 +112,8 @@ export interface Replication {
   readonly consumers: readonly number[];
   readonly followers: readonly {
     readonly name: string;
+    readonly address: string;
+    readonly isEncrypted: boolean;
     readonly end: string | null;
     readonly isStreaming: boolean;
     readonly isAwaited: boolean;

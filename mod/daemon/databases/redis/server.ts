@@ -163,7 +163,13 @@ export class Redis implements DatabaseServer {
     const hasGrown = seen.isDurable && info.get("aof_current_size") !== this.#markedBytes;
     const isMarkDue = state.isMarkerLost || marker?.stream !== stream ||
       (hasGrown && waits !== null && this.#isOpen);
-    return { ...seen, role: "writer", isMarkDue, waitsFor: waits?.nodes ?? null, followers };
+    // Followers are sent to the plain port.
+    const connections = this.#followers.listReplicas(info).map(({ ip }) => ({
+      address: ip,
+      isEncrypted: false,
+    }));
+    const waitsFor = waits?.nodes ?? null;
+    return { ...seen, role: "writer", isMarkDue, waitsFor, followers, connections };
   }
 
   /** A command without its argument is refused even during CLIENT PAUSE, and before any login. */

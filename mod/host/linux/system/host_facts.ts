@@ -43,19 +43,29 @@ export function hostAddress(): string | null {
  * outgoing connections.
  */
 export function addressIn({ interfaces, route, ipv6_route, if_inet6 }: NetworkFacts) {
-  const passing = if_inet6.split("\n").map((line) => line.trim().split(/\s+/))
-    .filter(([, , , , flags = ""]) => (Number.parseInt(flags, 16) & PASSING) !== 0)
-    .map(([address]) => address);
-  const candidates = interfaces.filter(({ address }) =>
-    !/^(127\.|169\.254\.|::1$|fe80:)/i.test(address) &&
-    !passing.includes(toHex(parseIp(address) ?? new Uint8Array(0)))
-  );
+  const candidates = listLasting({ interfaces, if_inet6 });
   const leaving = defaultInterface(route);
   const leaving6 = defaultInterface6(ipv6_route);
   const first = candidates.find(({ name, family }) => name === leaving && family === "IPv4") ??
     candidates.find(({ name, family }) => name === leaving6 && family === "IPv6") ??
     candidates[0];
   return first?.address ?? null;
+}
+
+/** Returns the addresses that other hosts may be able to use. */
+export function listHostAddresses(): NetworkFacts["interfaces"] {
+  const if_inet6 = readableText("/proc/net/if_inet6") ?? "";
+  return listLasting({ interfaces: Deno.networkInterfaces(), if_inet6 });
+}
+
+function listLasting({ interfaces, if_inet6 }: Pick<NetworkFacts, "interfaces" | "if_inet6">) {
+  const passing = if_inet6.split("\n").map((line) => line.trim().split(/\s+/))
+    .filter(([, , , , flags = ""]) => (Number.parseInt(flags, 16) & PASSING) !== 0)
+    .map(([address]) => address);
+  return interfaces.filter(({ address }) =>
+    !/^(127\.|169\.254\.|::1$|fe80:)/i.test(address) &&
+    !passing.includes(toHex(parseIp(address) ?? new Uint8Array(0)))
+  );
 }
 
 /** Returns the interface of the IPv4 default route, whose destination and mask are zero. */

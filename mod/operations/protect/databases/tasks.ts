@@ -32,7 +32,8 @@ export function addTasks(
   const define = (cluster: Cluster) => {
     const { agent } = ENGINES[engine];
     const nodes = [source, standby];
-    beginDatabase({ name, agent, nodes, params, address: address ?? undefined }, cluster);
+    const definition = { name, agent, nodes, params, address: address ?? undefined };
+    beginDatabase(definition, cluster, plan.link?.addresses);
     cluster.files.remove(sharedConfigPath(name));
     // A server of Redis runs without data, and fetches a copy whenever it begins to follow.
     if (engine === "redis") return DONE;

@@ -132,6 +132,7 @@ function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<T
       nodes: [source, standby],
       size: String(size),
       from: plan.request.place,
+      addresses: plan.link?.addresses,
       resource: false,
     };
     yield* beginDisk(definition, { ...cluster, note: () => {} });

@@ -6,6 +6,7 @@ import { formatBytes } from "../../../base/size.ts";
 import { propertyIn } from "../../../base/text/property_string.ts";
 import { resourceIn } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
+import type { Link } from "../../links/choice.ts";
 import { buildRefusal, type Guest } from "./guest.ts";
 import type { GuestHost } from "./inspection.ts";
 import { choosePlain, chooseReplicated, type Survey, type Target } from "./target.ts";
@@ -29,6 +30,7 @@ export interface GuestPlan {
   readonly guest: Guest;
   /** Null unless volumes move to a replicated storage. */
   readonly standby: string | null;
+  readonly link?: Link;
   readonly moves: readonly VolumeMove[];
   /** Also true if HA may start it at any moment. */
   readonly isRunning: boolean;

@@ -2,6 +2,7 @@
 import { CACHE_MODE, CLOUD_INIT } from "../../../base/proxmox/drives.ts";
 import { formatBytes } from "../../../base/size.ts";
 import { BYTES_PER_S, hashPlan, type Outcome } from "../plan_text.ts";
+import { describeLink } from "../../links/choice.ts";
 import { type GuestPlan, isManaged } from "./plan.ts";
 
 /** To create one volume, and to delete another. */
@@ -17,7 +18,8 @@ export function describePlan(plan: GuestPlan): Outcome {
     ? `${guest.id} ${isRunning ? "keeps running" : "stays stopped"}`
     : `${guest.id} is shut down for about ${pauseS} s and started again, because Proxmox VE cannot ` +
       `move ${offline.map(({ key }) => key).join(", ")} while it runs`;
-  const lines = [...describeMoves(plan), ...describeHa(plan)];
+  const link = plan.link === undefined ? [] : describeLink(plan.link, "disk");
+  const lines = [...describeMoves(plan), ...link, ...describeHa(plan)];
   const essence = moves.map(({ source, target, isOffline }) => [source, target.id, isOffline]);
   return {
     name: guest.id,
@@ -25,7 +27,7 @@ export function describePlan(plan: GuestPlan): Outcome {
     node: guest.node,
     standby,
     plan: lines.length === 0 ? [] : [...lines, pause],
-    plan_id: hashPlan([guest, standby, isRunning, essence]),
+    plan_id: hashPlan([guest, standby, isRunning, essence, ...link]),
     pause_s: pauseS,
   };
 }

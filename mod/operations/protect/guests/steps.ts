@@ -26,6 +26,7 @@ import {
   runTasks,
   undoTasks,
 } from "../task_list.ts";
+import { chooseLink } from "../../links/choice.ts";
 import {
   buildRefusal,
   type Direction,
@@ -48,6 +49,7 @@ const ONLY_FOR_SERVICES = "with disk waive revoke proof name data config address
 
 interface GuestRequest extends Wish {
   readonly service: string;
+  readonly link?: string | undefined;
   readonly plan_only?: boolean | undefined;
   readonly plan_id?: string | undefined;
 }
@@ -76,6 +78,11 @@ export function beginGuest(
       odd === "with" ? "name one guest at a time" : `--${odd} does not apply to a guest`,
     );
   }
+  if (request.link !== undefined) {
+    const why = "--link does not apply to a guest; new volumes use the migration network of " +
+      "datacenter.cfg, and pentad storage link moves the others";
+    throw new ProblemError("cli.usage", why);
+  }
   if (place !== undefined && !THIN_POOL.test(place)) {
     throw new ProblemError("cli.usage", `"${place}" is not a thin pool, such as pve/data`);
   }
@@ -100,7 +107,7 @@ export function* advanceGuest(
     throw buildRefusal(guest, `${guest.id} has just moved to another node`);
   }
   const node = listHosts(state, cluster).find((each) => !Object.hasOwn(hosts, each));
-  if (node === undefined) return beginTasks(state, cluster);
+  if (node === undefined) return yield* beginTasks(state, cluster);
   const [away, progress] = [handOver(node, cluster), `inspecting ${node}`];
   if (away !== null) {
     return "node" in away ? { state, progress, ...away } : waitOrFail(cluster, away.wait);
@@ -161,10 +168,14 @@ function mustTakePart(guest: Guest, hosts: readonly string[], { status }: Cluste
   }
 }
 
-function beginTasks(state: Inspecting, cluster: Cluster): FirstStep<GuestState, Outcome> {
+function* beginTasks(state: Inspecting, cluster: Cluster): Asking<FirstStep<GuestState, Outcome>> {
   const { guest, isPlanOnly, agreed } = state;
   if (isMoving(guest, cluster)) throw buildRefusal(guest, `${guest.id} is moving to another node`);
-  const plan = planGuest(state, listMovingDrives(guest, cluster), cluster);
+  const moves = planGuest(state, listMovingDrives(guest, cluster), cluster);
+  const link = moves.standby === null
+    ? null
+    : yield* chooseLink({ kind: "disk", nodes: [guest.node, moves.standby] }, cluster);
+  const plan = { ...moves, ...link && { link } };
   const [tasks, result] = [listTasks(plan), describePlan(plan)];
   if (result.plan.length === 0) {
     const how = guest.direction === "protect"
