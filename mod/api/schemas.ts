@@ -22,6 +22,7 @@ import type {
   TransactionDetail,
   TreeEntry,
 } from "./node/running_node.ts";
+import { describeJobFields } from "./document/job_schemas.ts";
 
 /** How soon other nodes can take over from a node. */
 function outlookShape() {
@@ -397,6 +398,7 @@ function copyFields() {
     replicas: z.array(z.strictObject({ id: z.string(), node: z.string(), as_of: z.string() }))
       .optional().meta({ description: "The copies that Proxmox VE's replication has made" }),
     scheduled_copies: scheduledCopies(),
+    ...describeJobFields(),
   };
 }
 

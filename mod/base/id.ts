@@ -103,3 +103,5 @@ export function formatEventId(id: EventId): string {
 
 /** Starts the ID of a standing record, which the keeper holds like a resource's cleanup record. */
 export const STANDING_PREFIX = "guests:";
+/** Begins the ID of the cleanup record of a running job, which is no resource either. */
+export const JOB_PREFIX = "job:";

@@ -16,6 +16,8 @@ export const CHECKS_FILE = "ha/checks.cfg";
 
 /** The plans of the services that `pentad protect` has set up. */
 export const PROTECTED_FILE = "ha/protected.json";
+/** Which runs of their timers and cron jobs have been claimed. */
+export const JOBS_FOLDER = "ha/jobs";
 /** What `unprotect` has left for absent nodes to do. */
 export const DEFERRED_FILE = "priv/deferred-jobs";
 

@@ -287,6 +287,8 @@ export class Daemon implements RunningNode {
       scheduled: this.#running?.scheduled.status() ?? [],
       databases: this.#running?.databases.status() ?? [],
       services: this.#running?.services.status() ?? [],
+      jobs: this.#running?.jobs.status() ?? [],
+      jobFindings: this.#running?.jobs.findings ?? [],
       recordFaults: this.#running ? recordFaults(this.#running.runtime.node.config) : [],
       newAddresses: this.#running?.addresses.status() ?? [],
       failedBoots: this.#bootTests.failed,
@@ -818,6 +820,7 @@ export class Daemon implements RunningNode {
     running.captures.close();
     running.control.close();
     running.services.close();
+    running.jobs.close();
     await running.volumes.close();
     await running.copies.close();
     await running.scheduled.close();

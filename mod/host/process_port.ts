@@ -197,6 +197,8 @@ export interface ProcessPort {
    * record.
    */
   note(id: ResourceId): string | null;
+  /** Returns the IDs with this prefix that may have a cleanup record. */
+  listHeld?(prefix: string): readonly ResourceId[];
   /**
    * Performs the cleanup steps that were passed to {@link hold}, and calls `done` when all have
    * succeeded. The cleanup record is kept.

@@ -81,6 +81,8 @@ export interface StatusHead {
   readonly scheduled?: readonly ScheduledStatus[];
   readonly databases?: readonly DatabaseStatus[];
   readonly services?: Overview["services"];
+  readonly jobs?: Overview["jobs"];
+  readonly jobFindings?: Overview["job_findings"];
   readonly recordFaults?: readonly RecordFaultStatus[];
   readonly failedBoots?: readonly BootTestStatus[];
   readonly driveFaults?: readonly DriveFault[];
@@ -120,6 +122,8 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     scheduled = [],
     databases = [],
     services = [],
+    jobs = [],
+    jobFindings = [],
     recordFaults = [],
     failedBoots = [],
     driveFaults = [],
@@ -142,6 +146,8 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(scheduled.length > 0 && { scheduled_copies: scheduled }),
     ...(databases.length > 0 && { databases }),
     ...(services.length > 0 && { services }),
+    ...(jobs.length > 0 && { jobs }),
+    ...(jobFindings.length > 0 && { job_findings: jobFindings }),
     ...(recordFaults.length > 0 && { record_faults: recordFaults }),
     ...(failedBoots.length > 0 && { failed_boot_tests: failedBoots }),
     ...(driveFaults.length > 0 && { drive_faults: driveFaults }),

@@ -10,6 +10,7 @@ import type { DiskUsage } from "../base/requirements/inspector_calls.ts";
 import type { ServiceFinding } from "../base/requirements/record.ts";
 import type { Verdict } from "../ha/mod.ts";
 import type { StreamName } from "../streams.ts";
+import type { JobFinding, JobStatus } from "../base/jobs/status.ts";
 
 /** The response to `GET /v1/status` and the output of `pentad status --json`. */
 export interface StatusDocument {
@@ -124,6 +125,9 @@ export interface StatusDocument {
   readonly databases?: readonly DatabaseStatus[] | undefined;
   /** The other services that `protect` has set up; absent if there are none. */
   readonly services?: readonly ServiceStatus[] | undefined;
+  /** The timers and cron jobs that follow a service; absent if there are none. */
+  readonly jobs?: readonly JobStatus[] | undefined;
+  readonly job_findings?: readonly JobFinding[] | undefined;
   /** Disks and databases whose record lets no node use its copy; absent if there are none. */
   readonly record_faults?: readonly RecordFaultStatus[] | undefined;
   /**

@@ -8,6 +8,7 @@ import { DATABASE_OPERATIONS } from "./databases/operations.ts";
 import { DISK_OPERATIONS } from "./disks/operations.ts";
 import { DRILL_OPERATIONS } from "./drills/operations.ts";
 import { STORAGE_LINK } from "./links/change.ts";
+import { JOB_OPERATIONS } from "./jobs/operations.ts";
 import type { AnyOperation } from "./operation.ts";
 import { UPDATE } from "./protect/compose/update.ts";
 import { PROTECT } from "./protect/protect.ts";
@@ -22,6 +23,7 @@ export const OPERATIONS: readonly AnyOperation[] = [
   ...DRILL_OPERATIONS,
   ...DISK_OPERATIONS,
   STORAGE_LINK,
+  ...JOB_OPERATIONS,
   VOLUME_ADD,
   PROTECT,
   UNPROTECT,

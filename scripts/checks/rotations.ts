@@ -19,7 +19,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
       ...nameTests("daemon", "members/ssh_cut", "proxmox/moves", "demo"),
     ],
     [
-      ...nameTests("twin", "upgrade"),
+      ...nameTests("twin", "upgrade", "jobs/jobs"),
       ...nameTests("lab", "protect/wireguard"),
       ...nameTests("daemon", "systemd", "upgrade", "files/mount"),
       ...nameTests("cli", "install_cut"),

@@ -27,6 +27,18 @@ export const OPERATION_PROBLEMS = {
     status: 422,
     exit: EXIT.failed,
   },
+  "ha.no-job": {
+    title: "Cannot find the job",
+    remedy: "see the names with pentad job list",
+    status: 404,
+    exit: EXIT.failed,
+  },
+  "ha.job-failed": {
+    title: "The job has failed",
+    remedy: "see its output in the journal of its host, remove the cause, and run it again",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.cannot-unprotect": {
     title: "Cannot turn the service into a plain one",
     remedy: "remove the cause, and run the command again; nothing was changed",

@@ -17,7 +17,6 @@ export interface HostView {
   readLink(path: string): string | null;
   findMountSource(path: string): string | null;
   isPortTaken(port: string): boolean;
-  mentions(file: string, directory: string): boolean;
 }
 
 /** How a host falls short of a requirement. The texts leave out that host's name. */
@@ -146,12 +145,6 @@ function compare(need: Requirement, host: HostView, source: string): Difference 
       return !host.isPortTaken(need.name) ? null : {
         what: `another program listens on ${need.name}`,
         remedy: "stop that program; ss -lntup names it",
-      };
-    case "job":
-      return host.mentions(need.path, need.directory) ? null : {
-        what: `the job in ${need.path}, which uses ${need.directory}, is missing`,
-        remedy: `add it as on ${source}, and let it begin with mountpoint -q ` +
-          `${shellWord(need.directory)} on both hosts, so that it only runs beside the service`,
       };
     default:
       return null;

@@ -1,7 +1,8 @@
 /** What a daemon asks its inspector, the process in `host/linux/footprint/`. Pure. @module */
 import type { Shortfall } from "./compare.ts";
 import type { HostFinding, Observed } from "./record.ts";
-import type { Requirement } from "./requirement.ts";
+import type { Finding, Requirement } from "./requirement.ts";
+import type { JobOwner } from "../jobs/findings.ts";
 
 export interface MovingDirectory {
   readonly path: string;
@@ -64,6 +65,11 @@ export interface InspectorQuestions {
   survey(outline: Outline, earlier: Observed): Survey;
   /** Says what this host lacks of the requirements that were found on `source`. */
   check(requirements: readonly Requirement[], source: string): readonly Shortfall[];
+  /** Says why this host could not run the jobs `added`, and which of its jobs belong to the service. */
+  reviewJobs(
+    owner: JobOwner,
+    added: readonly string[],
+  ): { readonly faults: readonly string[]; readonly strays: readonly Finding[] };
   /** The other units of the same packages that are enabled and running. */
   listCompanions(units: readonly string[]): readonly string[];
 }

@@ -78,7 +78,6 @@ const REQUIREMENT_FIELDS: Readonly<Record<Requirement["kind"], readonly string[]
   link: ["path", "target"],
   mount: ["path", "source"],
   port: ["name"],
-  job: ["path", "directory"],
   note: FINDING_FIELDS,
   unreplicated: FINDING_FIELDS,
   advice: FINDING_FIELDS,

@@ -35,8 +35,6 @@ export type Requirement =
   | { readonly kind: "mount"; readonly path: string; readonly source: string }
   /** Must be free on the standby. The name is such as `tcp/*:80`. */
   | { readonly kind: "port"; readonly name: string }
-  /** A file with a cron job or a timer's command that uses one of the service's directories. */
-  | { readonly kind: "job"; readonly path: string; readonly directory: string }
   /** A limit of what is known, which calls for nothing. */
   | Finding & { readonly kind: "note" }
   /** State that a move would lose. The service is not protected, unless its owner waives this. */

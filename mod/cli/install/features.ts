@@ -16,6 +16,7 @@ import { WITNESS_FILE } from "../../base/cluster/witness_home.ts";
 import { parseJsonPlaces } from "../../base/text/json_places.ts";
 import {
   CHECKS_FILE,
+  JOBS_FOLDER,
   OPERATIONS_INDEX,
   RESOURCES_FILE,
   VOLUMES_FOLDER,
@@ -267,6 +268,12 @@ export const FEATURES: readonly Feature[] = [
     what: "compose projects that pentad protect has set up",
     remedy: "pentad unprotect NAME",
     uses: sectionsIn(RESOURCES_FILE, ({ properties }) => properties.has("store")),
+  },
+  {
+    name: "jobs",
+    what: "jobs that follow a service",
+    remedy: "pentad job remove NAME",
+    uses: (cluster) => cluster.names(JOBS_FOLDER),
   },
   {
     name: "followers",

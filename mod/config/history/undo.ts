@@ -12,6 +12,7 @@ import { NOTHING_DEFINED } from "../../base/text/nothing_defined.ts";
 import {
   CONSOLE_FILES,
   isOperationPath,
+  JOBS_FOLDER,
   RECORD_FOLDERS,
   recordFolderOf,
 } from "../../base/tree_paths.ts";
@@ -87,6 +88,9 @@ function whyFinal(path: string): string | null {
   if (isOperationPath(path)) {
     return `"${path}" records an operation: use pentad operation cancel while it is open, and ` +
       "the opposite command afterwards";
+  }
+  if (path.startsWith(`${JOBS_FOLDER}/`)) {
+    return `an undo of "${path}" could make a job run twice: use pentad job or pentad protect`;
   }
   if (CONSOLE_FILES.includes(path)) {
     return `an undo of "${path}" could bring back a revoked login or key: use pentad console`;

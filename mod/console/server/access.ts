@@ -109,6 +109,8 @@ const CHANGE = `
   GET /v1/join/describe
   GET POST /v1/join/tickets
   DELETE /v1/join/tickets/{id}
+  DELETE /v1/jobs/{name}
+  POST /v1/jobs/{name}/run
   GET /v1/operations
   GET DELETE /v1/operations/{id}
   POST /v1/protect

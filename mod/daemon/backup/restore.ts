@@ -13,6 +13,7 @@ import {
   COMMANDS_FILE,
   CONSOLE_FILES,
   DEFERRED_FILE,
+  JOBS_FOLDER,
   OPERATIONS_FOLDER,
   PENDING_FILE,
 } from "../../base/tree_paths.ts";
@@ -156,7 +157,8 @@ const OUTDATED: readonly string[] = [
 function outdated(tree: BackupContent["tree"]): readonly Operation[] {
   const gone = [...tree.keys()].filter((path) =>
     OUTDATED.includes(path) || path.startsWith(`${KEY_FILE}.`) ||
-    path.startsWith(`${OPERATIONS_FOLDER}/`) || path === PENDING_FILE
+    path.startsWith(`${OPERATIONS_FOLDER}/`) || path === PENDING_FILE ||
+    path.startsWith(`${JOBS_FOLDER}/`)
   );
   const operations: Operation[] = gone.map((path) => ({ op: "remove", path }));
   const path = AUTHORIZED_KEYS;

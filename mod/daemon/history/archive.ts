@@ -36,7 +36,7 @@ import type { DatabaseView } from "../../host/linux/database/read_only.ts";
 import { NOTIFICATIONS_FILE } from "../../operations/files/notification_targets.ts";
 import { FENCE_FILE } from "../../ha/mod.ts";
 import { WITNESS_FILE } from "../../base/cluster/witness_home.ts";
-import { CONSOLE_FILES, PENDING_FILE } from "../../base/tree_paths.ts";
+import { CONSOLE_FILES, JOBS_FOLDER, PENDING_FILE } from "../../base/tree_paths.ts";
 import { KEY_FILE } from "../../join/mod.ts";
 import { FORMER_FILE } from "../backup/former_members.ts";
 import type { HistoryRecord, StoredRow } from "../../host/ports.ts";
@@ -114,8 +114,11 @@ export function entryOf(
 ): HistoryList["entries"][number] | null {
   const transaction = transactionOf(record);
   if (transaction === null) return null;
-  const touches = path === null ||
-    [...pathsNamed(transaction)].some((each) => isAtOrBelow(each, path));
+  const paths = [...pathsNamed(transaction)];
+  // A job that runs every minute would bury all other changes.
+  const isJobRun = paths.length > 0 && paths.every((each) => isAtOrBelow(each, JOBS_FOLDER));
+  if (isJobRun && !isAtOrBelow(path ?? "", JOBS_FOLDER)) return null;
+  const touches = path === null || paths.some((each) => isAtOrBelow(each, path));
   return touches ? historyLine(record) : null;
 }
 

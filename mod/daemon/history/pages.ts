@@ -38,9 +38,8 @@ export async function readHistory(
 ): Promise<HistoryList> {
   const entries: HistoryEntry[] = [];
   let below = after ?? Number.MAX_SAFE_INTEGER;
-  for (;;) {
-    // When filtering by path, read full-size pages, because most of their records might not match.
-    const wanted = path === null ? limit - entries.length + 1 : limit + 1;
+  // Most records may be left out, such as the runs of jobs, so the pages grow.
+  for (let wanted = limit + 1;; wanted = Math.max(wanted, Math.min(2 * wanted, CHANGES_MAX))) {
     const page = await nextPage(source, { below, from: 0, limit: wanted, undo: false });
     const { oldest, since } = page;
     for (const record of linesOf(page)) {

@@ -156,6 +156,7 @@ function tellServices(running: Running, fact: Fact): void {
   running.scheduled.onFact(fact);
   running.databases.onFact(fact);
   running.services.onFact(fact);
+  running.jobs.onFact(fact);
   running.proxmox?.onFact(fact);
 }
 

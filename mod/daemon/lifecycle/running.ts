@@ -34,6 +34,7 @@ import { editFile, inText } from "../members/edit_tree_file.ts";
 import { drain } from "./leave.ts";
 import { whyStopped } from "./why_stopped.ts";
 import type { ProxmoxModule } from "./load_proxmox.ts";
+import { Jobs } from "../jobs/service.ts";
 
 /** Path of the FUSE device; see fuse(4). */
 const FUSE_DEVICE = "/dev/fuse";
@@ -56,6 +57,7 @@ export interface Running {
   readonly scheduled: ScheduledCopies;
   readonly databases: ReplicatedDatabases;
   readonly services: ProtectedServices;
+  readonly jobs: Jobs;
   readonly control: ResourceControl;
   /** Null unless this node serves Proxmox VE. */
   readonly proxmox: ProxmoxService | null;
@@ -126,6 +128,7 @@ export function surround(parts: RunningParts): Running {
       recorder,
       isReleasingDatabase: () => databases.isReleasing,
     }),
+    jobs: new Jobs({ runtime, member, settings, recorder, processes: ports.process }),
     control: new ResourceControl({
       runtime,
       member,

@@ -6,6 +6,26 @@ export const OPERATIONS: Explanations = {
     "pentad protect has looked at the service on this host, and changed nothing",
     "the service does not run here, a directory cannot move to another host, or a node is away",
   ],
+  "ha.no-job": ["nothing was changed", "the name is mistyped, or the job was removed"],
+  "ha.job-failed": [
+    "the service is not affected, and the job runs again when it is due",
+    "its command has failed, or its timer or file cannot be read",
+  ],
+  "ha.job-interrupted": [
+    "its work may be half done; pentad does not repeat it, since that may do harm",
+    "its service moved or stopped during the run, or its host failed",
+    "wait for its next run, or run pentad job run NAME",
+  ],
+  "ha.job-stray": [
+    "it runs on its host even while the service and its data are on another",
+    "it was not named when the service was protected",
+    "run pentad protect NAME --job JOB, or accept it with pentad protect NAME --waive JOB",
+  ],
+  "ha.job-unready": [
+    "after a takeover, the job would fail or run in an older form",
+    "its file, a script or a package was installed or edited on one host only",
+    "do what the message says, or accept a difference with pentad protect NAME --waive PATH",
+  ],
   "ha.cannot-unprotect": [
     "nothing was changed, and the service is as protected as it was",
     "pentad protect did not set it up, its disk is not mounted, or its group has new members",

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { ResourceId } from "../../base/id.ts";
+import { JOB_PREFIX, type ResourceId } from "../../base/id.ts";
 import { type Millis, NEVER } from "../../base/time.ts";
 import type { LoadPort, ProcessHealth } from "../../host/ports.ts";
 import { unreachable } from "../../base/assert.ts";
@@ -28,6 +28,7 @@ import type { Failure } from "../agents/ocf/ocf.ts";
 import { noReload } from "../agents/reload.ts";
 import type { HaEffect, HaEvent } from "../events.ts";
 import { isGuest, kindOf, KINDS } from "../kinds.ts";
+import { JobRuns } from "../ownership/job_runs.ts";
 import { StandingDriver } from "../ownership/standing_driver.ts";
 import type { HostInspector, InspectionPorts } from "../readiness/inspection.ts";
 import { InspectorDriver } from "../readiness/inspector_driver.ts";
@@ -82,6 +83,7 @@ export class ActionDriver {
   readonly #drivers: ReadonlyMap<string, KindDriver>;
   /** Also stops resources of which nothing was recorded, because they have only processes. */
   readonly #exec: ExecDriver;
+  readonly #jobs: JobRuns;
   readonly #inspector: InspectorDriver;
   readonly #standing: StandingDriver | undefined;
   /** True if the host has its own driver for guests, which does not depend on pmxcfs. */
@@ -106,6 +108,7 @@ export class ActionDriver {
     const standingStep = own?.get("vm")?.standingStep;
     this.#standing = standingStep && new StandingDriver(ports.process, standingStep);
     this.#exec = this.#drivers.get("exec") as ExecDriver;
+    this.#jobs = new JobRuns(ports.process);
     this.#inspector = new InspectorDriver(ports, feed, ports.inspector);
     ports.process.onExit((id, how) => {
       const isSuspicion = this.#drivers.get(kindOf(id)?.name ?? "")?.onSuspected !== undefined;
@@ -159,7 +162,7 @@ export class ActionDriver {
       case "call-off":
         return this.#moverOf(effect.id).callOff(effect.id);
       case "stop":
-        return this.#inLane(effect.id, effect.tag, (done) => this.#stop(effect, done));
+        return this.#stopAfterJobs(effect);
       case "reload":
         return this.#reload(effect);
       case "monitor":
@@ -288,6 +291,11 @@ export class ActionDriver {
     driver.stop({ ...spec, id, ...(defined && { defined }) }, graceMs, done);
   }
 
+  #stopAfterJobs(effect: Stop): void {
+    const { id, tag } = effect;
+    this.#inLane(id, tag, (done) => this.#jobs.endBefore(id, () => this.#stop(effect, done), done));
+  }
+
   #transfer(effect: Extract<HaEffect, { readonly kind: "transfer" }>): void {
     const { transfers } = this.#of(effect.spec.action);
     this.#unlessKilled(effect, (spec, done) => {
@@ -328,7 +336,8 @@ export class ActionDriver {
   }
 
   #list(): void {
-    this.#ports.process.list((running, hasPmxcfs) => {
+    this.#ports.process.list((found, hasPmxcfs) => {
+      const running = found.filter((id) => !id.startsWith(JOB_PREFIX));
       this.#feed(this.#listed(running, hasPmxcfs));
       for (const id of running) this.#drivers.get(kindOf(id)?.name ?? "")?.expiry?.inherit(id);
     });

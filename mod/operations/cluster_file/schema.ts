@@ -252,6 +252,7 @@ function services(): SectionSchema {
     address: LINE.optional(),
     data: paths,
     config: paths,
+    jobs: z.array(LINE).optional().meta({ description: "Timers, and files of cron" }),
     waive: z.array(LINE).optional(),
     disk: onOff(),
     size: asText(size),

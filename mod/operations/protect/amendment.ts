@@ -1,4 +1,4 @@
-/** What a repeated `protect` changes in the records alone: the waivers, the link, and the observation. Pure. @module */
+/** What a repeated `protect` changes in the records alone: waivers, jobs, the link, and the observation. Pure. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import {
   ENTRIES_MAX,
@@ -18,6 +18,7 @@ import { planRelink } from "./link.ts";
 import { readRequirements } from "./outline.ts";
 import { type Plan, type ProtectRequest, readUnitLayout } from "./plan.ts";
 import { writeRecord } from "./record.ts";
+import { planJobs } from "../jobs/plan.ts";
 
 const NAMED_MAX = 5;
 
@@ -40,7 +41,10 @@ export function* planAmendment(
   if (waived.length > ENTRIES_MAX) {
     throw new ProblemError("ha.cannot-waive", `a service has at most ${ENTRIES_MAX} waivers`);
   }
-  const findings = listFindings(record, membersOf(cluster));
+  const findings = [
+    ...listFindings(record, membersOf(cluster)),
+    ...(cluster.status.job_findings ?? []).filter(({ service }) => service === plan.service.name),
+  ];
   const describe = (waiver: string) => {
     const matching = findings.filter(({ key }) => matchesWaiver(key, waiver)).map(({ what }) =>
       what
@@ -63,6 +67,19 @@ export function* planAmendment(
   const service = { ...plan.service, layout: { ...readUnitLayout(plan), isolated } };
   lines.push(`from its next start, ${isolated.join(", ")} has PrivateMounts=yes, and is observed`);
   return { plan: { ...plan, service }, waived, links, lines };
+}
+
+export function* addJobs(
+  amendment: Amendment,
+  { jobs: given }: ProtectRequest,
+  cluster: Cluster,
+): Asking<Amendment> {
+  const { plan: { request }, waived, lines } = amendment;
+  const added = [...new Set(given)].filter((source) => !request.jobs?.includes(source));
+  if (added.length === 0) return amendment;
+  const jobs = [...request.jobs ?? [], ...added];
+  const plan = { ...amendment.plan, request: { ...request, jobs, waive: waived } };
+  return { ...amendment, plan, lines: [...lines, ...yield* planJobs(plan, added, cluster)] };
 }
 
 export function amend({ plan, waived, links, lines }: Amendment, { files, note }: Cluster): void {

@@ -79,10 +79,11 @@ function isLarger({ disk }: Plan, request: ProtectRequest): boolean {
   return disk !== null && readSize(request) > disk.size;
 }
 
-/** To take in what was found restarts the service, which nobody expects of a waiver. */
+/** To take in what was found restarts the service, which nobody expects of a waiver or a job. */
 function takesFound(plan: Plan, request: ProtectRequest, { files }: Cluster): boolean {
   const { footprint, waived } = readRequirements(files, plan.service.resource);
-  return canExtend(plan) && waived.toSorted().join() === request.waive?.join() &&
+  return canExtend(plan) && !request.jobs?.length &&
+    waived.toSorted().join() === request.waive?.join() &&
     (footprint?.candidates.some((path) => !isWaived(path, request)) ?? false);
 }
 

@@ -16,10 +16,11 @@ import {
 } from "./directories.ts";
 import { addLink } from "./link.ts";
 import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
-import { type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
+import { applyChange, type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeFor } from "./recipes.ts";
 import { look } from "./task.ts";
+import { planJobs } from "../jobs/plan.ts";
 
 /** Returns a plan without hosts. `others` are the plans of the protected services. */
 export function* firstLook(
@@ -52,13 +53,15 @@ export function* firstLook(
 export function* addNeeds(
   plan: Plan,
   owners: readonly string[],
-  { files, status }: Cluster,
+  cluster: Cluster,
 ): Asking<{ readonly plan: Plan; readonly needs: Needs }> {
+  const { files, status } = cluster;
   const needs = yield* findNeeds(plan, owners, files);
   const notes = [
     ...plan.service.notes ?? [],
     ...yield* describeVolumes(plan.service, "protect"),
     ...describeGaps(needs, plan),
+    ...yield* planJobs(applyChange(plan), plan.before ? [] : plan.request.jobs ?? [], cluster),
   ];
   const accounts = needs.requirements?.filter(({ kind }) => kind === "account") ?? [];
   const { version } = status.nodes.find(({ name }) => name === plan.standby) ?? {};

@@ -93,9 +93,9 @@ export function* checkNeeds(
       .map(([path, digest]) => ({ ...needContent(path), digest })),
   ];
   const all = yield* askInspector("check", requirements, plan.source);
-  // A job cannot be mended until the directories are mount points. Versions must start out equal.
+  // Versions must start out equal.
   const open = all.filter(({ key, isMinor, requirement: { kind } }) =>
-    !isWaived(key, plan.request) && kind !== "job" && (!isMinor || kind === "package")
+    !isWaived(key, plan.request) && (!isMinor || kind === "package")
   );
   const isAbsent = ({ requirement, isMinor }: Shortfall) =>
     requirement.kind === "package" && !isMinor;

@@ -14,6 +14,8 @@ export interface ProtectRequest {
   readonly service: string;
   /** Further units, which move with it. */
   readonly with?: readonly string[] | undefined;
+  /** The timers and the files of cron that follow it. */
+  readonly jobs?: readonly string[] | undefined;
   /** True if even a database goes onto a replicated disk. */
   readonly disk?: boolean | undefined;
   /** The keys of findings that the owner accepts. In a plan, all of them. */

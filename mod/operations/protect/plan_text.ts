@@ -111,6 +111,7 @@ export function unprotectLines(plan: Plan): string[] {
     `${service.resource} is removed; ${source} keeps the service, and starts it at boot`,
     ...(paths === "" ? [] : [`${source} gets the present content of ${paths}`]),
     ...(disk === null ? [] : ["the disk is no longer replicated; both hosts keep their volumes"]),
+    ...(plan.request.jobs ?? []).map((job) => `cron or systemd starts the job ${job} again`),
     ...(address === null ? [] : [`the address ${address} goes away`]),
   ];
 }

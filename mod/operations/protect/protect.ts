@@ -18,7 +18,7 @@ import {
   waitOrFail,
 } from "../operation.ts";
 import { linkText } from "../links/choice.ts";
-import { amend, planAmendment, recordProof } from "./amendment.ts";
+import { addJobs, amend, planAmendment, recordProof } from "./amendment.ts";
 import { findActiveNode, findPlan, lookAgain, wantsChange } from "./change.ts";
 import { firstLook } from "./first_look.ts";
 import { growDisk } from "./group/extend.ts";
@@ -87,6 +87,7 @@ export const PROTECT = operation({
       with: z.array(z.string().min(1).max(256)).max(16).optional().meta({
         description: "Further units, which move with it",
       }),
+      jobs: keys.meta({ description: "Timers, and paths of files of cron, that follow it" }),
       disk: z.boolean().optional().meta({
         description: "Use a replicated disk even for a database",
       }),
@@ -186,7 +187,8 @@ function* beginChange(
   },
   cluster: Cluster,
 ): Asking<FirstStep<State, Outcome>> {
-  const amendment = yield* planAmendment(recorded, { request, revoked }, cluster);
+  const planned = yield* planAmendment(recorded, { request, revoked }, cluster);
+  const amendment = yield* addJobs(planned, request, cluster);
   const { plan, lines, waived } = amendment;
   const wish = { ...request, waive: waived };
   const isChanging = wantsChange(plan, wish, cluster);

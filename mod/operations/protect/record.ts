@@ -10,6 +10,7 @@ import {
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import type { Draft } from "../draft.ts";
 import { applyChange, type Plan, printPlans } from "./plan.ts";
+import { locateJobRecord } from "../../base/jobs/runs.ts";
 
 export { PROTECTED_FILE };
 
@@ -70,6 +71,8 @@ export function restartInspection(files: Draft, { service, request, owners = [] 
 
 export function removeRecord(files: Draft, plan: Plan): void {
   if (!isRecorded(files, plan)) return;
+  const recorded = plansIn(files).find(({ service }) => service.name === plan.service.name);
+  for (const source of recorded?.request.jobs ?? []) files.remove(locateJobRecord(source));
   writePlans(files, othersThan(plan, files));
   files.remove(requirementsPath(plan.service.resource));
 }

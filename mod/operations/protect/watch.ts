@@ -11,6 +11,7 @@ import type { Resource } from "../../ha/mod.ts";
 import type { Watch } from "./host_calls.ts";
 import { DROP_IN, formatNameDropIn } from "./nfs/server_name.ts";
 import { listFiles, type Plan, readUnitLayout } from "./plan.ts";
+import type { JobOwner } from "../../base/jobs/findings.ts";
 
 /** The waiver with which a service's units keep the host's mounts, and are not observed. */
 const OBSERVATION = "observation";
@@ -68,4 +69,18 @@ export function describeStandby({ recipe, service, address }: Plan): StandbySett
   );
   const dropIns = recipe === "nfs" ? { [DROP_IN]: formatNameDropIn(name) } : {};
   return { name, units, directories, dropIns, packages, address };
+}
+
+/** A database that replicates itself has its unit and its data in the details. */
+export function describeJobOwner({ service }: Plan): JobOwner {
+  const { name, units, directories, resource, details } = service;
+  if (!resource.startsWith("ocf:")) {
+    return {
+      name,
+      units,
+      directories: directories.map(({ path }) => path),
+    };
+  }
+  const { unit, data } = Object(details);
+  return { name, units: unit ? [unit] : [], directories: data ? [data] : [] };
 }

@@ -11,5 +11,4 @@ export const BARE_HOST: HostView = {
   readLink: () => null,
   findMountSource: () => null,
   isPortTaken: () => false,
-  mentions: () => false,
 };

@@ -117,6 +117,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
   "hooks": [resources("ip: 10.0.0.5\n\ton_stop tell\n"), "ip:10.0.0.5"],
   "instances": [resources("systemd: a\n\tinstances all\nsystemd: b\n\tinstances 1\n"), "systemd:a"],
   "protected-compose-projects": [resources("container: a\n\tstore /a\n"), "container:a"],
+  "jobs": [{ files: { "ha/jobs/certbot.timer": "{}" } }, "certbot.timer"],
   "followers": [
     { files: { "ha/rules.cfg": "resource-affinity: f\n\tresources ip:a\n\tfollows exec:b\n" } },
     "resource-affinity:f",

@@ -215,6 +215,8 @@ export const CHANGES: readonly Change[] = [
   operation("database overwrite", "shop --on nodeB --accept-loss"),
   operation("database waive", "shop unlogged:cache"),
   operation("database remove", "shop"),
+  operation("job run", "certbot"),
+  operation("job remove", "certbot.timer"),
   operation("protect", "nginx --data /var/www --yes", { prepare: withHostsInTurn }),
   operation("unprotect", "nginx --yes"),
   operation("disk add", "data --size 1G"),

@@ -7,6 +7,7 @@ import { CONTROL_ROWS } from "./control.ts";
 import { DATABASE_ROWS } from "./databases.ts";
 import { DISK_ROWS } from "./disks.ts";
 import { DRILL_ROWS } from "./drills.ts";
+import { JOB_ROWS } from "./jobs.ts";
 import { PROTECT_ROWS } from "./protect.ts";
 import { PROTECT_DATABASE_ROWS } from "./protect_database.ts";
 import type { Row } from "./row.ts";
@@ -19,6 +20,7 @@ export const ROWS: readonly Row[] = [
   ...DATABASE_ROWS,
   ...DRILL_ROWS,
   ...DISK_ROWS,
+  ...JOB_ROWS,
   ...PROTECT_ROWS,
   ...COMPOSE_ROWS,
   ...PROTECT_DATABASE_ROWS,

@@ -425,3 +425,32 @@ Deno.test("what the inspection has found is taken in by protect alone, but not b
   );
   assert.match((await ended(pair, "/v1/protect", { service: "nginx" })).why, /it was asked/);
 });
+
+Deno.test("a job is added in place and once, or refused with the reason", async () => {
+  using pair = new Pair();
+  const world = withProtected(pair.node);
+  const hosts = structuredClone(world.hosts);
+  const add = (...jobs: string[]) => ended(pair, "/v1/protect", { service: "nginx", jobs });
+  assert.deepEqual((await add("/etc/cron.d/dump")).notes, [
+    "the job /etc/cron.d/dump runs only where nginx runs",
+  ]);
+  assert.match((await add("/etc/cron.d/dump")).notes.join(), /nothing changes/);
+  assert.deepEqual(world.hosts, hosts);
+  assert.match(
+    (await add("/etc/cron.daily/dump")).why,
+    /is taken by the job .etc.cron.d.dump of nginx/,
+  );
+  assert.match(
+    (await add("/var/spool/cron/crontabs/alice")).why,
+    /move its lines to .etc.cron.d.nginx/,
+  );
+  assert.match((await add("/etc/cron.d/../passwd")).why, /name a timer/);
+  assert.match((await add("gone.timer")).why, /on nodeA, systemd cannot load/);
+  assert.equal((await ended(pair, "/v1/jobs/gone/run", {})).code, "ha.no-job");
+  const { document } = pair.node;
+  pair.node.document = {
+    ...document,
+    nodes: document.nodes.map((each) => ({ ...each, version: "0.2.0" })),
+  };
+  assert.match((await add("certbot.timer")).why, /nodeB is away, or too old/);
+});

@@ -134,6 +134,10 @@ function playInspector({ versions, users }: FakeHost): InspectorQuestions {
     },
     check: (requirements, source) => listShortfalls(requirements, view, source),
     listCompanions: () => [],
+    reviewJobs: (_owner, added) => ({
+      faults: added.includes("gone.timer") ? ["systemd cannot load gone.timer"] : [],
+      strays: [],
+    }),
   };
 }
 

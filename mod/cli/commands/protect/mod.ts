@@ -44,6 +44,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .argument("[units...]", "further units, which move with it")
     .option("--data <directory>", "a directory with more of its data; may be repeated", addPath)
     .option("--config <directory>", "one with more of its configuration; may be repeated", addPath)
+    .option("--job <timer|file>", "a timer or cron file that follows it; may be repeated", addKey)
     .option("--address <ip/prefix>", "an unused address that moves with the service")
     .option("--name <name>", "of the group and the disk; default: that of the service")
     .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
@@ -60,9 +61,10 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--prove", "then move the service there and back")
     .option("--yes", YES_HELP)
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (service, units, { prove: mustProve, yes, dryRun, from, ...options }) => {
+    .action(async (service, units, { prove: mustProve, yes, dryRun, from, job, ...options }) => {
       const more = {
         ...units.length > 0 && { with: units },
+        ...job !== undefined && { jobs: job },
         ...from !== undefined && { place: from },
       };
       const call = callOf("/v1/protect", { service: serviceOf(cli, service), ...more, ...options });

@@ -1,8 +1,7 @@
-/** What a service's units and configuration name, and the jobs that name its directories. @module */
+/** What a service's units and configuration name. @module */
 import { createHash } from "node:crypto";
 import { findMentions, type Mentions } from "../../../base/requirements/mentions.ts";
-import { isConfiguration, isWithin } from "../../../base/requirements/places.ts";
-import type { Requirement } from "../../../base/requirements/requirement.ts";
+import { isConfiguration } from "../../../base/requirements/places.ts";
 import type { Shown } from "../../../base/requirements/unit_properties.ts";
 import { readProcessFile } from "../data/processes.ts";
 import { cacheByFile, readText, walkTree } from "./files.ts";
@@ -14,11 +13,6 @@ const UNUSED = /^\.git$|-available$|~$|\.(bak|old|orig|example|sample|proto|(dpk
 const SETTINGS = /\.(cfg|cnf|conf|env|ini|properties|toml|ya?ml)$/;
 const NAMING_PROPERTIES = ["Environment", "WorkingDirectory", "ReadWritePaths", "BindPaths"];
 const COMMANDS = ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop", "ExecStopPost"];
-const JOB_FOLDERS = [
-  "/etc/crontab",
-  ...["d", "hourly", "daily", "weekly", "monthly"].map((each) => `/etc/cron.${each}`),
-  "/var/spool/cron",
-];
 
 export interface ScannedFile extends Mentions {
   readonly isScript: boolean;
@@ -60,19 +54,4 @@ export function scanUnit(unit: Shown): Mentions {
   );
   const values = [...NAMING_PROPERTIES.flatMap(unit), ...settings].map((each) => `= ${each}`);
   return findMentions([...listCommandLines(unit), ...values].join("\n"));
-}
-
-export function mentionsDirectory(file: string, directory: string): boolean {
-  return scanFile(file)?.paths.some((path) => isWithin(path, directory)) ?? false;
-}
-
-export function findJobs(directories: readonly string[]): Requirement[] {
-  const list = (folder: string) =>
-    [...walkTree(folder, ENTRIES_PER_DIRECTORY, UNUSED)].map(({ path }) => path);
-  const timed = list("/etc/systemd/system/timers.target.wants")
-    .map((path) => path.replace(/timers\.target\.wants\/(.*)\.timer$/, "$1.service"));
-  return [...JOB_FOLDERS.flatMap(list), ...timed].flatMap((path) => {
-    const directory = directories.find((each) => mentionsDirectory(path, each));
-    return directory === undefined ? [] : [{ kind: "job", path, directory }];
-  });
 }

@@ -8,7 +8,6 @@ import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { listed, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { listAccounts, readTable } from "./accounts.ts";
-import { mentionsDirectory } from "./configuration.ts";
 import { cacheByFile, readLink, statFile } from "./files.ts";
 import type { Packages } from "./packages.ts";
 import { isPortTaken, listListeners } from "./sockets.ts";
@@ -73,7 +72,6 @@ export async function viewHost(
     readLink: (path) => readLink(path) || null,
     findMountSource: (path) => mountAt(mounts, path)?.source ?? null,
     isPortTaken: (name) => isPortTaken(listeners, name),
-    mentions: mentionsDirectory,
   };
 }
 

@@ -20,6 +20,7 @@ import { prepareStandby, releaseStandby } from "./standby.ts";
 import { surveyService } from "./survey.ts";
 import { locateControlGroup, showUnits } from "./units.ts";
 import { listBarriers } from "./used_paths.ts";
+import { reviewJobs } from "../jobs/survey.ts";
 
 const CALL_CHARACTERS_MAX = 8 * 1024 ** 2;
 const IDLE_MS = 2000;
@@ -67,6 +68,7 @@ function bindAnswers(observers: Observers, tools: Tools): Answers {
       const host = await viewHost(requirements, await showUnits(names), tools);
       return listShortfalls(requirements, host, source);
     },
+    reviewJobs,
     listCompanions: (units) => listCompanions(units, tools.packages),
     prepareStandby: (settings, host, ledger) =>
       prepareStandby(settings, { ...tools, host, ledger }),

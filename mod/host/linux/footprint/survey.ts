@@ -25,7 +25,6 @@ import {
   judgeReloads,
   measureDisk,
 } from "./condition.ts";
-import { findJobs } from "./configuration.ts";
 import { holdsFiles } from "./files.ts";
 import { type Tools, viewHost } from "./host_view.ts";
 import type { Observer } from "./observer.ts";
@@ -68,11 +67,9 @@ export async function surveyService(given: Scene): Promise<Survey> {
     ? await takeFootprint(units, scene)
     : { requirements: [], observed: NOTHING_OBSERVED, candidates: [], isolable: [] };
   const disk = measureDisk(outline);
-  const data = outline.directories.filter(({ role }) => role === "data").map(({ path }) => path);
   const needs = [
     ...outline.needs,
     ...footprint.requirements,
-    ...data.length === 0 ? [] : findJobs(data),
     ...judgeDisk(disk, outline),
   ];
   const requirements = describeNeeds(needs, await viewHost(needs, units, scene));

@@ -149,11 +149,19 @@ export class Holdings {
    * clean up after it); empty if the record cannot be read, null if there is no record.
    */
   note(id: ResourceId): string | null {
-    const ids = this.#recorded === null ? this.ids() : null;
-    if (ids !== null) this.#recorded = new Set(ids);
-    if (this.#recorded?.has(id) === false) return null;
+    if (this.#readRecorded()?.has(id) === false) return null;
     const held = this.#held.read(id);
     return held === null ? null : held === "damaged" ? "" : held.note;
+  }
+
+  list(prefix: string): ResourceId[] {
+    return [...this.#readRecorded() ?? []].filter((id) => id.startsWith(prefix));
+  }
+
+  #readRecorded(): ReadonlySet<ResourceId> | null {
+    const ids = this.#recorded === null ? this.ids() : null;
+    if (ids !== null) this.#recorded = new Set(ids);
+    return this.#recorded;
   }
 
   undo(id: ResourceId): Promise<string | null> {

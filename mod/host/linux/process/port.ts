@@ -190,6 +190,10 @@ export class LinuxProcessPort implements ProcessPort {
     return this.#holdings.note(id);
   }
 
+  listHeld(prefix: string): readonly ResourceId[] {
+    return this.#holdings.list(prefix);
+  }
+
   undo(id: ResourceId, done: (failure: string | null) => void): void {
     this.#ready.then(() => this.#holdings.undo(id)).then(done);
   }

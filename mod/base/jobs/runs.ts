@@ -1,0 +1,145 @@
+/**
+ * `ha/jobs/NAME`, and the rules that decide which run is due. A node starts a run only after it has
+ * committed the claim for it. Times are in milliseconds since 1970. Pure.
+ *
+ * @module
+ */
+import { JOBS_FOLDER } from "../tree_paths.ts";
+import { nameJob } from "./source.ts";
+
+/** As in cron, a clock that goes back by more than this was wrong, and nobody waits for it. */
+export const CORRECTION_MS = 3 * 3_600_000;
+const LATE_MS = 60_000;
+export const OUTCOMES = ["succeeded", "failed", "interrupted"] as const;
+
+export interface Run {
+  readonly node: string;
+  readonly startedAt: number;
+  readonly cause: "due" | "missed" | "requested";
+}
+
+export interface RunResult {
+  readonly outcome: (typeof OUTCOMES)[number];
+  readonly why: string;
+}
+
+/** A timer, a script, or one line of a cron file. */
+export interface JobEntry {
+  readonly key: string;
+  readonly schedule: string;
+  /** Every due time up to this one has had its run. */
+  readonly claimedUntil: number;
+  readonly isRequested?: true | undefined;
+  readonly run?: Run | undefined;
+  readonly last?: Run & RunResult & { readonly endedAt: number } | undefined;
+}
+
+export interface JobRecord {
+  /** All hosts follow the time zone of the first one, or a move could repeat a time of day. */
+  readonly zone?: { readonly node: string; readonly name: string } | undefined;
+  /** Set by `job run`, until the service's host has read the job again. */
+  readonly isRequested?: true | undefined;
+  /** Why that host cannot run the job, or a part of it. */
+  readonly fault?: string | undefined;
+  readonly entries: readonly JobEntry[];
+}
+
+/** What the service's host sees. */
+export interface JobView {
+  readonly node: string;
+  readonly now: number;
+  readonly zone: string;
+  readonly entries: readonly Pick<JobEntry, "key" | "schedule">[];
+  readonly fault: string | null;
+  /** True if cron or systemd could start the job until now. */
+  readonly wasReleased: boolean;
+}
+
+export const INTERRUPTED: RunResult = {
+  outcome: "interrupted",
+  why: "its service or its host stopped, and a run is never repeated",
+};
+
+export function locateJobRecord(source: string): string {
+  return `${JOBS_FOLDER}/${nameJob(source)}`;
+}
+
+/** What is damaged begins anew, which may skip a run but repeats none. */
+export function parseJobRecord(text: string): JobRecord {
+  const isTime = (ms: number) => Number.isInteger(ms) && ms >= 0 && ms < 2 ** 47;
+  try {
+    const record: JobRecord = JSON.parse(text);
+    const entries = record.entries.filter(({ key, schedule, claimedUntil, run, last }) =>
+      /^\w+$/.test(key) && typeof schedule === "string" && isTime(claimedUntil) &&
+      [run, last].every((each) => each === undefined || isTime(each.startedAt))
+    );
+    return { ...record, entries };
+  } catch {
+    return { entries: [] };
+  }
+}
+
+/** Brings the record in line with the job as it is now. Only the service's host may do this. */
+export function reconcileRecord(record: JobRecord, view: JobView): JobRecord {
+  const { node, now, fault } = view;
+  const zone = (record.zone?.node ?? node) === node ? { node, name: view.zone } : record.zone;
+  const known = record.entries
+    .map((each) => each.run && each.run.node !== node ? endRun(each, INTERRUPTED, now) : each)
+    .map((each) => each.claimedUntil > now + CORRECTION_MS ? { ...each, claimedUntil: now } : each);
+  // An edited line may have run in its old form, on a host whose clock is ahead.
+  const latest = Math.max(now, ...known.map((each) => each.claimedUntil));
+  const entries = view.entries.map(({ key, schedule }): JobEntry => {
+    const old = known.find((each) => each.key === key);
+    const isSame = old?.schedule === schedule && zone?.name === record.zone?.name;
+    const claimedUntil = isSame && !view.wasReleased ? old.claimedUntil : latest;
+    return {
+      ...old,
+      key,
+      schedule,
+      claimedUntil,
+      isRequested: record.isRequested ?? old?.isRequested,
+    };
+  });
+  // A host that lacks the job keeps its entries, so that their runs are made up later.
+  const kept = known.filter(({ key }) => !entries.some((each) => each.key === key))
+    .filter(({ run }) => run !== undefined || fault !== null)
+    .map((each) => ({ ...each, isRequested: undefined }));
+  return { zone, fault: fault ?? undefined, entries: [...entries, ...kept] };
+}
+
+/**
+ * Returns the entry that starts next, with its claim; null if none does. `dueAt` has the first due
+ * time after each entry's claim. Lines that were never meant to run together take turns.
+ */
+export function claimRun(
+  { entries }: JobRecord,
+  dueAt: ReadonlyMap<string, number>,
+  { node, now }: Pick<JobView, "node" | "now">,
+): JobEntry | null {
+  const isTurnTaken = entries.some(({ run }) => run !== undefined && run.cause !== "due");
+  const findDue = ({ key }: JobEntry) => dueAt.get(key) ?? Infinity;
+  const rank = (entry: JobEntry) => entry.isRequested ? 0 : findDue(entry);
+  const ready = entries.filter((each) => each.run === undefined && rank(each) <= now);
+  for (const entry of ready.sort((a, b) => rank(a) - rank(b))) {
+    const cause = entry.isRequested
+      ? "requested"
+      : now - findDue(entry) > LATE_MS
+      ? "missed"
+      : "due";
+    if (cause !== "due" && isTurnTaken) continue;
+    const claimedUntil = findDue(entry) <= now ? now : entry.claimedUntil;
+    return { ...entry, claimedUntil, isRequested: undefined, run: { node, startedAt: now, cause } };
+  }
+  return null;
+}
+
+export function endRun({ run, ...entry }: JobEntry, result: RunResult, now: number): JobEntry {
+  return run === undefined ? entry : { ...entry, last: { ...run, ...result, endedAt: now } };
+}
+
+export function replaceEntry(record: JobRecord, entry: JobEntry): JobRecord {
+  return {
+    ...record,
+    entries: record.entries.map((each) => each.key === entry.key ? entry : each),
+  };
+}

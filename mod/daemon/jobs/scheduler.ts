@@ -1,0 +1,125 @@
+/** Claims and starts the runs of one job while its service is here, and records how they end. @module */
+import type { ResourceId } from "../../base/id.ts";
+import {
+  claimRun,
+  endRun,
+  INTERRUPTED,
+  type JobEntry,
+  type JobRecord,
+  reconcileRecord,
+  replaceEntry,
+} from "../../base/jobs/runs.ts";
+import { classifySource, nameJob } from "../../base/jobs/source.ts";
+import { messageOf } from "../../base/problem/message_of.ts";
+import type { JobDefinition } from "../../host/linux/jobs/definition.ts";
+import type { Launcher } from "./launcher.ts";
+
+/** Reading a timer takes two programs. */
+const TIMER_READ_MS = 20_000;
+
+export interface SchedulerParts {
+  readonly source: string;
+  readonly launcher: Pick<Launcher, "start" | "readResult">;
+  readonly now: () => number;
+  readonly readJob: (source: string) => Promise<JobDefinition>;
+  readonly readTimeZone: () => Promise<string>;
+  readonly read: () => JobRecord;
+  /** Commits `next` if the record is still `before`. Throws if the outcome is unknown. */
+  readonly replace: (before: JobRecord, next: JobRecord, reason: string) => Promise<boolean>;
+  /** True while all of the service runs on this node, under its lease. */
+  readonly isActive: () => boolean;
+}
+
+export class Scheduler {
+  /** Set when cron or systemd may have started the job by themselves. */
+  wasReleased = false;
+  readonly #parts: SchedulerParts;
+  #read: { readonly job: JobDefinition; readonly at: number } | null = null;
+  #due = { basis: "", times: new Map<string, number>() };
+
+  constructor(parts: SchedulerParts) {
+    this.#parts = parts;
+  }
+
+  /** Must be called about once a second. A run ends before any of `resources` stops. */
+  async tend(node: string, resources: readonly ResourceId[]): Promise<void> {
+    const { source, launcher, now, read, replace, isActive, readTimeZone } = this.#parts;
+    await this.#recordResults(node);
+    while (isActive()) {
+      const before = read();
+      const job = await this.#readJob(before);
+      const view = {
+        ...job,
+        node,
+        zone: await readTimeZone(),
+        now: now(),
+        wasReleased: this.wasReleased,
+      };
+      let record = reconcileRecord(before, view);
+      const dueAt = await this.#findDueTimes(job, record).catch((error) => {
+        record = { ...record, fault: messageOf(error) };
+        return new Map<string, number>();
+      });
+      const claim = claimRun(record, dueAt, view);
+      const reason = `job ${nameJob(source)}: ${node} ${claim ? "starts a run" : "has read it"}`;
+      if (
+        !isActive() || !await replace(before, claim ? replaceEntry(record, claim) : record, reason)
+      ) return;
+      const definition = job.entries.find(({ key }) => key === claim?.key);
+      this.wasReleased = false;
+      if (claim === null || definition === undefined) return;
+      if (await launcher.start({ source, claim, definition, resources, isActive })) continue;
+      const unclaimed = record.entries.find(({ key }) => key === claim.key) ?? claim;
+      return await this.#settle(claim, () => unclaimed, `${node} leaves a run to the next host`);
+    }
+    [this.#read, this.wasReleased] = [null, false];
+  }
+
+  async #recordResults(node: string): Promise<void> {
+    const { source, launcher, now, read, isActive } = this.#parts;
+    for (const claim of read().entries.filter(({ run }) => run?.node === node)) {
+      const found = await launcher.readResult(source, claim);
+      if (found === null) continue;
+      const result = found.outcome === "failed" && !isActive()
+        ? { ...found, outcome: INTERRUPTED.outcome }
+        : found;
+      await this.#settle(
+        claim,
+        (entry) => endRun(entry, result, now()),
+        `${result.outcome} on ${node}`,
+      );
+    }
+  }
+
+  /** Does nothing if the next host has written the run off. */
+  async #settle(claim: JobEntry, edit: (entry: JobEntry) => JobEntry, what: string): Promise<void> {
+    const { source, read, replace } = this.#parts;
+    const before = read();
+    const entry = before.entries.find(({ key, run }) =>
+      key === claim.key && run?.node === claim.run?.node && run?.startedAt === claim.run?.startedAt
+    );
+    if (entry) {
+      await replace(before, replaceEntry(before, edit(entry)), `job ${nameJob(source)}: ${what}`);
+    }
+  }
+
+  async #readJob({ isRequested }: JobRecord): Promise<JobDefinition> {
+    const { source, readJob } = this.#parts;
+    const [known, at] = [this.#read, performance.now()];
+    const isTimer = classifySource(source) === "timer";
+    if (known && isTimer && !isRequested && at < known.at + TIMER_READ_MS) return known.job;
+    return (this.#read = { job: await readJob(source), at }).job;
+  }
+
+  async #findDueTimes(job: JobDefinition, record: JobRecord): Promise<ReadonlyMap<string, number>> {
+    const basis = JSON.stringify([job, record]);
+    if (basis === this.#due.basis) return this.#due.times;
+    const times = new Map<string, number>();
+    for (const { key, findDue } of job.entries) {
+      const entry = record.entries.find((each) => each.key === key);
+      if (entry && !entry.run) times.set(key, await findDue(entry, record.zone?.name ?? "UTC"));
+    }
+    this.#due = { basis, times };
+    return times;
+  }
+}

@@ -1,0 +1,262 @@
+/** Makes timers and cron jobs follow their protected service. See `DESIGN.md`. @module */
+import { databasePath, parseDatabase } from "../../base/cluster/replicated_database.ts";
+import { diskPath, parseDisk } from "../../base/cluster/replicated_disk.ts";
+import { decodeText, encodeText } from "../../base/codec/bytes.ts";
+import { type JobRecord, locateJobRecord, parseJobRecord } from "../../base/jobs/runs.ts";
+import { classifySource } from "../../base/jobs/source.ts";
+import type { JobFinding, JobStatus } from "../../base/jobs/status.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { REQUIREMENTS_FOLDER } from "../../base/requirements/record.ts";
+import type { Settings } from "../../base/settings.ts";
+import type { Millis } from "../../base/time.ts";
+import {
+  DATABASES_FOLDER,
+  DISKS_FOLDER,
+  JOBS_FOLDER,
+  PROTECTED_FILE,
+  touches,
+} from "../../base/tree_paths.ts";
+import { readJob, readTimeZone } from "../../host/linux/jobs/definition.ts";
+import type { ProcessPort } from "../../host/ports.ts";
+import type { Plan } from "../../operations/protect/plan.ts";
+import { describeJobOwner } from "../../operations/protect/watch.ts";
+import type { Fact } from "../../streams.ts";
+import { RepeatedFaults } from "../copies/faults.ts";
+import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
+import type { Recorder } from "../recorder/event_log.ts";
+import { readRequirements } from "../requirements/records.ts";
+import { Launcher } from "./launcher.ts";
+import { Ledger } from "./ledger.ts";
+import {
+  describeJob,
+  listJobFindings,
+  parseReport,
+  REPORT_PREFIX,
+  type ServiceJobs,
+  surveyHost,
+} from "./reports.ts";
+import { Scheduler } from "./scheduler.ts";
+
+const TICK_MS: Millis = 1000;
+const SURVEY_MS: Millis = 20_000;
+const SOURCES = [
+  PROTECTED_FILE,
+  REQUIREMENTS_FOLDER,
+  DISKS_FOLDER,
+  DATABASES_FOLDER,
+  REPORT_PREFIX,
+];
+
+export interface JobsParts extends TreeParts {
+  readonly settings: Pick<Settings, "run" | "state">;
+  readonly recorder: Pick<Recorder, "write">;
+  readonly processes: ProcessPort;
+}
+
+export class Jobs {
+  /** What `status` warns of, apart from failed runs. */
+  findings: readonly JobFinding[] = [];
+  readonly #parts: JobsParts;
+  readonly #faults: RepeatedFaults;
+  readonly #launcher: Launcher;
+  readonly #ledger: Ledger;
+  readonly #schedulers = new Map<string, Scheduler>();
+  #services: readonly ServiceJobs[] = [];
+  #isDamaged = false;
+  #surveyAt = -Infinity;
+  #isSurveying = false;
+  #isBusy = false;
+  #isClosed = false;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(parts: JobsParts) {
+    this.#parts = parts;
+    this.#faults = new RepeatedFaults(parts.recorder, "jobs");
+    this.#launcher = new Launcher(parts.processes, parts.settings.run);
+    this.#ledger = new Ledger(parts.settings.state);
+  }
+
+  onFact(fact: Fact): void {
+    if (fact.fact !== "config.applied" || !SOURCES.some((path) => touches(fact, path))) return;
+    if (touches(fact, PROTECTED_FILE)) this.#surveyAt = -Infinity;
+    this.#readServices();
+    this.#schedule(0);
+  }
+
+  status(): readonly JobStatus[] {
+    return this.#services.flatMap((each) =>
+      each.sources.map((source) =>
+        describeJob(this.#readRecord(source), {
+          source,
+          service: each.name,
+          node: this.#findHost(each),
+        })
+      )
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+  }
+
+  get #self(): string {
+    const { spec, self } = this.#parts.runtime;
+    return spec.members.find(({ id }) => id === self)?.name ?? "";
+  }
+
+  /** A damaged file must not hand the jobs back to every host. */
+  #readServices(): void {
+    try {
+      const plans: readonly Plan[] = JSON.parse(this.#readText(PROTECTED_FILE) || "[]");
+      this.#services = plans.map((plan) => {
+        const { service: { name, resource }, request: { jobs = [], waive = [] } } = plan;
+        const copies = plan.disk === null
+          ? parseDatabase(this.#read(databasePath(name)))
+          : parseDisk(this.#read(diskPath(name)));
+        return {
+          ...describeJobOwner(plan),
+          resource,
+          sources: jobs.filter((source) => classifySource(source) !== null),
+          nodes: copies?.nodes ?? this.#parts.runtime.spec.members.map((each) => each.name),
+          waived: [...waive, ...readRequirements(this.#parts, resource).waived],
+        };
+      });
+      this.findings = this.#services.flatMap((each) =>
+        listJobFindings(each, (node) => this.#readReport(node))
+      );
+      this.#isDamaged = false;
+    } catch {
+      this.#isDamaged = true;
+    }
+  }
+
+  #schedule(delayMs: Millis): void {
+    if (this.#isBusy || this.#isClosed) return;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(async () => {
+      this.#isBusy = true;
+      const hasWork = await this.#tick().catch(this.#report) ?? true;
+      this.#isBusy = false;
+      if (hasWork || this.#listOwnSources().length > 0) this.#schedule(TICK_MS);
+      else if (this.#services.length > 0) this.#schedule(SURVEY_MS);
+    }, delayMs);
+  }
+
+  /** Without a majority nothing can be claimed, and the next tick tries again. */
+  readonly #report = (error: unknown): undefined => {
+    if (!(error instanceof ProblemError) && !this.#isClosed) this.#faults.report(error);
+  };
+
+  /** Returns true while this host runs or holds a job. */
+  async #tick(): Promise<boolean> {
+    const isRunning = await this.#launcher.sweep();
+    for (const service of this.#listOwn()) {
+      for (const source of service.sources) await this.#tend(source, service).catch(this.#report);
+    }
+    for (const source of (await this.#ledger.read()).keys()) {
+      if (this.#isDamaged || this.#listOwnSources().includes(source)) continue;
+      await this.#parts.member.barrier();
+      if (this.#listOwnSources().includes(source)) continue;
+      this.#schedulers.delete(source);
+      await this.#ledger.release(source).catch(this.#report);
+    }
+    if (!this.#isSurveying && performance.now() >= this.#surveyAt) {
+      // It reads files all over the host, and no run must wait for that.
+      [this.#isSurveying, this.#surveyAt] = [true, performance.now() + SURVEY_MS - TICK_MS];
+      void this.#survey().catch(this.#report).finally(() => this.#isSurveying = false);
+    }
+    return isRunning || (await this.#ledger.read()).size > 0;
+  }
+
+  async #tend(source: string, service: ServiceJobs): Promise<void> {
+    const scheduler = this.#schedulers.get(source) ?? this.#createScheduler(source);
+    this.#schedulers.set(source, scheduler);
+    const host = this.#findHost(service);
+    const wasEnabled = classifySource(source) !== "timer" ||
+      service.nodes.flatMap((node) => this.#readReport(node).jobs).some((each) =>
+        each.source === source && each.wasEnabled
+      );
+    const isHeir = host === null ? undefined : host === this.#self && wasEnabled;
+    if (await this.#ledger.hold(source, isHeir)) scheduler.wasReleased = true;
+    // As on one server, a job outlasts a restart of the service that leaves its data in place.
+    const members = this.#parts.runtime.node.ha.listMembers(service.resource);
+    const data = members.filter((id) => /^(disk|ocf):/.test(id));
+    await scheduler.tend(this.#self, data.length > 0 ? data : members);
+  }
+
+  #createScheduler(source: string): Scheduler {
+    return new Scheduler({
+      ...{ source, readJob, readTimeZone, launcher: this.#launcher, now: Date.now },
+      read: () => this.#readRecord(source),
+      isActive: () => {
+        const { ha } = this.#parts.runtime.node;
+        const service = this.#services.find(({ sources }) => sources.includes(source));
+        return !this.#isClosed && service !== undefined && this.#findHost(service) === this.#self &&
+          ha.restartProgress(ha.listMembers(service.resource)).outcome === "done";
+      },
+      replace: async (before, next, reason) => {
+        const [old, text] = [JSON.stringify(before), JSON.stringify(next)];
+        let isCurrent = false;
+        const edit = () => {
+          isCurrent = this.#listOwnSources().includes(source) &&
+            JSON.stringify(this.#readRecord(source)) === old;
+          return isCurrent && text !== old ? encodeText(text) : null;
+        };
+        await editFile(this.#parts, {
+          path: locateJobRecord(source),
+          folder: JOBS_FOLDER,
+          edit,
+          reason,
+        });
+        return isCurrent;
+      },
+    });
+  }
+
+  async #survey(): Promise<void> {
+    const [node, text] = [
+      this.#self,
+      JSON.stringify(await surveyHost(this.#listOwn(), this.#ledger)),
+    ];
+    if (this.#isClosed || text === JSON.stringify(this.#readReport(node))) return;
+    const reason = `${node} has inspected its timers and cron jobs`;
+    await editFile(this.#parts, {
+      path: REPORT_PREFIX + node,
+      folder: "priv",
+      edit: () => encodeText(text),
+      reason,
+    });
+  }
+
+  /** Null unless the manager has all of the service started on one node. */
+  #findHost({ resource }: ServiceJobs): string | null {
+    const { node: { ha }, spec } = this.#parts.runtime;
+    const [host, ...others] = new Set(ha.listMembers(resource).map((id) => ha.findHost(id)));
+    return others.length > 0 ? null : spec.members.find(({ id }) => id === host)?.name ?? null;
+  }
+
+  #listOwn(): readonly ServiceJobs[] {
+    return this.#services.filter(({ nodes }) => nodes.includes(this.#self));
+  }
+
+  #listOwnSources(): readonly string[] {
+    return this.#listOwn().flatMap(({ sources }) => sources);
+  }
+
+  #readRecord(source: string): JobRecord {
+    return parseJobRecord(this.#readText(locateJobRecord(source)));
+  }
+
+  #readReport(node: string) {
+    return parseReport(this.#readText(REPORT_PREFIX + node));
+  }
+
+  #readText(path: string): string {
+    return decodeText(this.#read(path)) ?? "?";
+  }
+
+  #read(path: string): Uint8Array {
+    return this.#parts.runtime.node.config.read(path) ?? new Uint8Array();
+  }
+}

@@ -1,0 +1,161 @@
+/** Finds the files that a job needs, and the jobs of this host that belong to a service. @module */
+import { removeGuard, YIELDS_TO_TIMER } from "../../../base/jobs/crontab.ts";
+import {
+  findEvidence,
+  isPackagePath,
+  type JobFiles,
+  type JobOwner,
+  reportStray,
+} from "../../../base/jobs/findings.ts";
+import { classifySource } from "../../../base/jobs/source.ts";
+import { findMentions } from "../../../base/requirements/mentions.ts";
+import { isWithin, MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
+import type { Finding } from "../../../base/requirements/requirement.ts";
+import { listFolder, offThread, readSmallText, statPath } from "../fs/off_thread.ts";
+import { systemdRuns } from "../system/systemd.ts";
+import {
+  hashText,
+  type JobDefinition,
+  listCommands,
+  readJob,
+  runTool,
+  showJobUnits,
+  TEXT_BYTES_MAX,
+} from "./definition.ts";
+import { isHeld, locateTimerDropIn } from "./triggers.ts";
+
+const CRON_FOLDERS = ["d", "hourly", "daily", "weekly", "monthly", "yearly"].map((each) =>
+  `/etc/cron.${each}`
+);
+const CRONTABS = "/var/spool/cron/crontabs";
+const PROGRAM_FOLDERS = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
+/** Other places hold what jobs write, often on a file server that may hang. */
+const PROGRAM_PLACES = /^\/(etc|usr|s?bin|lib|opt|root|home|srv)\//;
+const COMMAND_WORD = /(?:^|[;&|(]|\bexec )[ \t]*([a-z][\w.-]*)(?=\s|$)/gm;
+const FILES_MAX = 100;
+
+/** A job that this host starts by itself. */
+export interface LocalJob {
+  readonly source: string;
+  readonly file: string;
+  /** Includes those of its scripts. */
+  readonly commands: string;
+}
+
+/** `moving` are the directories that only the service's host has. */
+export async function listJobFiles(
+  source: string,
+  { files, commands }: JobDefinition,
+  moving: readonly string[],
+): Promise<JobFiles> {
+  const named = listNamedPaths(await addScripts(commands, moving));
+  const found = [];
+  for (const path of new Set([...files, ...named])) {
+    const info = path === locateTimerDropIn(source) ? null : await statOwnFile(path, moving);
+    if (!info?.isFile) continue;
+    const isCode = files.includes(path) || isProgram(path, info);
+    if (!isCode && !isWithin(path, "/etc")) continue;
+    const digest = isCode && !isPackagePath(path)
+      ? hashText(removeGuard(await readText(path)))
+      : "";
+    found.push([path, { digest, editedAt: digest === "" ? 0 : Number(info.mtime) }] as const);
+  }
+  return Object.fromEntries(found.slice(0, FILES_MAX));
+}
+
+export async function reviewJobs(owner: JobOwner, added: readonly string[]) {
+  const faults = await Promise.all(added.map((source) => readJob(source).then(findJobFault)));
+  const strays = await findStrays(await listLocalJobs(owner.directories), owner);
+  return { faults: faults.filter((fault) => fault !== null), strays };
+}
+
+export async function findJobFault({ fault, entries }: JobDefinition): Promise<string | null> {
+  for (const user of new Set(entries.map((each) => each.user))) {
+    if (user !== "root" && !await succeeds("id", "--", user)) return `the user ${user} is missing`;
+  }
+  return fault;
+}
+
+export async function listLocalJobs(moving: readonly string[]): Promise<LocalJob[]> {
+  const list = async (folder: string) =>
+    (await listFolder(folder).catch(() => [])).sort().slice(0, FILES_MAX).map((name) =>
+      `${folder}/${name}`
+    );
+  const files = ["/etc/crontab", ...await list(CRONTABS)];
+  for (const folder of CRON_FOLDERS) {
+    for (const path of await list(folder)) {
+      if (classifySource(path) !== null && !await isHeld(path)) files.push(path);
+    }
+  }
+  const jobs = [];
+  for (const file of files) {
+    jobs.push({ source: file, file, commands: await addScripts(await readText(file), moving) });
+  }
+  const timers = systemdRuns() ? await showJobUnits("--state=active", "*.timer") : [];
+  const services = await showJobUnits(...timers.flatMap((timer) => timer("Unit")));
+  for (const timer of timers) {
+    const service = services.find((each) => each("Id")[0] === timer("Unit")[0]);
+    const commands = await addScripts(service ? listCommands(service) : "", moving);
+    jobs.push({ source: timer("Id").join(), file: timer("FragmentPath").join(), commands });
+  }
+  return jobs.sort((a, b) => a.source < b.source ? -1 : 1);
+}
+
+const packaged = new Map<string, boolean>();
+
+export async function findStrays(jobs: readonly LocalJob[], owner: JobOwner): Promise<Finding[]> {
+  const findings = [];
+  for (const { source, file, commands } of jobs) {
+    const evidence = findEvidence(commands, owner);
+    if (evidence === null) continue;
+    if (!packaged.has(file)) {
+      packaged.set(file, isPackagePath(file) || await succeeds("dpkg-query", "-S", file));
+    }
+    // A package's own housekeeping is on every host, and works on whatever that host has.
+    if (evidence.verb === "uses" && packaged.get(file)) continue;
+    findings.push(reportStray(source, `${evidence.verb} ${evidence.object}`, owner.name));
+  }
+  return findings;
+}
+
+/** Adds the administrator's scripts that the commands call, and drops what never runs. */
+async function addScripts(commands: string, moving: readonly string[]): Promise<string> {
+  const texts = [commands];
+  for (const path of listNamedPaths(commands).filter((each) => !isPackagePath(each))) {
+    const info = await statOwnFile(path, moving);
+    if (info?.isFile && isProgram(path, info)) texts.push(await readText(path));
+  }
+  return texts.join("\n").split("\n").filter((line) =>
+    !/^\s*#/.test(line) && !YIELDS_TO_TIMER.test(line)
+  ).join("\n");
+}
+
+function listNamedPaths(commands: string): string[] {
+  const words = new Set(commands.matchAll(COMMAND_WORD).map(([, word]) => word));
+  const programs = [...words].slice(0, FILES_MAX).flatMap((word) =>
+    PROGRAM_FOLDERS.map((folder) => `${folder}/${word}`)
+  );
+  return [...findMentions(commands).paths, ...programs];
+}
+
+function isProgram(path: string, { mode }: Deno.FileInfo): boolean {
+  return ((mode ?? 0) & 0o111) !== 0 || /^\/etc\/cron\.|\.(sh|py|pl|php|rb)$/.test(path);
+}
+
+/** An unmount kills whoever has a file open there, and this daemon itself serves /etc/pve. */
+async function statOwnFile(path: string, moving: readonly string[]): Promise<Deno.FileInfo | null> {
+  const isShared = (file: string) =>
+    [...moving, MOUNTS_FOLDER, "/etc/pve"].some((each) => isWithin(file, each));
+  if (!PROGRAM_PLACES.test(path) || isShared(path)) return null;
+  const real = await offThread(path, Deno.realPath).catch(() => null);
+  return real === null || isShared(real) ? null : await statPath(real);
+}
+
+async function readText(path: string): Promise<string> {
+  const text = await readSmallText(path, TEXT_BYTES_MAX).catch(() => null) ?? "";
+  return text.includes("\0") ? "" : text;
+}
+
+function succeeds(...command: readonly string[]): Promise<boolean> {
+  return runTool(...command).then(() => true, () => false);
+}

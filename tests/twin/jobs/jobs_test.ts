@@ -1,0 +1,172 @@
+/** Real cron, real timers and certbot's package follow nginx and PostgreSQL. */
+import assert from "node:assert/strict";
+import { shellBlocks } from "../../support/manual.ts";
+import { isSkipped } from "../../support/skip.ts";
+import { Bed, findMissing, finishAll, NODES } from "../bed/bed.ts";
+import { buildPackage } from "../packages.ts";
+import { Trial } from "../programs/trial.ts";
+import { FACTS } from "../services.ts";
+
+const NAME = "jobs follow their service through a move and a power cut";
+const SHOP = String.raw`MAILTO=""
+* * * * * root cd /var/www && echo "$(date +\%H:\%M) $(hostname) $(cat /proc/self/cgroup | grep -c pentad-job)" >> /given/minutes`;
+const EXPORT = `#!/bin/sh
+cd /var/www; trap "mountpoint /var/www >> /given/export; exit 1" TERM
+hostname >> /given/export
+while [ -e /given/slow ]; do sleep 1; done`;
+const INSTALL = String.raw`apt-get install -qy --no-install-recommends cron certbot
+echo '${SHOP}' > /etc/cron.d/shop
+echo '${EXPORT}' | install /dev/stdin /etc/cron.daily/export
+cd /etc/systemd/system
+printf '[Timer]\nOnCalendar=2100-01-01\n' > dump.timer
+printf '[Service]\nType=oneshot\nUser=postgres\nExecStart=/usr/local/bin/dump
+ExecStartPost=+/bin/sh -c "hostname >> /given/dumps"\n' > dump.service
+systemctl daemon-reload
+systemctl start cron certbot.timer dpkg-db-backup.timer logrotate.timer; sync -f /`;
+const DUMP = String.raw`printf '#!/bin/sh\nexec psql shop -c "insert into dumps values (1)"\n' |
+  install /dev/stdin /usr/local/bin/dump`;
+
+function readLines({ bed }: Trial, name: string): string[] {
+  return Deno.readTextFileSync(`${bed.rack.given}/${name}`).trim().split("\n");
+}
+
+async function protect(trial: Trial): Promise<void> {
+  const { rack } = trial.bed;
+  await finishAll(NODES.map((node) => rack.must(node, INSTALL)));
+  await rack.must(
+    "nodeA",
+    `${DUMP}; systemctl start dump.timer; pentad protect postgresql --job dump.timer --yes`,
+  );
+  const plan = await rack.must(
+    "nodeA",
+    `pentad protect nginx ${FACTS.nginx.protectOptions} --config /etc/letsencrypt --yes 2>&1`,
+  );
+  assert.deepEqual([...new Set(plan.match(/(?<=the job )\S+/g))], [
+    "/etc/cron.d/shop",
+    "/etc/cron.daily/export",
+    "certbot.timer",
+  ]);
+  await trial.expectWarning("nodeB", /certbot.timer calls certbot/);
+  const readPid = () => rack.must("nodeA", "cat /run/nginx.pid");
+  const pid = await readPid();
+  for (const block of shellBlocks("jobs.md", "Adding a job")) {
+    console.log(await rack.must("nodeA", block));
+  }
+  await rack.must(
+    "nodeB",
+    "pentad protect nginx --job /etc/cron.daily/export --yes; pentad job run certbot",
+  );
+  assert.equal(await readPid(), pid);
+  assert.match(
+    await rack.must(
+      "nodeA",
+      "pentad export | tee /root/all.yaml; pentad apply --dry-run /root/all.yaml",
+    ),
+    /dump.timer/,
+  );
+}
+
+async function failAndMend(trial: Trial): Promise<void> {
+  const { rack } = trial.bed;
+  assert.match((await rack.run("nodeB", "pentad job run dump")).err, /"dumps" does not exist/);
+  await trial.expectWarning("nodeB", /dump.timer of postgresql has failed on nodeA.*"dumps"/);
+  assert.match(
+    await trial.expectWarning("nodeA", /nodeB is not ready/),
+    /rsync -aRL nodeA:.usr.local.bin.dump/,
+  );
+  // What a package's update does.
+  await rack.must(
+    "nodeB",
+    `${DUMP}; echo '${SHOP}' > /etc/cron.d/shop
+    systemctl reenable certbot.timer; systemctl restart certbot.timer; ! systemctl is-active certbot.timer`,
+  );
+  await rack.must(
+    "nodeA",
+    "runuser -u postgres -- psql shop -c 'create table dumps (n int)'; pentad job run dump",
+  );
+  await trial.expectQuiet("nodeA");
+  await rack.must("nodeB", "grep -q pentad /etc/cron.d/shop; : > /given/minutes");
+}
+
+async function beginExport(trial: Trial, node: string): Promise<void> {
+  await trial.bed.rack.must(
+    node,
+    ": > /given/slow; : > /given/export; systemd-run pentad job run export",
+  );
+  await trial.expectTrue(node, "test -s /given/export");
+}
+
+async function restartAndMove(trial: Trial): Promise<void> {
+  const { rack } = trial.bed;
+  await beginExport(trial, "nodeA");
+  await rack.must("nodeA", "systemctl restart pentad");
+  await trial.expectTrue("nodeA", "pentad job run certbot");
+  assert.match(await rack.must("nodeA", "pentad job list"), /^export .*running/m);
+  await rack.must(
+    "nodeA",
+    "pentad ha relocate group:nginx nodeB; pentad ha switchover ocf:postgresql",
+  );
+  await trial.expectAllOn("nodeB");
+  await trial.expectWarning("nodeB", /export of nginx was cut off on nodeA/);
+  assert.deepEqual(readLines(trial, "export"), ["nodeA", "/var/www is a mountpoint"]);
+  await rack.must("nodeA", "rm /given/slow; pentad job run export");
+  await trial.expectQuiet("nodeB");
+  await trial.expectTrue("nodeB", "grep nodeB /given/minutes");
+}
+
+async function cutPower(trial: Trial): Promise<void> {
+  const { rack } = trial.bed;
+  await beginExport(trial, "nodeB");
+  const edit =
+    `sed -i 's|2100-01-01|*:*:0/5|' /etc/systemd/system/dump.timer; systemctl daemon-reload`;
+  await finishAll(NODES.map((node) => rack.must(node, edit)));
+  await trial.expectTrue("nodeB", "grep nodeB /given/dumps");
+  await trial.bed.cutPower("nodeB");
+  await rack.must("nodeA", ": > /given/dumps");
+  await trial.expectAllOn("nodeA");
+  await trial.expectWarning("nodeA", /export of nginx was cut off on nodeB/);
+  await trial.expectTrue("nodeA", "grep nodeA /given/dumps; tail -n 1 /given/minutes | grep nodeA");
+  assert.deepEqual(readLines(trial, "export"), ["nodeB"]);
+  console.log(await rack.must("nodeA", "pentad job list; cat /given/minutes"));
+  assert.deepEqual(
+    readLines(trial, "minutes").filter((line) => line.endsWith(" 0")),
+    [],
+    "cron has run it",
+  );
+  assert.doesNotMatch(await rack.must("nodeA", "pentad config history"), /starts a run/);
+  assert.match(await rack.must("nodeA", "pentad config history ha/jobs/shop"), /starts a run/);
+}
+
+/** The standby is away meanwhile. */
+async function giveBack(trial: Trial): Promise<void> {
+  const { rack } = trial.bed;
+  for (const block of shellBlocks("jobs.md", "Removing a job")) await rack.must("nodeA", block);
+  await rack.must("nodeA", "pentad unprotect nginx --yes");
+  await trial.bed.boot("nodeB");
+  for (const node of NODES) {
+    await trial.expectTrue(
+      node,
+      `echo '${SHOP}' | cmp - /etc/cron.d/shop; test -x /etc/cron.daily/export
+      systemctl is-active certbot.timer`,
+    );
+  }
+  await trial.expectTrue("nodeA", "grep 'nodeA 0' /given/minutes");
+}
+
+Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async () => {
+  const folder = Deno.makeTempDirSync({ prefix: "pentad-twin-" });
+  const bed = await Bed.make();
+  try {
+    await bed.open(await buildPackage(folder), ["postgresql", "nginx"]);
+    for (const scene of [protect, failAndMend, restartAndMove, cutPower, giveBack]) {
+      await scene(new Trial(bed, []));
+      console.log(`${(performance.now() / 1000).toFixed(0)} s: ${scene.name}`);
+    }
+  } catch (error) {
+    console.log(await bed.collectEvidence());
+    throw error;
+  } finally {
+    await bed.close();
+    Deno.removeSync(folder, { recursive: true });
+  }
+});
