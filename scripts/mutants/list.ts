@@ -30,6 +30,7 @@ import { DISK_OPERATION_MUTANTS } from "./operations/disks.ts";
 import { DRILL_OPERATION_MUTANTS } from "./operations/drills.ts";
 import { RUNNER_MUTANTS } from "./operations/runner.ts";
 import { PACEMAKER_MUTANTS } from "./operations/pacemaker.ts";
+import { JOB_MUTANTS } from "./operations/jobs.ts";
 import { PROTECT_MUTANTS } from "./operations/protect.ts";
 import { PLACE_MUTANTS } from "./places.ts";
 import { PROTECTION_MUTANTS } from "./ha/protection.ts";
@@ -275,6 +276,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...STORAGE_MUTANTS,
   ...PACEMAKER_MUTANTS,
+  ...JOB_MUTANTS,
   ...PROTECT_MUTANTS,
   ...PLACE_MUTANTS,
   ...PROTECTION_MUTANTS,

@@ -16,6 +16,7 @@ import type { Ledger } from "./ledger.ts";
 
 export interface ServiceJobs extends JobOwner {
   readonly resource: string;
+  readonly isUnmanaged: boolean;
   readonly sources: readonly string[];
   /** The nodes that could run it. */
   readonly nodes: readonly string[];

@@ -117,6 +117,7 @@ export class Jobs {
         return {
           ...describeJobOwner(plan),
           resource,
+          isUnmanaged: "unmanaged" in plan,
           sources: jobs.filter((source) => classifySource(source) !== null),
           nodes: copies?.nodes ?? this.#parts.runtime.spec.members.map((each) => each.name),
           waived: [...waive, ...readRequirements(this.#parts, resource).waived],
@@ -230,7 +231,8 @@ export class Jobs {
   }
 
   /** Null unless the manager has all of the service started on one node. */
-  #findHost({ resource }: ServiceJobs): string | null {
+  #findHost({ resource, isUnmanaged }: ServiceJobs): string | null {
+    if (isUnmanaged) return null;
     const { node: { ha }, spec } = this.#parts.runtime;
     const [host, ...others] = new Set(ha.listMembers(resource).map((id) => ha.findHost(id)));
     return others.length > 0 ? null : spec.members.find(({ id }) => id === host)?.name ?? null;

@@ -320,6 +320,7 @@ export const UNCHANGING: readonly string[] = [
   "metrics dashboard",
   "metrics rules",
   "node fence-device show",
+  "job list",
   "node list",
   "node ok-to-stop",
   "notify list",

@@ -1,0 +1,46 @@
+/** Mutants: deliberate mistakes in the jobs that follow a service. @module */
+import type { Mutant } from "../mutant.ts";
+
+const RULES = { file: "base/jobs/runs.ts", shape: "tests/base/jobs/runs_test.ts", seeds: 1 };
+
+export const JOB_MUTANTS: readonly Mutant[] = [
+  {
+    ...RULES,
+    name: "jobs: every missed time is made up",
+    find: "<= now ? now : entry.claimedUntil",
+    put: "<= now ? findDue(entry) : entry.claimedUntil",
+  },
+  {
+    ...RULES,
+    name: "jobs: a slower clock takes a claim back",
+    find: "> now + CORRECTION_MS",
+    put: "> now",
+  },
+  {
+    ...RULES,
+    name: "jobs: an edited line forgets the claims",
+    find: "old.claimedUntil : latest",
+    put: "old.claimedUntil : now",
+  },
+  {
+    ...RULES,
+    name: "jobs: each host has its own time zone",
+    find: "(record.zone?.node ?? node) === node",
+    put: "true",
+  },
+  {
+    ...RULES,
+    name: "jobs: a run starts although its claim was refused",
+    file: "daemon/jobs/scheduler.ts",
+    find: "!await replace(",
+    put: "null === await replace(",
+  },
+  {
+    name: "jobs: the data is unmounted under a run",
+    file: "ha/ownership/job_runs.ts",
+    find: "if (!resources.includes(resource)) continue;",
+    put: "if (resources[0] !== resource) continue;",
+    shape: "tests/base/jobs/stop_test.ts",
+    seeds: 1,
+  },
+];

@@ -1,0 +1,146 @@
+/** The real schedulers of two hosts share one record, while the service moves and commits fail. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { CORRECTION_MS, type JobRecord, parseJobRecord } from "../../../mod/base/jobs/runs.ts";
+import { Scheduler } from "../../../mod/daemon/jobs/scheduler.ts";
+
+const MINUTE = 60_000;
+const NODES = ["a", "b"] as const;
+
+class World {
+  time = 1000 * MINUTE;
+  skew = 0;
+  active = "a";
+  keys = ["dump"];
+  commit: "works" | "refused" | "unanswered" | "slow" = "works";
+  record: JobRecord = { entries: [] };
+  readonly running = new Set<string>();
+  readonly starts: { node: string; key: string; minute: number }[] = [];
+
+  /** Each call has a new scheduler, as after a restart of the daemon. */
+  async tend(node: string, wasReleased = false): Promise<void> {
+    const now = () => this.time + (node === "b" ? this.skew : 0);
+    const findDue = ({ claimedUntil: time }: { claimedUntil: number }) =>
+      Promise.resolve(time - time % MINUTE + MINUTE);
+    const entries = this.keys.map((key) => ({
+      key,
+      schedule: "*",
+      script: "",
+      user: "",
+      units: [],
+      findDue,
+    }));
+    const scheduler = new Scheduler({
+      source: "/etc/cron.d/shop",
+      now,
+      read: () => this.record,
+      readJob: () =>
+        Promise.resolve({
+          entries,
+          fault: entries.length > 0 ? null : "missing",
+          files: [],
+          commands: "",
+        }),
+      readTimeZone: () => Promise.resolve(`zone of ${node}`),
+      isActive: () => this.active === node,
+      replace: (_before, next) => {
+        const { commit } = this;
+        this.commit = "works";
+        if (commit === "refused") return Promise.resolve(false);
+        this.record = parseJobRecord(JSON.stringify(next));
+        if (commit === "slow") this.move("");
+        return commit === "unanswered" ? Promise.reject(commit) : Promise.resolve(true);
+      },
+      launcher: {
+        start: ({ claim: { key }, isActive }) => {
+          if (!isActive()) return Promise.resolve(false);
+          assert.ok(!this.running.has(key), "it runs already");
+          this.running.add(key);
+          this.starts.push({ node, key, minute: Math.floor(now() / MINUTE) });
+          return Promise.resolve(true);
+        },
+        readResult: (_source, { key }) =>
+          Promise.resolve(this.running.has(key) ? null : { outcome: "succeeded", why: "" }),
+      },
+    });
+    scheduler.wasReleased = wasReleased;
+    await scheduler.tend(node, []).catch((error) => assert.equal(error, "unanswered"));
+  }
+
+  move(node: string): void {
+    this.active = node;
+    this.running.clear();
+  }
+
+  /** Ends all runs, lets time pass, and returns what `node` then starts. */
+  async pass(minutes: number, node = "a"): Promise<string> {
+    const { length } = this.starts;
+    this.move(node);
+    this.time += minutes * MINUTE;
+    await this.tend(node);
+    return this.starts.slice(length).map(({ key }) => key).join();
+  }
+}
+
+Deno.test("no due time runs twice, whatever moves, commits, edits and clocks do", async () => {
+  const step = fc.record({
+    seconds: fc.integer({ min: -60, max: 100 }),
+    move: fc.constantFrom(null, null, ...NODES),
+    commit: fc.constantFrom("works", "works", "works", "refused", "unanswered", "slow"),
+    key: fc.constantFrom("dump", "dump", "dump", "dump", "edited"),
+  });
+  const steps = fc.array(step, { minLength: 30, maxLength: 60 });
+  await fc.assert(
+    fc.asyncProperty(fc.integer({ min: -300, max: 300 }), steps, async (skewS, steps) => {
+      const world = new World();
+      world.skew = 1000 * skewS;
+      for (const { seconds, move, commit, key } of steps) {
+        Object.assign(world, { time: world.time + 1000 * seconds, commit, keys: [key] });
+        if (move !== null) world.move(move);
+        for (const node of NODES) await world.tend(node);
+      }
+      const minutes = world.starts.map(({ minute }) => minute);
+      assert.deepEqual(minutes, [...new Set(minutes)]);
+    }),
+  );
+});
+
+Deno.test("missed runs are made up once and in turn, but not one that was cut off", async () => {
+  const world = new World();
+  world.keys = ["dump", "upload"];
+  assert.deepEqual([await world.pass(0), await world.pass(1), await world.pass(0, "b")], [
+    "",
+    "dump,upload",
+    "",
+  ]);
+  assert.equal(world.record.entries[0]?.last?.outcome, "interrupted");
+  assert.equal(world.record.zone?.name, "zone of a");
+  assert.deepEqual([await world.pass(90), await world.pass(0), await world.pass(0)], [
+    "dump",
+    "upload",
+    "",
+  ]);
+});
+
+Deno.test("a run that a host could not begin is left to the next", async () => {
+  for (const trouble of [{ commit: "slow" }, { keys: [] }]) {
+    const world = new World();
+    await world.pass(0);
+    assert.equal(await Object.assign(world, trouble).pass(1), "");
+    assert.equal(await Object.assign(world, { keys: ["dump"] }).pass(0, "b"), "dump");
+  }
+});
+
+Deno.test("a request runs once, a wrong clock blocks nothing, and cron's own run counts", async () => {
+  const world = new World();
+  world.record = { entries: [], isRequested: true };
+  assert.deepEqual([await world.pass(0), await world.pass(0)], ["dump", ""]);
+  assert.deepEqual([
+    await world.pass(-2 * CORRECTION_MS / MINUTE),
+    await world.pass(1),
+    await world.pass(0),
+  ], ["", "dump", ""]);
+  world.time += MINUTE;
+  await world.tend("a", true);
+  assert.equal(world.starts.length, 2);
+});
