@@ -24,7 +24,10 @@ fi > "$0.result"
 `;
 }
 
-/** The output goes to the journal, and by mail as cron would send it. */
+/**
+ * The output goes to the journal, and by mail as cron would send it. `tee` outlasts a stop, or a job
+ * that prints while it cleans up would die of SIGPIPE.
+ */
 export function formatCronScript({ user, command, input, environment }: CronLine): string {
   const { MAILTO = user, MAILFROM = "root" } = environment;
   const variables = Object.entries({ SHELL: "/bin/sh", ...environment, LOGNAME: user, USER: user });
@@ -40,7 +43,7 @@ code=$({ { (
   export ${variables.map(([name, value]) => `${name}=${shellWord(value)}`).join(" ")}
   cd "$HOME" 2> /dev/null
   printf %s "$3" | "$6" --reuid "$1" --regid "$7" --init-groups -- "$SHELL" -c "$2"
-) 2>&1 3>&- 4>&-; echo $? >&4; } | tee /dev/fd/3 >&2; } 4>&1)
+) 2>&1 3>&- 4>&-; echo $? >&4; } | (trap '' TERM; exec tee /dev/fd/3 >&2); } 4>&1)
 { echo "$code"; tail -n 3 /dev/fd/3 | tail -c ${WORDS_MAX}; } > "$0.result"
 [ -s /dev/fd/3 ] && [ -n "$4" ] && command -v sendmail > /dev/null || exit 0
 {

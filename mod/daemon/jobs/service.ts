@@ -39,6 +39,8 @@ import { Scheduler } from "./scheduler.ts";
 
 const TICK_MS: Millis = 1000;
 const SURVEY_MS: Millis = 20_000;
+/** Without jobs, there are only strays to look for. */
+const IDLE_MS: Millis = 60_000;
 const SOURCES = [
   PROTECTED_FILE,
   REQUIREMENTS_FOLDER,
@@ -140,7 +142,7 @@ export class Jobs {
       const hasWork = await this.#tick().catch(this.#report) ?? true;
       this.#isBusy = false;
       if (hasWork || this.#listOwnSources().length > 0) this.#schedule(TICK_MS);
-      else if (this.#services.length > 0) this.#schedule(SURVEY_MS);
+      else if (this.#services.length > 0) this.#schedule(IDLE_MS);
     }, delayMs);
   }
 
