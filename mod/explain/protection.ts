@@ -15,6 +15,7 @@ import type {
   StatusDocument,
 } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
+import { warnOfJobs } from "./services/job_warnings.ts";
 
 type Resources = { readonly resources: readonly ResourceStatus[] };
 
@@ -260,9 +261,9 @@ export function listServiceFindings(
   });
 }
 
-export function warnOfServices(status: Pick<StatusDocument, "services">): Warning[] {
-  return listServiceFindings(status, ["advice", "doubt"]).map((each) => ({
-    ...each,
-    grade: "warn",
-  }));
+export function warnOfServices(
+  status: Pick<StatusDocument, "at" | "services" | "jobs" | "job_findings">,
+): Warning[] {
+  const findings = listServiceFindings(status, ["advice", "doubt"]);
+  return [...findings.map((each) => ({ ...each, grade: "warn" } as const)), ...warnOfJobs(status)];
 }

@@ -60,7 +60,6 @@ import {
   SERVED_MOUNT_FIX,
 } from "../base/problem/proxmox_host.ts";
 import { firstOf } from "../base/text/first_of.ts";
-import { warnOfJobs } from "./services/job_warnings.ts";
 
 /**
  * Difference between two clocks, in seconds, above which a warning is given. Heartbeats may arrive
@@ -278,7 +277,6 @@ export function warningsOf(status: StatusDocument): Warning[] {
     ...warningsOfScheduled(status),
     ...warningsOfDatabases(status),
     ...warnOfServices(status),
-    ...warnOfJobs(status),
     ...warningsOfBootTests(status),
     ...ofPaths(status),
     ...ofLoss(status),

@@ -9,7 +9,7 @@ import { FACTS } from "../services.ts";
 
 const NAME = "jobs follow their service through a move and a power cut";
 const SHOP = String.raw`MAILTO=""
-* * * * * root cd /var/www && echo "$(date +\%H:\%M) $(hostname) $(cat /proc/self/cgroup | grep -c pentad-job)" >> /given/minutes`;
+* * * * * root cd /var/www && echo "$(date +\%R) $(hostname) $(grep -c pentad-job /proc/self/cgroup)" >> /given/minutes`;
 const EXPORT = `#!/bin/sh
 cd /var/www; trap "mountpoint /var/www >> /given/export; exit 1" TERM
 hostname >> /given/export
