@@ -113,15 +113,16 @@ export class Jobs {
       const plans: readonly Plan[] = JSON.parse(this.#readText(PROTECTED_FILE) || "[]");
       this.#services = plans.map((plan) => {
         const { service: { name, resource }, request: { jobs = [], waive = [] } } = plan;
-        const copies = plan.disk === null
-          ? parseDatabase(this.#read(databasePath(name)))
-          : parseDisk(this.#read(diskPath(name)));
+        const database = resource.startsWith("ocf:") &&
+          parseDatabase(this.#read(databasePath(name)));
+        const disk = plan.disk && parseDisk(this.#read(diskPath(name)));
+        const nodes = database ? Object.keys(database.checks) : disk?.nodes;
         return {
           ...describeJobOwner(plan),
           resource,
           isUnmanaged: "unmanaged" in plan,
           sources: jobs.filter((source) => classifySource(source) !== null),
-          nodes: copies?.nodes ?? this.#parts.runtime.spec.members.map((each) => each.name),
+          nodes: nodes ?? this.#parts.runtime.spec.members.map((each) => each.name),
           waived: [...waive, ...readRequirements(this.#parts, resource).waived],
         };
       });

@@ -101,7 +101,7 @@ async function restartAndMove(trial: Trial): Promise<void> {
   await beginExport(trial, "nodeA");
   await rack.must("nodeA", "systemctl restart pentad");
   await trial.expectTrue("nodeA", "pentad job run certbot");
-  assert.match(await rack.must("nodeA", "pentad job list"), /^export .*running/m);
+  assert.match(await rack.must("nodeA", "pentad job list"), /^export\s.*running/m);
   await rack.must(
     "nodeA",
     "pentad ha relocate group:nginx nodeB; pentad ha switchover ocf:postgresql",
