@@ -153,12 +153,24 @@ async function giveBack(trial: Trial): Promise<void> {
   await trial.expectTrue("nodeA", "grep 'nodeA 0' /given/minutes");
 }
 
+/** Only the keeper is left to end the run. */
+async function hangDaemon(trial: Trial): Promise<void> {
+  const { rack } = trial.bed;
+  await rack.must("nodeA", "sed -i 's/psql.*/sleep 1000/' /usr/local/bin/dump");
+  await trial.expectTrue("nodeA", "pgrep -u postgres -x sleep");
+  await rack.must("nodeA", "systemctl kill --kill-whom=main --signal=STOP pentad");
+  await trial.expectTrue(
+    "nodeA",
+    "grep 'undone: job:dump' /run/pentad/keeper.log; journalctl -u dump.service | grep code=killed",
+  );
+}
+
 Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async () => {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-twin-" });
   const bed = await Bed.make();
   try {
     await bed.open(await buildPackage(folder), ["postgresql", "nginx"]);
-    for (const scene of [protect, failAndMend, restartAndMove, cutPower, giveBack]) {
+    for (const scene of [protect, failAndMend, restartAndMove, cutPower, giveBack, hangDaemon]) {
       await scene(new Trial(bed, []));
       console.log(`${(performance.now() / 1000).toFixed(0)} s: ${scene.name}`);
     }
