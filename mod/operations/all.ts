@@ -13,9 +13,11 @@ import type { AnyOperation } from "./operation.ts";
 import { UPDATE } from "./protect/compose/update.ts";
 import { PROTECT } from "./protect/protect.ts";
 import { UNPROTECT } from "./protect/unprotect.ts";
+import { ROLLING_UPDATE } from "./update/update.ts";
 
 export const OPERATIONS: readonly AnyOperation[] = [
   ...CLUSTER_OPERATIONS,
+  ROLLING_UPDATE,
   APPLY,
   RESTART,
   ...CHECK_OPERATIONS,

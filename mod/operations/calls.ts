@@ -3,6 +3,7 @@ import type { Member } from "../base/cluster/cluster.ts";
 import type { InspectorQuestion } from "../base/requirements/inspector_calls.ts";
 import type { ProfileName } from "../base/timing.ts";
 import type { ProvenTiming } from "../explain/mod.ts";
+import type { Answers } from "../explain/services/answers.ts";
 import type { SimulationDocument, SimulationRequest } from "../explain/simulation.ts";
 import type { DeviceAnswer, FenceAction, FenceDevice, FenceDeviceView } from "../ha/mod.ts";
 import type { Answer, Expectation } from "../streams.ts";
@@ -59,6 +60,8 @@ export interface NodeQuestions {
   planVolume(volume: { name: string; from: string; size: number }): string;
   /** Runs a script that changes nothing. */
   lookAtHost(script: Script): ScriptResult;
+  /** Connects to the ports of a protected service, which takes seconds. */
+  probePorts(address: string, ports: readonly string[]): Answers;
   /** `protect/outline.ts` has the typed form. */
   askInspector(question: InspectorQuestion): unknown;
   /** Says why this node could not take an address; null if it could. */

@@ -43,6 +43,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
       ...nameTests("lab", "replace/replace"),
       ...nameTests("daemon", "operations/killed", "network/database_link"),
       ...nameTests("host", "compose/compose"),
+      ...nameTests("twin", "updates/updates"),
     ],
   ],
   [

@@ -142,6 +142,8 @@ export interface Ran {
 
 /** The caller must close it. */
 export class SystemdHost {
+  /** True once its systemd has ended, as it does when the host reboots itself. */
+  hasEnded = false;
   readonly #folder = Deno.makeTempDirSync({ prefix: "pentad-systemd-" });
   readonly #group: string;
   readonly #child: Deno.ChildProcess;
@@ -165,6 +167,7 @@ export class SystemdHost {
       stdout: "null",
       stderr: "piped",
     }).spawn();
+    this.#child.status.then(() => this.hasEnded = true);
     this.#ended = new Response(this.#child.stderr).text();
   }
 

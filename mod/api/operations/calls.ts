@@ -4,6 +4,7 @@ import type { NodeActions, NodeQuestions, SharedDiskState } from "../../operatio
 import { importChange, writeImport } from "../imported_files.ts";
 import type { RunningNode } from "../node/running_node.ts";
 import { findUnsafeDevice, powerCycle } from "./fence_devices.ts";
+import { collectAnswers } from "./port_probe.ts";
 import { settledStatusOf } from "./settled_status.ts";
 
 /** The same methods, each with the node as its first argument, and asynchronous. */
@@ -36,6 +37,7 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
   memberAddresses: (node) => Promise.try(() => node.describe().nodes),
   planVolume: (node, volume) => node.storage.planVolume(volume),
   lookAtHost: (node, script) => node.lookAtHost(script),
+  probePorts: (_node, address, ports) => collectAnswers(address, ports),
   askInspector: (node, question) => node.askInspector(question),
   checkAddress: (node, address) => node.checkAddress(address),
 };

@@ -18,6 +18,12 @@ export const CONTROL_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "node.update-stopped": {
+    title: "Cannot complete the update",
+    remedy: "correct that, and run the same pentad update again, which continues",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.no-reload": {
     title: "Cannot reload a resource that has no way to do so",
     remedy: "to apply a new configuration, run pentad ha restart",

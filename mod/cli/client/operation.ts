@@ -38,6 +38,8 @@ interface Following<Result> {
   readonly followMs?: number | undefined;
   /** How long the node may lack a quorum; default: as long as `--wait`. */
   readonly noQuorumMs?: number | undefined;
+  /** How long the daemon may be away, for an operation that restarts it. */
+  readonly noDaemonMs?: number;
   /** True if the command has seen enough, and succeeds. */
   readonly isEnough?: (now: OperationDocument<Result>) => boolean;
 }
@@ -155,8 +157,10 @@ async function follow<Result>(
 async function poll<Result>(
   cli: Cli,
   first: OperationDocument<Result>,
-  { followMs: limitMs = Infinity, noQuorumMs = cli.waitMs, isEnough }: Following<Result>,
+  following: Following<Result>,
 ): Promise<OperationDocument<Result>> {
+  const { followMs: limitMs = Infinity, noQuorumMs = cli.waitMs, noDaemonMs = 0, isEnough } =
+    following;
   const began = performance.now();
   let quorateAt = began;
   let told = { notes: 0, progress: "" };
@@ -174,7 +178,13 @@ async function poll<Result>(
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
     // The operation itself may keep the host so busy that an answer takes longer than usual.
     const ask = { limitMs: Math.max(cli.waitMs, READ_LIMIT_MS) };
-    const { headers, bytes } = await cli.client.send("GET", `/v1/operations/${first.id}`, ask);
+    const answer = await cli.client.send("GET", `/v1/operations/${first.id}`, ask).catch(
+      (error) => {
+        if (performance.now() - quorateAt >= noDaemonMs) throw error;
+      },
+    );
+    if (answer === undefined) continue;
+    const { headers, bytes } = answer;
     now = JSON.parse(new TextDecoder().decode(bytes));
     // Each step has its own time limit, but without a quorum no step is taken.
     if (headers.get("Pentad-Quorate") !== "false") quorateAt = performance.now();

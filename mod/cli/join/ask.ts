@@ -1,5 +1,7 @@
 /** Reads an answer that the user types at the terminal. @module */
 import { decodeText } from "../../base/codec/bytes.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Cli } from "../cli.ts";
 
 const ANSWER_BYTES_MAX = 256;
 
@@ -8,4 +10,22 @@ export async function ask(): Promise<string> {
   const buffer = new Uint8Array(ANSWER_BYTES_MAX);
   const count = await Deno.stdin.read(buffer);
   return count === null ? "" : (decodeText(buffer.subarray(0, count)) ?? "").trim();
+}
+
+export async function agrees({ io }: Cli, question: string): Promise<boolean> {
+  io.err(`${question} [yes/no] `);
+  return /^y(es)?$/i.test(await ask());
+}
+
+/** Throws unless the user agrees to the plan that was just printed. */
+export async function mustAgree(cli: Cli): Promise<void> {
+  if (!cli.io.inputTerminal) {
+    throw new ProblemError(
+      "cli.usage",
+      "nothing was changed; to go on without a terminal, add --yes",
+    );
+  }
+  if (!await agrees(cli, "Go on?")) {
+    throw new ProblemError("operation.cancelled", "you did not agree to the plan");
+  }
 }

@@ -75,6 +75,7 @@ const CHANGE = `
   POST /v1/nodes/{name}/confirm-dead
   POST /v1/nodes/{name}/fence-test
   POST /v1/rolling-reboots
+  POST /v1/rolling-updates
   GET POST /v1/fence-devices
   GET PATCH DELETE /v1/fence-devices/{name}
   GET PUT /v1/cluster-file

@@ -10,6 +10,7 @@ import {
   isFinding,
   type RequirementsRecord,
 } from "../../base/requirements/record.ts";
+import { RUNS_REPLACED_CODE, runsReplacedCode } from "../../base/requirements/replaced_code.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { Millis } from "../../base/time.ts";
 import { offThread } from "../../host/linux/fs/off_thread.ts";
@@ -137,14 +138,18 @@ export class DatabaseInspector {
     const requirements = (await findDropIns(name))
       .map((path): Requirement => ({ kind: "file", path, usedBy: "the server's unit" }));
     if (owner && version) requirements.push({ kind: "package", name: owner, version });
-    const why = DELETED.test(program)
-      ? "still runs a program that an update has replaced"
+    const maps = await offThread(`/proc/${found.pid}/maps`, Deno.readTextFile).catch(() => "");
+    const isStale = DELETED.test(program) || runsReplacedCode(maps);
+    const why = isStale
+      ? RUNS_REPLACED_CODE
       : config !== undefined && await runsOutsideUnit(name, found.pid)
       ? "runs without the limits and the sandbox of its package's unit"
       : null;
     if (why === null) return { requirements, findings: [] };
     const what = `the server on ${node} ${why}`;
-    const remedy = `run pentad ha restart ${databaseResource(name)}`;
+    const remedy = `run ${isStale ? "pentad update, or " : ""}pentad ha restart ${
+      databaseResource(name)
+    }`;
     return { requirements, findings: [{ kind: "advice", key: "restart", what, remedy }] };
   }
 

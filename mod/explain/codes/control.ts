@@ -25,6 +25,12 @@ export const CONTROL: Explanations = {
     "the resource did not come back on its node; instances that were still to restart keep running",
     "an error in the service's configuration, or the failure of its node",
   ],
+  "node.update-stopped": [
+    "no further host is changed, and installed packages stay; services that have failed on an " +
+    "updated host return to the untouched one",
+    "a failure of the package manager, a service or a host; a kernel without a needed module; " +
+    "a new major version of a database",
+  ],
   "ha.no-reload": [
     "nothing was done",
     "an address, a disk, a guest, MariaDB or Redis; a unit or an agent without a reload action; " +

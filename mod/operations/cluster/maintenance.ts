@@ -46,6 +46,7 @@ export function whyNotMaintained(cluster: Cluster, node: string): string | null 
 export function leaveMaintenance<State extends Maintenance>(
   state: State,
   cluster: Cluster,
+  resources: "return" | "stay" = "return",
 ): Advance<State, never> | Wait | null {
   const { node, isOwn } = state;
   if (!isOwn) return null;
@@ -53,7 +54,7 @@ export function leaveMaintenance<State extends Maintenance>(
   if (pendingOrder(cluster, node) === "off") return { wait: progress };
   if (!isInMaintenance(cluster, node)) return null;
   if (isDisarmed(cluster)) return { wait: `"${node}" leaves maintenance once HA is armed` };
-  orderManager(cluster, `maintenance ${node} off`);
+  orderManager(cluster, `maintenance ${node} off${resources === "stay" ? " stay" : ""}`);
   return { state, progress };
 }
 

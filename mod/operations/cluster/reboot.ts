@@ -30,7 +30,7 @@ import {
   NODE_OUTAGE_LOCK,
 } from "./ok_to_stop.ts";
 
-interface Rolling {
+export interface Rolling {
   readonly requested: readonly string[];
   readonly remaining: readonly string[];
   readonly acceptsRisk: boolean;
@@ -72,10 +72,10 @@ export const ROLLING_REBOOT = operation({
     mustBeArmed(cluster);
     rebootCommand(nodeNamed(status, first));
     if (risk === undefined && cluster.isDryRun) yield* mustBeOkToStop(first);
-    const state = { requested: [], remaining, acceptsRisk: risk !== undefined, outage: null };
+    const state = planReboots(remaining, risk !== undefined);
     return { state, progress: `checking "${first}"`, preview: { requested: [] } };
   },
-  steps: { next, undo },
+  steps: { next: continueReboots, undo },
 });
 
 /** The manager's command, which holds for one incarnation. Throws if the node cannot obey it. */
@@ -84,7 +84,15 @@ export function rebootCommand({ name, state, boot }: NodeStatus): string {
   throw new ProblemError("ha.node-unfit", `"${name}" is ${state}`);
 }
 
-function* next(state: Rolling, cluster: Cluster): Asking<Step<Rolling, Rebooted>> {
+export function planReboots(remaining: readonly string[], acceptsRisk: boolean): Rolling {
+  return { requested: [], remaining, acceptsRisk, outage: null };
+}
+
+/** `update` takes these steps too, for each host that it reboots. */
+export function* continueReboots(
+  state: Rolling,
+  cluster: Cluster,
+): Asking<Step<Rolling, Rebooted>> {
   const { outage, remaining: [name, ...remaining] } = state;
   if (outage !== null) {
     const why = whyNotBack(cluster.status, outage) ??

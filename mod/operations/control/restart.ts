@@ -171,7 +171,7 @@ function whereIs(ids: readonly string[], node: string, { status }: Cluster): Giv
 }
 
 /** `run` names the server that is to be replaced. */
-function* restartFollower(
+export function* restartFollower(
   { node, database, hadWarning }: TurnOf<"follower">,
   run: string | null,
   cluster: Cluster,

@@ -79,6 +79,7 @@ function usesOf(status: StatusDocument, api: OpenApi): Record<string, readonly U
       ...both.map((each): Use => [TASKS.moveTask(each, status)]),
       [TASKS.moveTask(database, withDatabase)],
     ],
+    UPDATE_TASK: [[TASKS.UPDATE_TASK, { reboot: "never", command: "dnf -y upgrade" }]],
     drainTask: [[TASKS.drainTask("nodeB")]],
     endMaintenanceTask: [{}, { stay: "on" }].map((
       texts,

@@ -16,6 +16,7 @@ import { SHOP } from "../../operations/interrupted/databases.ts";
 import { setMode, setNode } from "../../operations/interrupted/manager.ts";
 import { ROWS } from "../../operations/interrupted/rows.ts";
 import { withHostsInTurn } from "../../operations/protect/world.ts";
+import { withHostInTurn } from "../../operations/update/world.ts";
 import { done, type World } from "../world.ts";
 
 /** One use of a command, which must succeed. */
@@ -158,6 +159,7 @@ export const CHANGES: readonly Change[] = [
   use("console login remove", "alice", WITH_LOGIN),
   use("node maintenance", "nodeB on"),
   operation("node drain", "nodeB"),
+  operation("update", "--yes --reboot never", { prepare: withHostInTurn }),
   use("node drain", "nodeB --reboot", like("node drain --reboot")),
   use("node drain", "--all --reboot", like("node drain --reboot")),
   use("node confirm-dead", "nodeB --yes", {

@@ -11,12 +11,14 @@ import { JOB_ROWS } from "./jobs.ts";
 import { PROTECT_ROWS } from "./protect.ts";
 import { PROTECT_DATABASE_ROWS } from "./protect_database.ts";
 import type { Row } from "./row.ts";
+import { UPDATE_ROWS } from "./update.ts";
 
 export const ROWS: readonly Row[] = [
   ...APPLY_ROWS,
   ...CHECK_ROWS,
   ...CLUSTER_ROWS,
   ...CONTROL_ROWS,
+  ...UPDATE_ROWS,
   ...DATABASE_ROWS,
   ...DRILL_ROWS,
   ...DISK_ROWS,

@@ -123,15 +123,19 @@ export class Bed {
   }
 
   /** What `pentad status` shows on a node; null if its daemon does not answer. */
-  async readStatus(node: Node): Promise<StatusDocument | null> {
+  readStatus(node: Node): Promise<StatusDocument | null> {
+    return this.readApi(node, "/v1/status?advice=true");
+  }
+
+  async readApi<Answer>(node: Node, route: string): Promise<Answer | null> {
     if (!this.rack.isOn(node)) return null;
     const path = this.rack.host(node).resolvePath("/run/pentad/api.sock");
     try {
       using client = Deno.createHttpClient({ proxy: { transport: "unix", path } });
       const signal = AbortSignal.timeout(20_000);
-      const response = await fetch("http://localhost/v1/status?advice=true", { client, signal });
-      const status = await response.json() as StatusDocument;
-      return response.ok ? status : null;
+      const response = await fetch(`http://localhost${route}`, { client, signal });
+      const answer = await response.json() as Answer;
+      return response.ok ? answer : null;
     } catch {
       return null;
     }

@@ -11,7 +11,7 @@ import {
   runOperation,
   runUnlessInterrupted,
 } from "../../client/operation.ts";
-import { ask } from "../../join/ask.ts";
+import { agrees, mustAgree } from "../../join/ask.ts";
 import { safeText } from "../../output/print.ts";
 import { PROTECT_EXAMPLES } from "./examples.ts";
 import { awaitsProof, prove, tellVerdict } from "./proof.ts";
@@ -138,15 +138,7 @@ async function agreeAndRun(
   if (!planning.dryRun) plan.forEach((line) => cli.print.note(safeText(line)));
   cli.exit = dryRun ? EXIT.changes : EXIT.ok;
   if (dryRun) return planned;
-  if (!cli.io.inputTerminal) {
-    throw new ProblemError(
-      "cli.usage",
-      "nothing was changed; to go on without a terminal, add --yes",
-    );
-  }
-  if (!await agrees(cli, "Go on?")) {
-    throw new ProblemError("operation.cancelled", "you did not agree to the plan");
-  }
+  await mustAgree(cli);
   const input = { ...call.input, plan_id: id };
   return await runUnlessInterrupted<Outcome>(cli, { ...call, input }, {});
 }
@@ -155,11 +147,6 @@ async function wantsProof(cli: Cli, id: string): Promise<boolean> {
   const cost = id.startsWith("vm:") ? "" : ", which restarts the service twice";
   const question = `Test it with a move there and back${cost}?`;
   return cli.io.inputTerminal && await agrees(cli, question);
-}
-
-async function agrees({ io }: Cli, question: string): Promise<boolean> {
-  io.err(`${question} [yes/no] `);
-  return /^y(es)?$/i.test(await ask());
 }
 
 function printJson({ print }: Cli, ended: OperationDocument<Outcome>): void {

@@ -13,7 +13,13 @@ import { untilDone } from "../../client/outcome.ts";
 import { answerLine } from "../../output/protection.ts";
 import { addressOf, lookAtMove, type ResourceOrGroup, resourcesIn } from "../ha/orders.ts";
 import { resourceId } from "../../../base/id.ts";
-import { ACCEPTS, collectAnswers, REFUSES } from "./answers.ts";
+import { collectAnswers } from "../../../api/operations/port_probe.ts";
+import {
+  compareSightings,
+  findAddress,
+  REFUSES,
+  type Sighting as PortSighting,
+} from "../../../explain/services/answers.ts";
 
 const LOOK_MS = 250;
 const RECORDED_MAX = 5;
@@ -104,9 +110,8 @@ export async function prove(cli: Cli, id: string): Promise<void> {
   await tellVerdict(cli, id);
 }
 
-interface Sighting {
+interface Sighting extends PortSighting {
   readonly service: ServiceStatus;
-  readonly answers: ReadonlyMap<number, string>;
 }
 
 /** Null for a database, whose driver asks the server itself. */
@@ -114,13 +119,8 @@ async function lookAtService({ client }: Cli, id: string): Promise<Sighting | nu
   const { services = [], resources } = await client.get<StatusDocument>("/v1/status");
   const service = services.find(({ resource }) => resource === id);
   if (service === undefined) return null;
-  const address = resources.find((each) => each.id === `ip:${service.name}`)?.endpoint?.split(
-    "/",
-  )[0];
-  return {
-    service,
-    answers: address ? await collectAnswers(address, service.ports ?? []) : new Map(),
-  };
+  const [address, { ports = [] }] = [findAddress({ resources }, service), service];
+  return { service, ports, answers: address ? await collectAnswers(address, ports) : {} };
 }
 
 /** Returns the differences that last, because a server may need time to open its ports. */
@@ -133,9 +133,9 @@ async function compareOn(cli: Cli, node: string, usual: Sighting): Promise<reado
       ? listDifferences(usual, now)
       : ["it has not been inspected"];
     if (lines.length === 0) {
-      const answers = [...usual.answers].filter(([, how]) => how !== REFUSES).map(([port, how]) =>
-        `; port ${port} ${how}`
-      );
+      const answers = Object.entries(usual.answers).filter(([, how]) => how !== REFUSES).map((
+        [port, how],
+      ) => `; port ${port} ${how}`);
       cli.print.note(`on ${node}, it has the same ports and needs nothing more${answers.join("")}`);
     }
     if (lines.length === 0 || performance.now() > end || cli.io.signal.aborted) {
@@ -145,22 +145,11 @@ async function compareOn(cli: Cli, node: string, usual: Sighting): Promise<reado
   }
 }
 
-function listDifferences(usual: Sighting, { service, answers }: Sighting): string[] {
-  const closed = usual.service.ports?.filter((port) => !service.ports?.includes(port)) ?? [];
-  const changed = [...usual.answers].flatMap(([port, expected]) => {
-    const found = answers.get(port) ?? expected;
-    const isAsGood = found === expected || expected === REFUSES ||
-      (expected === ACCEPTS && found !== REFUSES);
-    return isAsGood ? [] : [`port ${port} ${found}, where it usually ${expected}`];
-  });
-  const findings = service.findings.filter(({ kind, key, waived }) =>
+function listDifferences(usual: Sighting, now: Sighting): string[] {
+  const findings = now.service.findings.filter(({ kind, key, waived }) =>
     !waived && kind === "unreplicated" && !usual.service.findings.some((each) => each.key === key)
   );
-  return [
-    ...closed.map((port) => `it does not listen on ${port}`),
-    ...changed,
-    ...findings.map(({ what }) => what),
-  ];
+  return [...compareSightings(usual, now), ...findings.map(({ what }) => what)];
 }
 
 async function move(cli: Cli, id: string, node: string): Promise<void> {

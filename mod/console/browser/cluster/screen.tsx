@@ -3,6 +3,7 @@ import type { NodeStatus } from "../../../node/view.ts";
 import { isThere } from "../../../node/votes.ts";
 import { TaskButton } from "../changes/task_button.tsx";
 import { addHostTask, WITNESS_TASK } from "../changes/tasks/cluster.ts";
+import { UPDATE_TASK } from "../changes/tasks/hosts.ts";
 import { SampleCharts } from "../charts/sample_charts.tsx";
 import { useConsole } from "../shell/context.ts";
 import { hrefOf } from "../shell/route.ts";
@@ -40,6 +41,7 @@ export function ClusterScreen({ selected: { kind, name } }: { readonly selected:
   const actions = (
     <>
       <TaskButton label="Add a host" task={addHostTask(status)} />
+      <TaskButton label="Update all hosts" task={UPDATE_TASK} />
       {witness === undefined && nodes.length <= 2 && (
         <TaskButton label="Add a witness" task={WITNESS_TASK} />
       )}

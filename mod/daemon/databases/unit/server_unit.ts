@@ -33,6 +33,19 @@ const UNIT_FOLDERS = [
 /** A start may have to wait for a mount, or for the previous server to write its buffers. */
 const SYSTEMCTL_MS: Millis = 300_000;
 
+const NEEDRESTART_FOLDER = "/etc/needrestart/conf.d";
+const NEEDRESTART_RULE = `# Only pentad can start these servers again. pentad update restarts them.
+$nrconf{override_rc}{qr(^pentad-database-)} = 0;
+`;
+
+/** needrestart may be installed later. An administrator's edit stays. */
+async function exemptFromNeedrestart(): Promise<void> {
+  const path = `${NEEDRESTART_FOLDER}/pentad.conf`;
+  if (await statPath(path) !== null) return;
+  await offThread(NEEDRESTART_FOLDER, (at) => Deno.mkdir(at, { recursive: true, mode: 0o755 }));
+  await writeDurably(path, NEEDRESTART_RULE, 0o644);
+}
+
 function nameServerUnit(database: string): string {
   return `pentad-database-${database}.service`;
 }
@@ -56,6 +69,8 @@ export async function startServerUnit(
   const text = formatServerUnit(server, { name, sources, log, startFile });
   const before = await readSmallText(path);
   if (before !== text) {
+    // A full or read-only /etc must not keep the server down.
+    await exemptFromNeedrestart().catch(() => {});
     await writeDurably(path, text, 0o644);
     if (before !== null) await runSystemctl("daemon-reload");
   }

@@ -1,5 +1,6 @@
 /** What is wrong with a running service or with its observation, although its unit is active. @module */
 import type { DiskUsage, Outline } from "../../../base/requirements/inspector_calls.ts";
+import { RUNS_REPLACED_CODE } from "../../../base/requirements/replaced_code.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import type { Shown } from "../../../base/requirements/unit_properties.ts";
 import { capacitySync } from "../../ffi/statvfs.ts";
@@ -93,6 +94,11 @@ export function judgeObservation(
     "its observation has had a gap since it started, so a file that it used only then is unknown",
     "nothing; its next start or move closes the gap",
   );
+}
+
+export function judgeCode({ isStale }: Sample): Requirement[] {
+  const what = `it ${RUNS_REPLACED_CODE}`;
+  return isStale ? [{ kind: "advice", key: "restart", what, remedy: "run pentad update" }] : [];
 }
 
 /** The server goes on with what it has in memory, which no other host gets. */

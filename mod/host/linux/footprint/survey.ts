@@ -20,6 +20,7 @@ import { findAccountNeeds, listHomeDirectories, needPeople } from "./accounts.ts
 import {
   hasOwnRoot,
   isIsolable,
+  judgeCode,
   judgeDisk,
   judgeObservation,
   judgeReloads,
@@ -109,6 +110,7 @@ async function takeFootprint(units: readonly Shown[], scene: Scene): Promise<Foo
       ...paths.links,
       ...sockets.needs,
       ...judgeReloads(units),
+      ...observer === null ? [] : judgeCode(sample),
       ...judgeHostName(sample.files.keys(), Deno.hostname().replace(/\..*/, ""), outline),
       ...findAccountNeeds(outline, sample),
       ...servesPeople ? needPeople({ withPasswords: own.hasLogins }) : [],

@@ -1,4 +1,4 @@
-/** The tasks that concern one host: maintenance, its death, and drills. @module */
+/** The tasks that concern one host: maintenance, updates, its death, and drills. @module */
 import { wordOf } from "../../../../explain/outlook.ts";
 import { bodyOf, type Field, fieldOf, fieldsOf, named, optionsOf } from "../fields.ts";
 import { post, type Task, textOf, withDryRun, without, withPreview } from "../task.ts";
@@ -20,6 +20,26 @@ export function drainTask(node: string): Task {
     }),
   };
 }
+
+export const UPDATE_TASK: Task = {
+  title: "Update all hosts",
+  verb: "Update",
+  intro:
+    "Updates the packages of one host after the other, the standby first. If a service fails " +
+    "on an updated host, it returns to the untouched one.",
+  form: {
+    initial: { reboot: "needed" },
+    fields(api) {
+      const all = fieldsOf(api, "post /v1/rolling-updates");
+      return { main: named(all, "reboot"), more: named(all, "command") };
+    },
+  },
+  change: (entries) => ({
+    command: ["update", ...optionsOf(entries), "--yes"],
+    request: post("/v1/rolling-updates", bodyOf(entries)),
+    dryRun: post("/v1/rolling-updates", { ...bodyOf(entries), plan_only: true }),
+  }),
+};
 
 export function endMaintenanceTask(node: string): Task {
   return {

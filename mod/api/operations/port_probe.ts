@@ -1,21 +1,20 @@
 /** How a service answers at its TCP ports, in words that are the same on any host that runs it. @module */
-import { encodeText } from "../../../base/codec/bytes.ts";
+import { encodeText } from "../../base/codec/bytes.ts";
+import { ACCEPTS, type Answers, REFUSES } from "../../explain/services/answers.ts";
 
 const CONNECT_MS = 5000;
 const GREETING_MS = 2000;
 const ANSWER_MS = 5000;
-export const REFUSES = "takes no connection";
-export const ACCEPTS = "takes a connection";
 
 /** `ports` are those of the status. Returns the answers by port, without the ports on loopback. */
 export async function collectAnswers(
   host: string,
   ports: readonly string[],
-): Promise<ReadonlyMap<number, string>> {
+): Promise<Answers> {
   const numbers = new Set(
     ports.flatMap((each) => /^tcp\/(?!127\.|\[::1\]).*:(\d+)$/.exec(each)?.[1] ?? []).map(Number),
   );
-  return new Map(
+  return Object.fromEntries(
     await Promise.all([...numbers].map(async (port) => [port, await probe(host, port)] as const)),
   );
 }

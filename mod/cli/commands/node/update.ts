@@ -1,0 +1,68 @@
+/** `pentad update`. @module */
+import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
+import { EXIT } from "../../../base/problem/problem.ts";
+import { REBOOT_MS } from "../../../explain/stopping.ts";
+import type { StatusDocument } from "../../../node/view.ts";
+import type { Cli } from "../../cli.ts";
+import {
+  DRY_RUN_HELP,
+  type OperationDocument,
+  runUnlessInterrupted,
+} from "../../client/operation.ts";
+import { mustAgree } from "../../join/ask.ts";
+import { safeText } from "../../output/print.ts";
+
+/** The daemon first waits until it is clear which nodes are alive. */
+const CHECK_MS = 30_000;
+/** Time for the daemon to come back after an update of pentad's own package. */
+const RESTART_MS = 300_000;
+
+type Outcome = Readonly<Record<"plan" | "updated" | "rebooted" | "needs_reboot", string[]>>;
+
+export function updateCommand(cli: Cli): CommandUnknownOpts {
+  return new Command("update")
+    .description("update the packages of all hosts, the standby first, and check the services")
+    .option("--command <command>", "a shell command that updates one host; default: use apt")
+    .addOption(
+      new Option("--reboot <when>", "when to reboot a host")
+        .choices(["needed", "always", "never"] as const).default("needed" as const),
+    )
+    .option("--yes", "do not ask before the change")
+    .option("--dry-run", DRY_RUN_HELP)
+    .action(async ({ yes, dryRun, ...input }) => {
+      const { node, operations = [] } = await cli.client.get<StatusDocument>("/v1/status");
+      const run = (more = {}) => runUpdate(cli, { ...input, ...more }, node?.name ?? "");
+      // The same request follows an update that is running.
+      const isAgreed = yes || operations.some(({ title }) => title === "update");
+      if (isAgreed && !dryRun) return report(cli, await run());
+      const planned = await run({ plan_only: true });
+      const { plan = [] } = planned.result ?? {};
+      for (const line of plan) cli.print.note(safeText(line));
+      if (dryRun && plan.length > 0) cli.exit = EXIT.changes;
+      if (dryRun || plan.length === 0) return report(cli, planned);
+      await mustAgree(cli);
+      report(cli, await run());
+    });
+}
+
+function runUpdate(cli: Cli, input: Record<string, unknown>, here: string) {
+  const call = { method: "POST", path: "/v1/rolling-updates", input, checkMs: CHECK_MS } as const;
+  let hadRebooted: boolean | undefined;
+  return runUnlessInterrupted<Outcome>(cli, call, {
+    noQuorumMs: cli.waits ? cli.waitMs : REBOOT_MS,
+    noDaemonMs: RESTART_MS,
+    isEnough({ result }) {
+      const isRebooted = result?.rebooted.includes(here) === true;
+      hadRebooted ??= isRebooted;
+      return isRebooted && !hadRebooted;
+    },
+  });
+}
+
+function report(cli: Cli, ended: OperationDocument<Outcome>): void {
+  if (ended.ended_at === null) {
+    cli.print.note(`this host reboots, and the cluster goes on: pentad operation show ${ended.id}`);
+  }
+  if (ended.result?.needs_reboot.length) cli.exit = EXIT.degraded;
+  if (cli.print.format === "json") cli.print.json(ended);
+}

@@ -1,0 +1,126 @@
+/** The stages of an update that work on a host. Pure. @module */
+import { databaseResource } from "../../base/cluster/replicated_database.ts";
+import { firstOf } from "../../base/text/first_of.ts";
+import { whyNeeded } from "../../explain/stopping.ts";
+import { ask, type Asking } from "../calls.ts";
+import { continueReboots, planReboots } from "../cluster/reboot.ts";
+import { restartFollower } from "../control/restart.ts";
+import type { Cluster, Wait } from "../operation.ts";
+import type { Script } from "../protect/host_calls.ts";
+import { errorOf, lookForLines } from "../protect/task.ts";
+import { inspectHost } from "./host_facts.ts";
+import { findNewMajor, formatRequest, parseChanges } from "./packages.ts";
+import { findRebootObstacle } from "./placement.ts";
+import { type Host, mustInstall, type Round, wantsReboot } from "./round.ts";
+import {
+  formatInstall,
+  REFRESH_LISTS,
+  runInUnit,
+  SIMULATE_UPGRADE,
+  UPDATE_LOG,
+} from "./scripts.ts";
+import { enter, findHost, formatProgress, type RoundStep, stop, waitOrStop } from "./stage.ts";
+
+const NAMED_MAX = 12;
+
+export function* refreshLists(round: Round, cluster: Cluster): Asking<RoundStep> {
+  const wait = yield* awaitJob(round, cluster, { script: REFRESH_LISTS, args: [] });
+  return wait ?? enter(round, "survey");
+}
+
+export function* surveyHost(round: Round, cluster: Cluster): Asking<RoundStep> {
+  const { command, queue: [node = "", ...queue] } = round;
+  const changes = command === null ? parseChanges(yield* lookForLines(SIMULATE_UPGRADE)) : [];
+  const rebootObstacle = findRebootObstacle(cluster.status, node);
+  const host = { ...yield* inspectHost(cluster, node), node, changes, rebootObstacle };
+  const stage = queue.length === 0 ? "plan" : command === null ? "refresh" : "survey";
+  return enter(round, stage, { queue, hosts: [...round.hosts, host] });
+}
+
+export function* install(round: Round, cluster: Cluster): Asking<RoundStep> {
+  const host = findHost(round);
+  if (!mustInstall(round, host)) return enter(round, "inspect");
+  const command = round.command ?? formatInstall(host.changes.map(formatRequest));
+  const wait = yield* awaitJob(round, cluster, runInUnit(round.key, command));
+  if (wait !== null) return wait;
+  cluster.note(`${host.node}: the updates are installed; the output is in ${UPDATE_LOG}`);
+  return enter(round, "inspect");
+}
+
+/** Returns null once the job has succeeded. */
+function* awaitJob(round: Round, cluster: Cluster, script: Script): Asking<Wait | null> {
+  const doing = formatProgress(round);
+  const job = yield* ask("runOnHost", { ...script, name: `${doing} ${round.key}` });
+  if ("code" in job) return job.code === 0 ? null : stop(`${doing}: ${errorOf(job)}`);
+  return waitOrStop(cluster, job.progress === "" ? doing : `${doing}: ${job.progress}`, true);
+}
+
+/** Decides how the new code comes to run: by a reboot, or by restarts of the followers. */
+export function* inspectResult(before: Round, cluster: Cluster): Asking<RoundStep> {
+  const old = findHost(before);
+  const { node } = old;
+  const host = { ...old, ...yield* inspectHost(cluster, node), changes: [] };
+  const round = { ...before, hosts: before.hosts.map((each) => each === old ? host : each) };
+  const major = findNewMajor(old.versions, host.versions, before.hosts);
+  if (major !== undefined) {
+    stop(
+      `${node} has got ${major} ${host.versions[major]}, a new major version; if you go on, ` +
+        "its data is converted, and cannot return to an older host",
+    );
+  }
+  if (round.reboot !== "never") mustBeBootable(host);
+  const files = Object.keys(host.conffiles).filter((at) =>
+    host.conffiles[at] !== old.conffiles[at]
+  );
+  if (files.length > 0) {
+    cluster.note(
+      `${node}: the packages have new versions of ${firstOf(files, NAMED_MAX)}, which do not ` +
+        "reach the replicated configuration; compare them with those where the service runs",
+    );
+  }
+  if (wantsReboot(round, host) && host.rebootObstacle === null) return enter(round, "reboot");
+  if (host.staleUnits.length > 0) {
+    const units = firstOf(host.staleUnits, NAMED_MAX);
+    cluster.note(`${node}: these units run replaced code until you restart them: ${units}`);
+  }
+  const followers = (cluster.status.databases ?? []).filter(({ name, writer }) =>
+    writer !== node && host.stale.includes(databaseResource(name))
+  ).map(({ name }) => name);
+  return enter(round, followers.length > 0 ? "followers" : "release", { followers });
+}
+
+/** Such a kernel would also be booted after a power cut, so it must not reach a further host. */
+export function mustBeBootable({ node, kernelFlaws }: Host): void {
+  if (kernelFlaws.length === 0) return;
+  stop(`${node} must not reboot: ${kernelFlaws.join("; ")}; install that, or remove the kernel`);
+}
+
+export function* reboot(round: Round, cluster: Cluster): Asking<RoundStep> {
+  const { node } = findHost(round);
+  // A daemon that has just been replaced needs a moment to reach the witness.
+  const why = round.rolling === null ? whyNeeded(cluster.status, node) : null;
+  if (why !== null) return waitOrStop(cluster, `${node} cannot reboot: ${why}`, false);
+  const step = yield* continueReboots(round.rolling ?? planReboots([node], false), cluster);
+  if ("wait" in step) return step;
+  if ("problem" in step) stop(`${node} has not come back from its reboot: ${step.problem.why}`);
+  if ("result" in step) return enter(round, "release", { rolling: null });
+  const outcome = { ...round.outcome, rebooted: [...round.outcome.rebooted, node] };
+  return enter(round, "reboot", { rolling: step.state, outcome });
+}
+
+/** This precedes the end of the maintenance, at which a rule may bring the writer back. */
+export function* restartFollowers(round: Round, cluster: Cluster): Asking<RoundStep> {
+  const { followers: [database, ...followers], queue: [node = ""] } = round;
+  if (database === undefined) return enter(round, "release");
+  const turn = { turn: "follower", node, database, hadWarning: true } as const;
+  const step = yield* restartFollower(turn, round.followerRun, cluster);
+  const next = enter(round, "followers", { followers, followerRun: null });
+  if (step === "complete") return next;
+  if ("begun" in step) return enter(round, "followers", { followerRun: step.begun });
+  if ("problem" in step) stop(step.problem.why);
+  // After a power cut, its server stays down until the maintenance ends.
+  const { faults = [] } = cluster.status.databases?.find(({ name }) => name === database) ?? {};
+  if (!faults.some((each) => each.node === node)) return step;
+  const { stale } = yield* inspectHost(cluster, node);
+  return stale.includes(databaseResource(database)) ? waitOrStop(cluster, step.wait, false) : next;
+}

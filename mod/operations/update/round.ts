@@ -1,0 +1,138 @@
+/** The stored state of an update, and its plan. Pure. @module */
+import { counted } from "../../base/text/counted.ts";
+import { firstOf } from "../../base/text/first_of.ts";
+import type { Sighting } from "../../explain/services/answers.ts";
+import type { StatusDocument } from "../../node/view.ts";
+import type { Rolling } from "../cluster/reboot.ts";
+import type { HostFacts } from "./host_facts.ts";
+import type { PackagePlan } from "./packages.ts";
+import { listStaying, type Placement } from "./placement.ts";
+
+const NAMED_MAX = 12;
+
+export const REBOOT_POLICIES = ["needed", "always", "never"] as const;
+
+/** Each stage, and how the progress words it. The next version of pentad may read these names. */
+export const STAGES = {
+  refresh: "reading the package lists on %",
+  survey: "looking for updates on %",
+  plan: "asking the services how they answer",
+  ready: "waiting until % can be spared",
+  move: "moving the services away from %",
+  check: "checking the services before % changes",
+  install: "installing the updates on %",
+  inspect: "inspecting %",
+  reboot: "rebooting %",
+  followers: "restarting the databases on %",
+  release: "taking % out of maintenance",
+  "catch-up": "waiting for the copies on %",
+  spread: "spreading the services as before",
+  finish: "checking the services",
+  return: "returning the services to %",
+} as const;
+export type Stage = keyof typeof STAGES;
+
+export interface Host extends HostFacts, PackagePlan {
+  readonly rebootObstacle: string | null;
+}
+
+export interface Outcome {
+  readonly plan: readonly string[];
+  readonly updated: readonly string[];
+  readonly rebooted: readonly string[];
+  readonly needs_reboot: readonly string[];
+}
+
+export interface Round {
+  readonly command: string | null;
+  readonly reboot: typeof REBOOT_POLICIES[number];
+  readonly isPlanOnly: boolean;
+  /** Tells this operation's run of the package manager from earlier ones. */
+  readonly key: string;
+  /** The node that got the request. It makes all probes, so that they pass the same firewalls. */
+  readonly origin: string;
+  readonly stage: Stage;
+  /** How often the stage has probed, or given its orders. */
+  readonly tries: number;
+  /** The nodes that are still to be surveyed, or to be updated. The stage is about the first. */
+  readonly queue: readonly string[];
+  readonly hosts: readonly Host[];
+  /** The resources before the update, and before the latest move. */
+  readonly initial: Placement;
+  readonly beforeMove: Placement;
+  /** How each service answered before the update. */
+  readonly usual: Readonly<Record<string, Sighting>>;
+  readonly ownsMaintenance: boolean;
+  readonly rolling: Rolling | null;
+  /** The databases whose follower is still to be restarted, and the run of the first one's server. */
+  readonly followers: readonly string[];
+  readonly followerRun: string | null;
+  readonly outcome: Outcome;
+}
+
+export function wantsReboot({ reboot }: Round, { whyReboot }: HostFacts): boolean {
+  return reboot === "always" || (reboot === "needed" && whyReboot !== null);
+}
+
+export function mustInstall({ command }: Round, { changes, isHalfInstalled }: Host): boolean {
+  return command !== null || changes.length > 0 || isHalfInstalled;
+}
+
+function listWork(round: Round, host: Host): string[] {
+  const { changes, stale, whyReboot, rebootObstacle } = host;
+  const packages = changes.map(([name, , to]) => `${name} ${to || "(removed)"}`);
+  return [
+    round.command !== null && "run the command",
+    round.command === null && host.isHalfInstalled && "complete an interrupted installation",
+    changes.length > 0 &&
+    `update ${counted(changes.length, "package")}: ${firstOf(packages, NAMED_MAX)}`,
+    stale.length > 0 && `end the replaced code of ${firstOf(stale, NAMED_MAX)}`,
+    wantsReboot(round, host) && rebootObstacle === null &&
+    `reboot${whyReboot === null ? "" : `, because ${whyReboot}`}`,
+  ].filter((each) => each !== false);
+}
+
+function listMoving(status: StatusDocument, name: string): string[] {
+  const staying = listStaying(status, name);
+  const moving = status.resources.filter(({ id, node, wanted }) =>
+    node === name && wanted === "started" && !staying.includes(id)
+  );
+  return [...new Set(moving.map(({ id, protection }) => protection?.service ?? id))];
+}
+
+/** The hosts that have work, the emptiest first, so that services move as seldom as possible. */
+export function orderHosts(round: Round, status: StatusDocument): Host[] {
+  const rank = ({ node }: Host) =>
+    2 * listMoving(status, node).length + Number(node === round.origin);
+  return round.hosts.filter((host) => listWork(round, host).length > 0)
+    .sort((a, b) => rank(a) - rank(b));
+}
+
+/** Returns no line if there is nothing to do. */
+export function formatPlan(round: Round, status: StatusDocument): string[] {
+  const hosts = orderHosts(round, status);
+  const mayReboot = round.reboot !== "never";
+  const turns = hosts.map((host, at) => {
+    const { node, rebootObstacle } = host;
+    const [moving, staying] = [listMoving(status, node), listStaying(status, node)];
+    const parts = [
+      moving.length > 0 && `move ${firstOf(moving, NAMED_MAX)} away, and check the services`,
+      staying.length > 0 && `leave ${firstOf(staying, NAMED_MAX)} there`,
+      ...listWork(round, host),
+      mayReboot && rebootObstacle !== null && `no reboot, because ${rebootObstacle}`,
+      mayReboot && rebootObstacle === null && !wantsReboot(round, host) &&
+      mustInstall(round, host) && "reboot if that becomes necessary",
+    ];
+    return `${at + 1}. ${node}: ${parts.filter(Boolean).join("; ")}`;
+  });
+  const { guests_outside_ha: guests = [] } = status;
+  return turns.length === 0 ? [] : [
+    ...turns,
+    ...round.hosts.filter((host) => !hosts.includes(host)).map(({ node }) =>
+      `${node} is up to date`
+    ),
+    ...mayReboot && guests.length > 0
+      ? [`a reboot shuts down the guests outside HA: ${firstOf(guests, NAMED_MAX)}`]
+      : [],
+  ];
+}

@@ -1,0 +1,200 @@
+/** `update`: updates the packages of one host after the other, each while it runs nothing. Pure. @module */
+import * as z from "zod";
+import { predates } from "../../base/build/build.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Sighting } from "../../explain/services/answers.ts";
+import { REBOOT_MS } from "../../explain/stopping.ts";
+import { isThere } from "../../node/votes.ts";
+import { ask, type Asking } from "../calls.ts";
+import { mustBeArmed } from "../cluster/ha_mode.ts";
+import { NODE_OUTAGE_LOCK } from "../cluster/ok_to_stop.ts";
+import { type Cluster, type FirstStep, operation, UNDONE } from "../operation.ts";
+import { PROTECT_LOCK } from "../protect/plan.ts";
+import { handOver } from "../protect/task_list.ts";
+import { listOwnPackages } from "./host_facts.ts";
+import {
+  inspectResult,
+  install,
+  mustBeBootable,
+  reboot,
+  refreshLists,
+  restartFollowers,
+  surveyHost,
+} from "./host_stages.ts";
+import { judgeChanges } from "./packages.ts";
+import { findRebootObstacle, listDisplaced, recordPlacement } from "./placement.ts";
+import {
+  formatPlan,
+  mustInstall,
+  orderHosts,
+  type Outcome,
+  REBOOT_POLICIES,
+  type Round,
+  type Stage,
+} from "./round.ts";
+import { UPDATE_LOG } from "./scripts.ts";
+import {
+  awaitCopies,
+  awaitMove,
+  awaitStandbys,
+  beginReturn,
+  checkServices,
+  endMaintenance,
+  probeService,
+  restorePlacement,
+  spreadServices,
+} from "./service_stages.ts";
+import { enter, type RoundStep, stop, waitOrStop } from "./stage.ts";
+
+const ON_HOST: readonly Stage[] = ["refresh", "survey", "install", "inspect", "followers"];
+const ON_ORIGIN: readonly Stage[] = ["plan", "check", "finish"];
+
+export const ROLLING_UPDATE = operation({
+  name: "update",
+  method: "POST",
+  path: "/v1/rolling-updates",
+  summary: "Updates the packages of all hosts, one at a time and the standby first",
+  input: () => ({
+    command: z.string().max(4096).regex(/^[^\0]+$/).optional().meta({
+      description: "A shell command that updates a host, in place of apt. It is stored, so it " +
+        "must hold no secret",
+    }),
+    reboot: z.enum(REBOOT_POLICIES).optional().meta({
+      description: "When to reboot a host. Default: needed",
+    }),
+    plan_only: z.boolean().optional().meta({
+      description: "Only look at all hosts, and return the plan, which a dry run cannot",
+    }),
+  }),
+  result() {
+    const list = (description: string) => z.array(z.string()).readonly().meta({ description });
+    return z.strictObject({
+      plan: list("In sentences; empty if there is nothing to do"),
+      updated: list("The nodes that are done, in order"),
+      rebooted: list("The nodes that have been told to reboot"),
+      needs_reboot: list("At the end: the nodes that need a reboot, and have not had it"),
+    });
+  },
+  problems: ["ha.disarmed", "ha.node-unfit", "ha.node-too-old", "node.update-stopped"],
+  timeoutS: REBOOT_MS / 1000,
+  subject: () => "",
+  // A host runs one job at a time, and `protect` has the others.
+  locks: () => [NODE_OUTAGE_LOCK, PROTECT_LOCK],
+  *begin(input, cluster): Asking<FirstStep<Round, Outcome>> {
+    const { command = null, reboot = "needed", plan_only: isPlanOnly = false } = input;
+    mustBeArmed(cluster);
+    const status = yield* ask("settledStatus");
+    for (const { name, state, version } of status.nodes) {
+      if (!isThere(state)) throw new ProblemError("ha.node-unfit", `"${name}" is ${state}`);
+      if (predates(version, "0.3.0")) {
+        throw new ProblemError("ha.node-too-old", `"${name}" runs pentad ${version}`);
+      }
+      const why = reboot === "always" ? findRebootObstacle(status, name) : null;
+      if (why !== null) stop(`${name} cannot reboot: ${why}`);
+    }
+    const round: Round = {
+      ...{ command, reboot, isPlanOnly, key: String(cluster.now), origin: status.node?.name ?? "" },
+      stage: command === null ? "refresh" : "survey",
+      queue: status.nodes.map(({ name }) => name),
+      ...{ tries: 0, hosts: [], initial: {}, beforeMove: {}, usual: {}, ownsMaintenance: false },
+      ...{ rolling: null, followers: [], followerRun: null },
+      outcome: { plan: [], updated: [], rebooted: [], needs_reboot: [] },
+    };
+    return enter(round, round.stage);
+  },
+  steps: { next, undo },
+});
+
+function* next(round: Round, cluster: Cluster): Asking<RoundStep> {
+  const { stage, tries, origin, queue: [node] } = round;
+  // Its services may need the host that is in maintenance.
+  const lost = cluster.status.nodes.find(({ name, state }) => name !== node && state === "down");
+  if (lost !== undefined) stop(`${lost.name} has gone down`);
+  const place = ON_HOST.includes(stage) ? node : ON_ORIGIN.includes(stage) ? origin : undefined;
+  const away = handOver(place, cluster);
+  if (away === null) return yield* takeStage(round, cluster);
+  if ("wait" in away) return waitOrStop(cluster, away.wait, true);
+  return { ...enter(round, stage, { tries }), ...away };
+}
+
+function* takeStage(round: Round, cluster: Cluster): Asking<RoundStep> {
+  switch (round.stage) {
+    case "refresh":
+      return yield* refreshLists(round, cluster);
+    case "survey":
+      return yield* surveyHost(round, cluster);
+    case "plan":
+      return yield* makePlan(round, cluster);
+    case "ready":
+      return awaitStandbys(round, cluster);
+    case "move":
+      return awaitMove(round, cluster);
+    case "check":
+      return (yield* checkServices(round, cluster)) ?? enter(round, "install");
+    case "install":
+      return yield* install(round, cluster);
+    case "inspect":
+      return yield* inspectResult(round, cluster);
+    case "reboot":
+      return yield* reboot(round, cluster);
+    case "followers":
+      return yield* restartFollowers(round, cluster);
+    case "release":
+      return endMaintenance(round, cluster) ?? enter(round, "catch-up");
+    case "catch-up":
+      return awaitCopies(round, cluster);
+    case "spread":
+      return spreadServices(round, cluster);
+    case "finish":
+      return (yield* checkServices(round, cluster)) ?? finish(round, cluster);
+    default:
+      return stop(`this version of pentad has no stage "${round.stage}"`);
+  }
+}
+
+function* makePlan(round: Round, cluster: Cluster): Asking<RoundStep> {
+  const { status } = cluster;
+  const why = judgeChanges(round.hosts, [...listOwnPackages(cluster).values()].flat());
+  if (why !== null) stop(why);
+  const untouched = round.hosts.filter((host) => !mustInstall(round, host));
+  if (round.reboot !== "never") untouched.forEach(mustBeBootable);
+  const outcome = { ...round.outcome, plan: formatPlan(round, status) };
+  if (outcome.plan.length === 0) return finish(round, cluster);
+  if (round.isPlanOnly) return { result: outcome };
+  const usual: Record<string, Sighting> = {};
+  for (const service of status.services ?? []) {
+    usual[service.resource] = yield* probeService(cluster, service);
+  }
+  for (const line of outcome.plan) cluster.note(line);
+  const queue = orderHosts(round, status).map(({ node }) => node);
+  return enter(round, "ready", { queue, outcome, usual, initial: recordPlacement(status) });
+}
+
+function finish({ hosts, outcome }: Round, cluster: Cluster): RoundStep {
+  const due = hosts.filter(({ node, whyReboot }) => whyReboot && !outcome.rebooted.includes(node));
+  for (const { node, whyReboot, rebootObstacle, kernelFlaws } of due) {
+    const obstacle = kernelFlaws[0] ?? rebootObstacle;
+    const but = obstacle === null ? "" : `, but ${obstacle}`;
+    cluster.note(`${node} still needs a reboot: ${whyReboot}${but}`);
+  }
+  if (due.length === 0) cluster.note("all hosts are up to date");
+  return { result: { ...outcome, needs_reboot: due.map(({ node }) => node) } };
+}
+
+/** Packages stay as they are. The services return to a host as long as that is untouched. */
+function undo(round: Round, cluster: Cluster): RoundStep | typeof UNDONE {
+  const { stage, queue, queue: [node], beforeMove, outcome } = round;
+  if (stage === "move" || stage === "check") return beginReturn(round, cluster);
+  const step = endMaintenance(round, cluster) ??
+    (stage === "return" ? restorePlacement(round, cluster, beforeMove) : null);
+  if (step !== null) return step;
+  if (stage === "return" && round.tries > 0) {
+    const isBack = listDisplaced(cluster.status, beforeMove).length === 0;
+    if (isBack) cluster.note(`the services are back on ${node}, which is unchanged`);
+  }
+  if (stage === "install") {
+    cluster.note(`${node}: see ${UPDATE_LOG}; a package manager that still runs there goes on`);
+  }
+  if (outcome.plan.length > 0 && queue.length > 0) cluster.note(`not done: ${queue.join(", ")}`);
+  return UNDONE;
+}

@@ -1,0 +1,265 @@
+/** What can happen during an update. Each case must end with both hosts updated. @module */
+import assert from "node:assert/strict";
+import type { Round, Stage } from "../../../mod/operations/update/round.ts";
+import { STAGES } from "../../../mod/operations/update/round.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+import { COMMAND_LIMIT_S, findPeer, finishAll, type Node, NODES } from "../bed/bed.ts";
+import type { Site } from "./site.ts";
+
+/** Both servers have it mapped. */
+const LIBRARY = "zlib1g";
+const ASK_FOR_REBOOT = "hook postinst 'touch /run/reboot-required'";
+const MANUAL = Deno.readTextFileSync(new URL("../../../docs/updates.md", import.meta.url));
+const [PLAN = "", UPDATE = "", COMPARE = "", OWN_COMMAND = ""] = MANUAL.matchAll(
+  /^```sh\n(.*?)\n```/gms,
+)
+  .map(([, block]) => block);
+
+async function countStarts({ bed }: Site, node: Node): Promise<number> {
+  return Number(await bed.rack.must(node, "journalctl -u nginx | grep -c ' Started ' || :"));
+}
+
+async function updateServers(site: Site): Promise<void> {
+  const { active, standby, bed: { rack } } = site;
+  await site.publish("nginx");
+  await site.publish("nginx-common", "echo '# new' >> etc/nginx/mime.types");
+  await site.publish("postgresql-17");
+  const marks = await rack.must(active, "apt-mark showauto");
+  const [here, there] = [await countStarts(site, active), await countStarts(site, standby)];
+  assert.equal((await site.run(PLAN)).code, 10);
+  const { code, out } = await site.run(UPDATE);
+  assert.equal(code, 0);
+  assert.match(out, /new versions of \/etc\/nginx\/mime.types,/);
+  await site.expectServing(standby);
+  assert.match(await rack.must(standby, `${COMPARE} || :`), /^\+# new$/m);
+  assert.deepEqual([await countStarts(site, active), await countStarts(site, standby)], [
+    here,
+    there + 1,
+  ]);
+  assert.deepEqual(site.reboots, []);
+  assert.equal(await rack.must(active, "apt-mark showauto"), marks);
+  assert.equal((await site.run(PLAN)).code, 0);
+}
+
+async function rebootBoth(site: Site): Promise<void> {
+  await site.publish(LIBRARY, ASK_FOR_REBOOT);
+  assert.match((await site.run(OWN_COMMAND)).out, /this host reboots, and the cluster goes on/);
+  assert.deepEqual(site.reboots, [site.standby, site.active]);
+  await site.expectServing(site.standby);
+}
+
+async function updateSpread(site: Site): Promise<void> {
+  await site.moveNginx(site.standby);
+  await site.publish(LIBRARY);
+  await site.update();
+  assert.equal(await site.bed.findActive("nginx"), site.standby);
+  assert.equal(await site.bed.findActive("postgresql"), site.active);
+}
+
+/** The first release of a package stops the update, and the next one mends that. */
+async function mend(site: Site, name: string, edit: string, why: RegExp): Promise<void> {
+  await site.publish(name, edit);
+  const before = await site.listInstalled(site.active);
+  assert.match(await site.update(1), why);
+  assert.equal(await site.listInstalled(site.active), before);
+  assert.deepEqual(site.reboots, []);
+  await site.expectServing(site.active);
+  await site.publish(name);
+  await site.update();
+}
+
+async function holdLock(site: Site): Promise<void> {
+  const { standby, bed: { rack } } = site;
+  await site.publish(LIBRARY);
+  await rack.must(
+    standby,
+    `systemd-run -q --unit holder -p Type=forking -p GuessMainPID=no python3 -c "if 1:
+      import fcntl, os, signal
+      locked, tell = os.pipe()
+      if os.fork(): os.read(locked, 1); exit()
+      fcntl.lockf(os.open('/var/lib/dpkg/lock-frontend', os.O_RDWR), fcntl.LOCK_EX)
+      os.write(tell, b'1'); signal.pause()"`,
+  );
+  const waiting = until("apt waits for the lock", COMMAND_LIMIT_S, async () => {
+    return (await rack.run(standby, "grep 'held by process' /var/log/pentad-update.log")).code ===
+      0;
+  });
+  await finishAll([
+    site.update(),
+    waiting.finally(() => rack.must(standby, "systemctl stop holder")),
+  ]);
+}
+
+async function updatePentad(site: Site): Promise<void> {
+  const readBoots = async () => (await site.bed.readStatus("nodeA"))?.nodes.map(({ boot }) => boot);
+  const before = await readBoots() ?? [];
+  await site.publish("pentad");
+  assert.match(await site.update(), /all hosts are up to date/);
+  assert.equal(new Set([...before, ...await readBoots() ?? []]).size, 4);
+}
+
+async function loseStandby(site: Site): Promise<void> {
+  await site.publish(LIBRARY, ASK_FOR_REBOOT);
+  site.unbootable.add(site.standby);
+  assert.match(await site.update(1, "--wait 60"), /has not come back/);
+  await site.expectServing(site.active);
+  site.unbootable.clear();
+  await rejoin(site, site.standby);
+  await site.run(UPDATE);
+  assert.deepEqual(site.reboots, [site.standby, site.active]);
+}
+
+async function rejoin({ bed }: Site, node: Node): Promise<void> {
+  await bed.boot(node);
+  await until(`${node} is back`, COMMAND_LIMIT_S, async () => {
+    return (await Promise.all(NODES.map((each) => bed.readStatus(each)))).every((status) =>
+      status?.config.writable && status.nodes.every(({ state }) => /online|maintenance/.test(state))
+    );
+  });
+}
+
+/** As on Ubuntu, needrestart restarts what it can without asking. */
+async function upgradeUnattended(site: Site): Promise<void> {
+  const { active, standby, bed } = site;
+  const upgrade = async (node: Node, mode: string) =>
+    console.log(
+      await bed.rack.must(
+        node,
+        `exec 2>&1; apt-get -qq update; NEEDRESTART_MODE=${mode} unattended-upgrade -v`,
+      ),
+    );
+  await finishAll(NODES.map((node) =>
+    bed.rack.must(
+      node,
+      `apt-get -o Dir::Etc::SourceList=debian.list install -y --no-download --no-install-recommends \\
+        unattended-upgrades needrestart
+      echo 'Unattended-Upgrade::Origins-Pattern { "o=*"; };' > /etc/apt/apt.conf.d/60all`,
+    )
+  ));
+  await site.publish(LIBRARY);
+  await upgrade(active, "l");
+  await until("the status names both services", COMMAND_LIMIT_S / 2, async () => {
+    const { advice = [] } = await bed.readStatus(active) ?? {};
+    return [/nginx.*has replaced/, /postgresql.*has replaced/].every((subject) =>
+      advice.some(({ what, fix }) => subject.test(what) && fix.includes("pentad update"))
+    );
+  });
+  for (const name of ["nginx", "nginx-common", "postgresql-17", "libc6"]) await site.publish(name);
+  await upgrade(standby, "a");
+  await site.expectServing(active);
+  assert.deepEqual(site.takeDisturbed(), []);
+  await upgrade(active, "a");
+  await site.expectServing(active);
+  assert.ok(!site.takeDisturbed().includes("postgresql"));
+  assert.match(await site.update(), /^1\. \w+: end the replaced code of ocf:postgresql/m);
+}
+
+/** Cuts the power of the host whose turn it is, or of the other, as soon as each stage is reached. */
+async function cutPower(
+  site: Site,
+  { turn, victim, stages }: { turn: 0 | 1; victim: "same" | "other"; stages: readonly Stage[] },
+): Promise<void> {
+  const { bed, active, standby } = site;
+  const host = turn === 0 ? standby : active;
+  const node = victim === "same" ? host : findPeer(host);
+  // dpkg is to lose its power in the middle of its work.
+  const pause = `[ $(hostname) != ${host} ] || ! rm /given/pause ||
+    { sync -f /; while [ ! -e /given/resume ]; do sleep 0.2; done; }`;
+  await site.publish(
+    LIBRARY,
+    `hook preinst '${pause}'; ${stages.includes("reboot") ? ASK_FOR_REBOOT : ":"}`,
+  );
+  await bed.rack.must(
+    "plain",
+    `rm -f /given/resume; ${stages.includes("install") ? "touch /given/pause" : ":"}`,
+  );
+  const commands: Promise<unknown>[] = [];
+  for (const stage of stages) {
+    if (!await site.readOperation()) commands.push(bed.rack.run(findPeer(node), UPDATE));
+    const reached = await awaitStage(site, host, stage);
+    await site.cutPower(node);
+    console.log(`${node} has lost its power at "${reached}"`);
+    if (stage === "install") await bed.rack.must("plain", "touch /given/resume");
+    await until(`${node} is missed`, COMMAND_LIMIT_S, async () => {
+      await site.bootRebooting();
+      return (await bed.readStatus(findPeer(node)))?.nodes.some(({ state }) => state === "down") ??
+        false;
+    });
+    if (turn === 0 && stage === "install") await site.expectServing(findPeer(node));
+    await rejoin(site, node);
+    await until("nothing is being undone", COMMAND_LIMIT_S, async () => {
+      return (await site.readOperation())?.status !== "undoing";
+    });
+  }
+  await site.run(UPDATE);
+  await Promise.all(commands);
+}
+
+/** A stage may last less than one look, so a later one counts too. Returns its progress. */
+async function awaitStage(site: Site, host: Node, wanted: Stage): Promise<string> {
+  const rank = (stage: Stage) => Object.keys(STAGES).indexOf(stage);
+  let progress = "";
+  await until(`the stage ${wanted} of ${host}`, COMMAND_LIMIT_S, async () => {
+    await site.bootRebooting();
+    const operation = await site.readOperation();
+    if (!operation?.state) return operation !== undefined && progress !== "";
+    progress = operation.progress;
+    const { stage, queue, rolling } = operation.state as Round;
+    if (wanted === "install") {
+      return (await site.bed.rack.run("plain", "[ -e /given/pause ]")).code > 0;
+    }
+    if (rank(wanted) <= rank("plan") || rank(wanted) >= rank("spread")) {
+      return rank(stage) >= rank(wanted);
+    }
+    if (rank(stage) <= rank("plan") || (stage === "reboot" && wanted === stage && !rolling)) {
+      return false;
+    }
+    return !queue.includes(host) || (queue[0] === host && rank(stage) >= rank(wanted));
+  });
+  return progress;
+}
+
+const CUTS = ([0, 1] as const).flatMap((turn) =>
+  (["same", "other"] as const).flatMap((victim) =>
+    (Object.keys(STAGES) as Stage[]).slice(turn === 0 ? 0 : 3, turn === 0 ? -3 : -1).map((stage) =>
+      [
+        `cut-${stage}-${turn + 1}-${victim}`,
+        (site: Site) => cutPower(site, { turn, victim, stages: [stage] }),
+      ] as const
+    )
+  )
+);
+
+export const CASES: Readonly<Record<string, (site: Site) => Promise<void>>> = {
+  good: updateServers,
+  reboot: rebootBoth,
+  spread: updateSpread,
+  "no-start": (site) => mend(site, "nginx", "cp /bin/false usr/sbin/nginx", /systemd:nginx fails/),
+  "wrong-answer": (site) =>
+    mend(
+      site,
+      "nginx-common",
+      "sed -i '/^.Service/a InaccessiblePaths=/var/www/html' usr/lib/systemd/system/nginx.service",
+      /port 80 answers "HTTP\/1.1 403", where it usually/,
+    ),
+  "half-way": (site) => mend(site, LIBRARY, "hook postinst 'exit 1'", /dpkg returned an error/),
+  "bad-kernel": (site) =>
+    mend(site, LIBRARY, "mkdir boot; : > boot/vmlinuz-99", /kernel 99 has no module drbd 8.4/),
+  lock: holdLock,
+  pentad: updatePentad,
+  "no-return": loseStandby,
+  unattended: upgradeUnattended,
+  "cuts-standby": (site) =>
+    cutPower(site, {
+      turn: 0,
+      victim: "same",
+      stages: ["refresh", "move", "install", "reboot", "catch-up"],
+    }),
+  "cuts-active": (site) =>
+    cutPower(site, {
+      turn: 1,
+      victim: "same",
+      stages: ["move", "check", "install", "inspect", "release"],
+    }),
+  ...Object.fromEntries(CUTS),
+};
