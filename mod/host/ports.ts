@@ -87,6 +87,7 @@ export type {
   AgentPlaces,
   FailureScope,
   Held,
+  MountSpec,
   Operation,
   OperationResult,
   ProcessHealth,

@@ -6,7 +6,7 @@
  * @module
  */
 import { MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
-import type { MountSpec } from "../../../host/process_port.ts";
+import type { MountSpec } from "../../../host/ports.ts";
 import type { OcfAction } from "../action.ts";
 import { formatMetadata } from "./built_in.ts";
 
