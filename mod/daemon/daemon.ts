@@ -628,6 +628,7 @@ export class Daemon implements RunningNode {
 
   async #stop(how: ShutdownHow): Promise<void> {
     let stays = false;
+    if (how !== "restart" && this.#failed === null) await this.#running?.databases.leave();
     await this.#outlasting;
     if (this.#running !== null) {
       // A failed node has already stopped, so it needs no orderly shutdown. Its resources may still

@@ -14,8 +14,10 @@ export type { CopyNode, DiskChange, KnownDisk } from "./copies/copy_node.ts";
 export { type Claim, type Claimant, judgeClaim, refusalByRecord } from "./databases/claim.ts";
 export {
   type FollowerStep,
+  isAwaitedByWriter,
   judgeFollowing,
   judgeTail,
+  LEAVE_MS,
   nextOfFollower,
 } from "./databases/follower.ts";
 export {

@@ -18,6 +18,24 @@ const SIMULATED = { simulator: "sim/databases.ts", shape: [], seeds: 200 } as co
 export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
+    name: "leaving: the writer releases a follower that the record still calls current",
+    file: WRITER,
+    find: "  if (lost.length > 0) {\n",
+    put: "  if (lost.some((node) => notesOf(database, node).isLeaving)) {\n" +
+      '    return { step: "wait-for", nodes: [], runs: "" };\n' +
+      "  }\n  if (lost.length > 0) {\n",
+  },
+  {
+    name: "leaving: a standby shuts down without waiting for its release",
+    shape: "tests/sim/padding/standby_test.ts",
+    only: "no commit of postgresql",
+    seeds: 1,
+    file: "storage/databases/follower.ts",
+    find: "(run !== undefined || isLeaving)",
+    put: "isLeaving",
+  },
+  {
+    ...SIMULATED,
     name: "replication: a writer stops waiting for a follower without asking a majority",
     file: WRITER,
     find: "  if (lost.length > 0) {\n",

@@ -39,10 +39,11 @@ const failed = playSeries({
   draw: drawDatabase,
   describe,
   play: playDatabase,
-  smaller: ({ faults, writerFaults, mutings }) => [
+  smaller: ({ faults, writerFaults, mutings, reboots }) => [
     ...withoutEach("faults", faults),
     ...withoutEach("writerFaults", writerFaults),
     ...withoutEach("mutings", mutings),
+    ...withoutEach("reboots", reboots),
   ],
   onResult: (result) => {
     simulatedMs += result.simulatedMs;

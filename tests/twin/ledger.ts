@@ -15,6 +15,7 @@ export class Ledger {
   readonly #side: Side;
   #errors: string[] = [];
   #isOn = false;
+  #longestGapMs = 0;
   #writing = Promise.resolve();
 
   constructor(side: Side) {
@@ -40,6 +41,13 @@ export class Ledger {
     return this.#errors.splice(0);
   }
 
+  /** Returns the longest time from a write to the next acknowledgement, since the last call. */
+  takeLongestGap(): number {
+    const ms = Math.round(this.#longestGapMs);
+    this.#longestGapMs = 0;
+    return ms;
+  }
+
   /** No longer expects this row and the later ones so far. */
   forgetFrom(row: number): void {
     this.acknowledged = this.acknowledged.filter((each) => each < row);
@@ -49,11 +57,15 @@ export class Ledger {
     const { service } = this.#side;
     // A reload of nginx closes idle connections, which a browser would not notice.
     const session = service === "nginx" ? undefined : "ledger";
+    let since: number | null = null;
     while (this.#isOn) {
+      since ??= performance.now();
       const row = this.next++;
       const { isOk, text } = await this.#side.ask(FACTS[service].write(row), { session });
       if (isOk) this.acknowledged.push(row);
       else this.#errors.push(this.lastError = text);
+      this.#longestGapMs = Math.max(this.#longestGapMs, performance.now() - since);
+      if (isOk) since = null;
       await pause(INTERVAL_MS);
     }
   }

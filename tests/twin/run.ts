@@ -194,9 +194,13 @@ export class Run implements Observer {
     if (chosen === undefined) return;
     const active = await bed.findActive(chosen.service);
     this.say(`  begins; ${chosen.service} runs on ${active}`);
+    const takeGaps = () =>
+      twins.map(({ service, ledger }) => `${service} ${ledger.takeLongestGap()} ms`).join(", ");
+    takeGaps();
     await fault.run({ bed, twins, chosen, active, standby: findPeer(active) });
-    this.say("  is over");
+    this.say(`  is over; longest gaps: ${takeGaps()}`);
     await this.#expectRecovery("after the fault");
+    this.say(`  recovered; longest gaps: ${takeGaps()}`);
     if (!fault.isTakeover) return;
     await this.#each((twin) => twin.remedy());
     this.#lastChange = performance.now();

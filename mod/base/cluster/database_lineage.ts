@@ -72,6 +72,8 @@ export interface InstanceNotes {
   readonly isPartial?: boolean | undefined;
   /** A new host has replaced the node, and has not yet found its instance fit to be filled. */
   readonly isNew?: boolean | undefined;
+  /** The node is shutting down, and the writer may still be waiting for its server. */
+  readonly isLeaving?: boolean | undefined;
 }
 
 export interface DataRecord {
@@ -127,6 +129,7 @@ const isNotes = having({
   isDiscarded: optional(isFlag),
   isPartial: optional(isFlag),
   isNew: optional(isFlag),
+  isLeaving: optional(isFlag),
 });
 
 const FIELDS: Readonly<Record<keyof DataRecord, Check>> = {

@@ -11,6 +11,8 @@ import { type DatabaseParts, type LocalDatabase, updateRecord } from "./parts.ts
 import { type DatabaseServer, DOWN, type Instance } from "./server.ts";
 
 export class FollowerWork {
+  /** True once the node is shutting down. */
+  isLeaving = false;
   readonly #parts: DatabaseParts;
   /**
    * The generation of the writer that the instance was told to follow after its data had been
@@ -36,7 +38,7 @@ export class FollowerWork {
     const isFollowing = instance.isFollowing && (source ?? addressOf(writer)) === addressOf(writer);
     if (isFollowing) this.#attached = null;
     const scene = { self, role, run, isFollowing, isWriterAlive: isAlive(writer) };
-    const step = nextOfFollower(database, scene);
+    const step = nextOfFollower(database, { ...scene, isLeaving: this.isLeaving });
     if (step === null && isFollowing) await this.#waitAhead(database, run, local);
     if (step === null) return false;
     if (step.step === "follow") return await this.#follow(database, instance, local);

@@ -12,6 +12,7 @@ import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../ha/mod.ts";
 import {
   FollowerProgress,
+  isAwaitedByWriter,
   nextOfWriter,
   refusalByRecord,
   withSent,
@@ -97,6 +98,21 @@ export class DatabaseKeeper {
       this.#work = this.#goOn(next).finally(() => this.#work = null);
       await this.#work;
     }
+  }
+
+  /** From now on, asks the writer to go on without this instance. */
+  leave(): void {
+    this.#follower.isLeaving = true;
+    this.#seen = 0;
+    this.#againAt = -Infinity;
+  }
+
+  /** True if commits on another node may wait when this instance stops. */
+  get isAwaited(): boolean {
+    const { database } = this.#parts.read();
+    if (database === null || database.writer === this.#parts.self) return false;
+    // The work in progress may be announcing the instance.
+    return this.#work !== null || isAwaitedByWriter(database, this.#parts);
   }
 
   async close(): Promise<void> {

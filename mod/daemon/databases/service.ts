@@ -36,6 +36,7 @@ import {
 import type { AgentPlaces } from "../../host/ports.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
+import { LEAVE_MS } from "../../storage/mod.ts";
 import type { Fact } from "../../streams.ts";
 import type { ServerRestarts } from "../control/server_restarts.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
@@ -59,6 +60,7 @@ import { databaseStatus } from "./status.ts";
 
 /** How often a keeper gets the chance to work when no query or change of its record wakes it. */
 const TICK_MS = 200;
+const LEAVE_LOOK_MS = 20;
 const CLOSE_MS = 1000;
 /** A keeper that takes longer for its last step is making a copy, or hangs. */
 const RELEASE_MS: Millis = 120_000;
@@ -167,6 +169,26 @@ export class ReplicatedDatabases {
         databaseStatus(name, database, readRequirements(this.#parts, databaseResource(name))),
       ];
     });
+  }
+
+  /** Has the writers release this host's followers, while this node still votes. Never rejects. */
+  async leave(): Promise<void> {
+    const { config, ha } = this.#parts.runtime.node;
+    let awaited = [...this.#kept];
+    for (const [name, { keeper }] of awaited) {
+      keeper.leave();
+      this.#work(name);
+    }
+    for (const end = performance.now() + LEAVE_MS; performance.now() < end;) {
+      awaited = awaited.filter(([name, { keeper }]) => {
+        const wanted = ha.definitionOf(databaseResource(name))?.wanted;
+        return (wanted === "started" || wanted === "ignored") && keeper.isAwaited;
+      });
+      if (awaited.length === 0 || !config.view().quorate) return;
+      await pause(LEAVE_LOOK_MS);
+    }
+    const text = `the writer has not confirmed that it goes on without ${this.#self}`;
+    for (const [name] of awaited) this.#say(name, text, null);
   }
 
   /** Stops the service. The instances keep running, and so does any long-running agent. */

@@ -17,8 +17,10 @@ import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../ha/mod.ts";
 import {
   type Claimant,
+  isAwaitedByWriter,
   judgeClaim,
   judgeFollowing,
+  LEAVE_MS,
   nextOfFollower,
   nextOfWriter,
   withSent,
@@ -66,6 +68,7 @@ export class DatabaseDaemon {
   #known: Known | null = null;
   #isUncertain = true;
   #runs = "";
+  #isLeaving = false;
 
   constructor(parts: DatabaseDaemonParts) {
     this.#parts = parts;
@@ -95,6 +98,16 @@ export class DatabaseDaemon {
         database.rejected.includes(this.#self) ? withDiscarded(database, this.#self) : null,
     );
     this.#requests.after(0, () => carryOut(work, () => {}));
+  }
+
+  /** Begins a shutdown, and calls `done` once that may go on. */
+  leave(done: () => void, leftMs = LEAVE_MS): void {
+    const { isAlive, isReleased } = this.#parts;
+    this.#isLeaving = !isReleased;
+    const known = this.read();
+    const isAwaited = known && isAwaitedByWriter(known.database, { self: this.#self, isAlive });
+    if (!isAwaited || leftMs <= 0) return done();
+    this.#requests.after(TICK_MS, () => this.leave(done, leftMs - TICK_MS));
   }
 
   #rest(): void {
@@ -249,7 +262,7 @@ export class DatabaseDaemon {
     const isFollowing = connection !== null &&
       (servers.engine === "postgresql" || connection.writer.name === writer);
     const scene = { self: this.#self, role, run, isFollowing, isWriterAlive: isAlive(writer) };
-    const step = nextOfFollower(known.database, scene);
+    const step = nextOfFollower(known.database, { ...scene, isLeaving: this.#isLeaving });
     if (step?.step === "end") yield* this.#command(() => server.stop());
     if (step?.step === "store" && !isReleased) yield* this.#change(step.next, known, step.why);
     if (step?.step === "detach" && servers.engine === "mariadb") yield* this.#prepare();

@@ -22,6 +22,13 @@ export interface Muting {
   readonly ms: Millis;
 }
 
+/** The host shuts down in order, and boots again after `ms`. */
+export interface Reboot {
+  readonly at: Millis;
+  readonly node: number;
+  readonly ms: Millis;
+}
+
 export interface DatabasePlan {
   readonly seed: number;
   readonly shape: ClusterShape;
@@ -36,6 +43,7 @@ export interface DatabasePlan {
   readonly faults: readonly Fault[];
   readonly writerFaults: readonly WriterFault[];
   readonly mutings: readonly Muting[];
+  readonly reboots: readonly Reboot[];
   readonly safetyMs: Millis;
 }
 
@@ -80,6 +88,12 @@ export function drawDatabase(seed: number): DatabasePlan {
     rebootMs: [500, 2000],
     ...isLate && { watchdogLateMs: [0, LONGEST_MS] },
   };
+  // Shortly before a fault of the writer, which may then strike at any step of the release.
+  const reboots = writerFaults.filter(() => prng.chance(0.25)).map(({ at }) => ({
+    at: at - prng.between(0, 600),
+    node: prng.between(0, instances - 1),
+    ms: prng.between(500, LONGEST_MS),
+  }));
   return {
     seed,
     shape,
@@ -91,6 +105,7 @@ export function drawDatabase(seed: number): DatabasePlan {
     faults,
     writerFaults,
     mutings,
+    reboots,
     safetyMs,
   };
 }

@@ -25,7 +25,7 @@ import { draw, type Range } from "../options.ts";
 import type { Program } from "../plant.ts";
 import { strike } from "../runs/faults.ts";
 import { DatabaseDaemon, type Question } from "./database_daemon.ts";
-import type { DatabasePlan, WriterFault } from "./plan.ts";
+import type { DatabasePlan, Reboot, WriterFault } from "./plan.ts";
 import { DATABASE, type Server, SimServers } from "./servers.ts";
 
 const ID = databaseResource(DATABASE);
@@ -38,6 +38,8 @@ export interface DatabaseResult {
   readonly violations: readonly Violation[];
   readonly trace: number;
   readonly simulatedMs: Millis;
+  /** The longest time for which a writer has left a transaction unconfirmed, from the first reboot. */
+  readonly longestWaitMs: Millis;
   /** How many times each kind of event occurred. */
   readonly seen: Readonly<Record<string, number>>;
 }
@@ -72,6 +74,7 @@ class DatabaseRun {
     "by replication": 0,
     "from a running writer": 0,
     "set aside": 0,
+    reboots: 0,
   };
   /** The fault that strikes the next host whose driver makes the request that the fault names. */
   #trap: WriterFault | null = null;
@@ -110,7 +113,7 @@ class DatabaseRun {
 
   play(): DatabaseResult {
     const { world } = this.#cluster;
-    const { faults, writerFaults, mutings, safetyMs } = this.#plan;
+    const { faults, writerFaults, mutings, reboots, safetyMs } = this.#plan;
     const { muted } = this.#servers;
     this.#cluster.bootAll();
     this.#define();
@@ -121,6 +124,7 @@ class DatabaseRun {
       world.at(at, () => muted.add(node));
       world.at(at + ms, () => muted.delete(node));
     }
+    for (const reboot of reboots) world.at(reboot.at, () => this.#reboot(reboot));
     this.#runUntil(safetyMs, () => false);
     this.#heal();
     this.#runUntil(safetyMs + LIVENESS_MS, () => this.#tend() === null);
@@ -128,7 +132,8 @@ class DatabaseRun {
     const unrest = violations.length > 0 ? null : this.#tend();
     if (unrest !== null) this.#checks.fail("a healed cluster comes to rest", unrest);
     const seen = { ...this.#seen, ...this.#servers.seen };
-    return { violations, trace: world.trace, simulatedMs: world.now, seen };
+    const { longestWaitMs } = this.#servers;
+    return { violations, trace: world.trace, simulatedMs: world.now, seen, longestWaitMs };
   }
 
   #runUntil(time: Millis, isDone: () => boolean): void {
@@ -201,6 +206,16 @@ class DatabaseRun {
     const heir = this.#servers.all.find((each) => each !== writer);
     this.#trap = fault;
     this.#admin.order(`relocate ${ID} ${heir?.name}`);
+  }
+
+  #reboot({ node, ms }: Reboot): void {
+    const { runtime, host } = this.#cluster.node(node);
+    if (runtime === null || host.paused) return;
+    if (this.#seen.reboots++ === 0) this.#servers.longestWaitMs = 0;
+    this.#lifeOf(this.#cluster.node(node))?.daemon.leave(() => {
+      runtime.onDrained(() => host.shutDown(ms));
+      runtime.request({ request: "ha.shutdown", tag: "host", how: "poweroff" });
+    });
   }
 
   #linger(at: number, fault: WriterFault): void {

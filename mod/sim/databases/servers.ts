@@ -64,6 +64,8 @@ export class Server {
   waitsSince = 0;
   /** The index up to which this writer has answered its client. */
   answered = 0;
+  /** Since when its client has been waiting; null if it is not. */
+  blockedAt: number | null = null;
   /** The number of the epoch that a promotion would begin. */
   reserved = 0;
   #runs = 0;
@@ -114,6 +116,7 @@ export class Server {
     this.data = { epochs: [...epochs, { epoch, origin: index }], index };
     this.role = "writer";
     this.answered = index;
+    this.blockedAt = null;
   }
 
   /** True if this instance can replay the log of `writer` without being rewound. */
@@ -129,6 +132,7 @@ export class SimServers {
   readonly muted = new Set<number>();
   /** `overlaps`: writes to a replaced writer, at a time when its successor confirms. */
   readonly seen = { confirmed: 0, overlaps: 0 };
+  longestWaitMs: Millis = 0;
   readonly #cluster: SimCluster;
   readonly #checks: Checks;
   readonly #prng: Prng;
@@ -217,7 +221,10 @@ export class SimServers {
     const followers = this.followersOf(writer);
     const acknowledged = (writer.waitsFor ?? []).map((node) => followers.get(node)?.index ?? -1);
     const index = Math.min(writer.data.index, ...acknowledged);
+    const { now } = this.#cluster.world;
+    this.longestWaitMs = Math.max(this.longestWaitMs, now - (writer.blockedAt ??= now));
     if (index <= writer.answered) return;
+    writer.blockedAt = null;
     this.seen.confirmed += index - writer.answered;
     writer.answered = index;
     const { data: earlier, by } = this.#confirmed ?? {};

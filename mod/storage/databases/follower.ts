@@ -1,7 +1,11 @@
 /** Decides what an instance of a replicated database does while it is not the writer. Pure. @module */
 import { notesOf, type Position, withNotes } from "../../base/cluster/database_lineage.ts";
 import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
+import type { Millis } from "../../base/time.ts";
 import { hasUnconfirmedTail, surplusOf } from "./lineage.ts";
+
+/** How long a shutdown waits for the writer to release this node's follower. */
+export const LEAVE_MS: Millis = 5000;
 
 /** The state that a node uses to choose the next step for its instance. */
 export interface FollowerScene {
@@ -11,6 +15,8 @@ export interface FollowerScene {
   /** True if the instance receives transactions from the recorded writer. */
   readonly isFollowing: boolean;
   readonly isWriterAlive: boolean;
+  /** True once the node is shutting down. */
+  readonly isLeaving?: boolean;
 }
 
 /** The next step for an instance that must not be the writer. */
@@ -28,7 +34,7 @@ export type FollowerStep =
 /** Returns what this node's instance does unless it is the writer; null if it stays as it is. */
 export function nextOfFollower(
   database: ReplicatedDatabase,
-  { self, role, run, isFollowing, isWriterAlive }: FollowerScene,
+  { self, role, run, isFollowing, isWriterAlive, isLeaving }: FollowerScene,
 ): FollowerStep | null {
   const { writer, rejected, survey, claim } = database;
   const notes = notesOf(database, self);
@@ -39,13 +45,32 @@ export function nextOfFollower(
   }
   if (writer === null || writer === self) return null;
   if (role === "follower" && isFollowing) {
-    if (claim !== undefined || notes.run === run) return null;
-    const next = withNotes(database, self, { run, isDiscarded: undefined, isPartial: undefined });
+    if (claim !== undefined) return null;
+    if (isLeaving) return withdrawRun(database, self);
+    if (notes.run === run) return null;
+    const cleared = { isDiscarded: undefined, isPartial: undefined, isLeaving: undefined };
+    const next = withNotes(database, self, { run, ...cleared });
     return { step: "store", next, why: `${self} follows ${writer}` };
   }
   const isSettled = claim === undefined && notesOf(database, writer).refusal === undefined;
-  if (isSettled && isWriterAlive) return { step: "follow", writer };
+  if (isSettled && isWriterAlive && !isLeaving) return { step: "follow", writer };
   return role === "follower" ? { step: "detach" } : null;
+}
+
+function withdrawRun(database: ReplicatedDatabase, self: string): FollowerStep | null {
+  if (notesOf(database, self).run === undefined) return null;
+  const next = withNotes(database, self, { run: undefined, isLeaving: true });
+  return { step: "store", next, why: `${self} is shutting down` };
+}
+
+/** True if a live writer on another node may be waiting for this node's server. */
+export function isAwaitedByWriter(
+  database: ReplicatedDatabase,
+  { self, isAlive }: { readonly self: string; readonly isAlive: (node: string) => boolean },
+): boolean {
+  const { writer } = database;
+  const { run, isLeaving = false } = notesOf(database, self);
+  return writer !== null && writer !== self && isAlive(writer) && (run !== undefined || isLeaving);
 }
 
 /**

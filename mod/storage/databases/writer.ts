@@ -190,6 +190,12 @@ function nextForFollowers(database: ReplicatedDatabase, scene: WriterScene): Wri
   if (waitsFor?.toSorted().join() !== nodes.join() || scene.runs !== runs) {
     return { step: "wait-for", nodes, runs };
   }
+  const released = Object.keys(database.checks)
+    .find((node) => notesOf(database, node).isLeaving && !nodes.includes(node));
+  if (released !== undefined) {
+    const next = withNotes(database, released, { isLeaving: undefined });
+    return store(next, `${self} no longer waits for ${released}`);
+  }
   const joined = [...followers].filter(([node, { isComplete }]) =>
     isComplete && joining.includes(node)
   );
