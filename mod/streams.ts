@@ -525,6 +525,8 @@ export type Request =
    * events that other nodes have left there.
    */
   | { readonly request: "storage.distress"; readonly words: Uint8Array }
+  /** Write a pulse now, because a takeover waits for the witness to vouch for a silence. */
+  | { readonly request: "storage.pulse-now" }
   /** Send an extra heartbeat as soon as this lost node has been silent for `silentMs`. */
   | {
     readonly request: "heartbeat.await-silence";

@@ -44,6 +44,9 @@ function outlookShape() {
         "If the node is silent: the resources that need not wait for its death, such as " +
         "addresses, and the time remaining for each",
     }),
+    protected_padding: z.literal(false).optional().meta({
+      description: "Present if protected services alone leave this node without the padding",
+    }),
     padding: z.literal(false).optional().meta({
       description: "Present if a takeover from the node waits only for its lease and its watchdog",
     }),

@@ -7,16 +7,25 @@
 import { decodeText } from "./codec/bytes.ts";
 import type { BootId } from "./id.ts";
 import type { Millis } from "./time.ts";
-import type { Timing } from "./timing.ts";
+import { type Timing, timingOf } from "./timing.ts";
 import type { Vitals } from "./cluster/vitals.ts";
 
-/** Exists only while the padding is off. */
+/** Exists unless the setting is `auto`. */
 export const PADDING_FILE = "ha/padding";
 export const PADDING_OFF = "off\n";
 
-/** Reads {@link PADDING_FILE}. Anything but `off` means the longer wait. */
-export function isPaddingOff(bytes: Uint8Array | null): boolean {
-  return bytes !== null && decodeText(bytes)?.trim() === PADDING_OFF.trim();
+/** With `auto`, everything has padding except what `protect` has set up. */
+export type Padding = "on" | "off" | "auto";
+
+/** Reads {@link PADDING_FILE}. Any content but `off` means the longer wait. */
+export function parsePadding(bytes: Uint8Array | null): Padding {
+  if (bytes === null) return "auto";
+  return decodeText(bytes)?.trim() === "off" ? "off" : "on";
+}
+
+/** Requests and files give the setting as a flag; anything else stands for the default. */
+export function toPadding(flag: unknown): Padding {
+  return flag === true ? "on" : flag === false ? "off" : "auto";
 }
 
 /** The faster profiles have no padding to turn off. */
@@ -44,4 +53,20 @@ export function hasShortWatchdog(
 export function shortWatchdogMs({ watchdogMs }: Timing, leftMs: Millis): Millis {
   const seconds = Math.floor((leftMs + watchdogMs) / 2 / 1000);
   return Math.min(watchdogMs, seconds * 1000);
+}
+
+/**
+ * Tries each result of {@link shortWatchdogMs} on a device that is being opened for `timeoutMs`.
+ * `tryTimeout` returns the seconds that are then in effect, or null.
+ */
+export function refusesShortTimeouts(
+  timeoutMs: Millis,
+  tryTimeout: (seconds: number) => number | null,
+): boolean {
+  const timing = timingOf("standard");
+  if (timeoutMs !== timing.watchdogMs) return false;
+  for (let seconds = shortWatchdogMs(timing, 0) / 1000; seconds < timeoutMs / 1000; seconds++) {
+    if ((tryTimeout(seconds) ?? Infinity) > seconds) return true;
+  }
+  return false;
 }

@@ -126,7 +126,11 @@ export const SIMULATION_FILE = z.lazy(() =>
   z.strictObject({
     profile: z.enum(PROFILE_NAMES).default("standard"),
     padding: z.boolean().optional().meta({
-      description: "False: a takeover waits only for the silent node's lease and watchdog",
+      description: "False: a takeover waits only for the silent node's lease and watchdog. " +
+        "If absent, only that of a protected service does",
+    }),
+    protected: z.array(z.string().max(256)).max(1024).optional().meta({
+      description: "The groups and resources that pentad protect has set up",
     }),
     seed: z.int().min(0).max(2 ** 31).default(1).meta({
       description: "Seed for random delays; a different number gives a different run",

@@ -749,7 +749,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
 
   /** The manager omits the padding only for a node that has announced a short watchdog. */
   #shortenWatchdog(): void {
-    if (!this.#files.isPaddingOff || this.#arming.isShort) return;
+    const { isPaddingOff, hasUnpaddedServices } = this.#files;
+    if (!(isPaddingOff || hasUnpaddedServices) || this.#arming.isShort) return;
     this.#arming.shorten();
     this.#reports.tellVitals();
   }

@@ -37,7 +37,8 @@ export function isOfConcern(fact: Fact, { position, awaits }: Known): boolean {
 /** True if a member stays online and keeps its lease, incarnation and watchdog; its load may differ. */
 export function isStillHealthy(before: MemberHealth | undefined, now: MemberHealth): boolean {
   return before !== undefined && isHealthy(before) && isHealthy(now) && before.boot === now.boot &&
-    before.vitals?.armed === now.vitals?.armed;
+    before.vitals?.armed === now.vitals?.armed &&
+    before.vitals?.shortWatchdog === now.vitals?.shortWatchdog;
 }
 
 function isHealthy({ state, vitals }: MemberHealth): boolean {

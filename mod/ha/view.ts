@@ -53,6 +53,7 @@ export interface HaView {
   /** Whether HA is armed, disarmed or being armed again, cluster-wide. */
   readonly mode: Mode;
   readonly isPaddingOff: boolean;
+  readonly hasUnpaddedServices: boolean;
   /** Identity of this node's watchdog; null if it has none. */
   readonly watchdog: string | null;
   /** Why there is no watchdog, if that is known. */
@@ -140,6 +141,7 @@ export function viewOf(parts: {
     listsGuests: parts.listsGuests,
     mode,
     isPaddingOff: files.isPaddingOff,
+    hasUnpaddedServices: files.hasUnpaddedServices,
     watchdog: arming.identity,
     watchdogWhy: arming.why,
     // List the resources only on request: there may be thousands, and most readers of the view need

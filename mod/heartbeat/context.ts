@@ -9,7 +9,7 @@ import type { NodeId } from "../base/id.ts";
 import type { Reason } from "../base/reason.ts";
 import { type Instant, latest } from "../base/time.ts";
 import { type Timing, timingOf } from "../base/timing.ts";
-import type { Fact } from "../streams.ts";
+import type { Fact, Request } from "../streams.ts";
 import { Descriptions, type Turn } from "./voting_specs.ts";
 import type { HeartbeatEffect, HeartbeatOptions } from "./events.ts";
 
@@ -127,6 +127,10 @@ export class HeartbeatContext {
 
   tell(fact: Fact): void {
     this.#effects.push({ kind: "tell", fact });
+  }
+
+  ask(request: Request): void {
+    this.#effects.push({ kind: "ask", request });
   }
 
   say(text: string, because: Reason | null): void {

@@ -156,6 +156,9 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   #onTick(): void {
     const { now, isMember } = this.#context;
     if (now < this.deadline()) return;
+    if (this.#roster.witnessHeld && this.#extraBeats.some((at) => at <= now)) {
+      this.#context.ask({ request: "storage.pulse-now" });
+    }
     this.#extraBeats = this.#extraBeats.filter((at) => at > now);
     if (now >= this.#nextBeat) this.#planNext();
     this.#roster.refreshAll();
@@ -167,7 +170,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
   #awaitSilence({ node, silentMs }: { readonly node: NodeId; readonly silentMs: Millis }): void {
     const peer = this.#roster.peers.get(node);
     if (peer === undefined) return;
-    peer.awaitedSilentMs = silentMs;
+    peer.awaitedSilences.add(silentMs);
     const at = after(peer.lastHeard, silentMs + TRANSIT_MS);
     if (at > this.#context.now) this.#extraBeats = [...this.#extraBeats, at];
   }

@@ -77,8 +77,8 @@ export class Peer {
   lastHeard: Instant;
   /** The length of the peer's silence that this node last published. */
   toldSilentMs: Millis = -Infinity;
-  /** The length of the peer's silence that a takeover is waiting for. */
-  awaitedSilentMs: Millis = Infinity;
+  /** The lengths of the peer's silence that takeovers are waiting for. */
+  readonly awaitedSilences = new Set<Millis>();
   /** When we last read the peer's disk pulse. */
   lastPulse: Instant = EPOCH;
   /**

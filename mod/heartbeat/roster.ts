@@ -92,7 +92,9 @@ export class Roster {
       const isAwaited = now - peer.missedSince < deadMs + fenceWaitMs + 2 * beatMs;
       if (!isAwaited || (peer.state !== "down" && peer.state !== "unheard")) continue;
       const { ms } = this.#silence(peer);
-      const isDue = peer.toldSilentMs < peer.awaitedSilentMs && ms >= peer.awaitedSilentMs;
+      const isDue = peer.awaitedSilences.values().some((due) =>
+        peer.toldSilentMs < due && ms >= due
+      );
       if (isDue || ms - peer.toldSilentMs >= beatMs * SILENCE_GAIN_MIN) {
         this.#tellMember(peer, null);
       }

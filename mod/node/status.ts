@@ -410,6 +410,8 @@ function nodeStatus(
     proofs,
     ...ownProofsOf(source, member.id),
     ...(isUnpadded(source, member.id) && { padding: false as const }),
+    ...(source.node.ha.view().hasUnpaddedServices && mayOmitPadding(source, member.id) &&
+      { protected_padding: false as const }),
     touches: (isSelf ? viewOf(source).online : peer?.online ?? []).map((id) => (
       nameOf(source.spec, id)
     )),
@@ -484,12 +486,16 @@ function isUnguarded({ unguarded, restart }: HaView["nodes"][number]): boolean {
   return unguarded && restart === undefined;
 }
 
+function isUnpadded(source: StatusSource, member: NodeId): boolean {
+  return source.node.ha.view().isPaddingOff && mayOmitPadding(source, member);
+}
+
 /**
- * True if a takeover from the member omits the padding. Any online member may be the manager by
+ * True if a takeover from the member can omit the padding. Any online member may be the manager by
  * then, and one that does not shorten its watchdog runs a version that ignores the setting.
  */
-function isUnpadded({ spec, self, board, node }: StatusSource, member: NodeId): boolean {
-  if (!node.ha.view().isPaddingOff || !hasPadding(timingOf(spec.profile))) return false;
+function mayOmitPadding({ spec, self, board }: StatusSource, member: NodeId): boolean {
+  if (!hasPadding(timingOf(spec.profile))) return false;
   return spec.members.every(({ id }) => {
     const health = board.members.get(id);
     const matters = id !== self && (id === member || health?.state === "online");

@@ -34,10 +34,13 @@ export function takeoverTimes(
   return [...found.values()].sort((a, b) => a.value - b.value);
 }
 
-function ownTimesOf({ proofs = [], version }: NodeStatus, timing: Timing): readonly ProofTime[] {
+function ownTimesOf(
+  { proofs = [], version, protected_padding: padding }: NodeStatus,
+  timing: Timing,
+): readonly ProofTime[] {
   const isRecent = version !== undefined && !predates(version, "0.2.0");
   const isArmed = proofs.some(({ proof }) => proof === "wait");
-  return isArmed && isRecent ? ownProofTimes(timing) : [];
+  return isArmed && isRecent ? ownProofTimes(timing, padding === false) : [];
 }
 
 function timesOf(

@@ -487,6 +487,8 @@ export interface NodeStatus {
   readonly proofs?: readonly ProofAhead[] | undefined;
   /** For a silent node: its resources that need not wait for those proofs; absent if none. */
   readonly own_proofs?: readonly OwnProofAhead[] | undefined;
+  /** Present if protected services alone leave this node without the padding. */
+  readonly protected_padding?: false | undefined;
   /** Present if a takeover from the member waits only for its lease and its watchdog. */
   readonly padding?: false | undefined;
   /** Names of the members that this member reports being in contact with, including itself. */

@@ -76,6 +76,7 @@ export const SERVED_BY: Readonly<Record<Request["request"], readonly StreamName[
   "storage.swap": ["storage"],
   "storage.fence": ["storage"],
   "storage.distress": ["storage"],
+  "storage.pulse-now": ["storage"],
   // Once the HA core reports that nothing runs here, the storage core writes the shutdown marker,
   // and the config core hands over leadership and stops standing for election.
   "ha.shutdown": ["storage", "config", "ha"],

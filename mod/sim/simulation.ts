@@ -4,7 +4,8 @@
  *
  * @module
  */
-import { PADDING_FILE, PADDING_OFF } from "../base/padding.ts";
+import { PADDING_FILE, toPadding } from "../base/padding.ts";
+import { PROTECTED_FILE } from "../base/tree_paths.ts";
 import type { ClusterSpec } from "../base/cluster/cluster.ts";
 import { isResourceId, type NodeId, type ResourceId } from "../base/id.ts";
 import { type Reason, withReason } from "../base/reason.ts";
@@ -118,7 +119,9 @@ export interface SimulationOptions {
   readonly checks?: string | undefined;
   /** The whole text of `datacenter.cfg`. */
   readonly datacenter: string;
-  readonly padding?: boolean;
+  readonly padding?: boolean | undefined;
+  /** The groups and resources that `protect` has set up. */
+  readonly protected?: readonly string[] | undefined;
   /** The events. Their times count from the moment when the cluster has settled. */
   readonly events: readonly { readonly at: Millis; readonly what: SimulatedEvent }[];
   /** How long to continue after the last event. */
@@ -320,7 +323,11 @@ class Stage {
     if (rules !== "") this.#write("ha/rules.cfg", rules);
     if (this.#ask.checks) this.#defineChecks(this.#ask.checks);
     if (datacenter !== "") this.#write("datacenter.cfg", datacenter);
-    if (this.#ask.padding === false) this.#write(PADDING_FILE, PADDING_OFF);
+    if (this.#ask.padding !== undefined) {
+      this.#write(PADDING_FILE, `${toPadding(this.#ask.padding)}\n`);
+    }
+    const plans = this.#ask.protected?.map((resource) => ({ service: { resource }, source: "" }));
+    if (plans !== undefined) this.#write(PROTECTED_FILE, JSON.stringify(plans));
     for (const [id, nodes] of this.#ask.copies ?? []) {
       this.#write(...recordOf(id, { nodes, writer: this.#ask.placed.get(id) ?? null }));
     }

@@ -299,6 +299,7 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
       this.#stopping = true;
       this.#witness.retire();
     } else if (request.request === "storage.distress") this.#distress.keep(request.words);
+    else if (request.request === "storage.pulse-now") this.#luns.forEach((lun) => lun.hurry());
     else if (request.request === "storage.swap") this.#enqueue(request);
     else if (request.request === "storage.fence") {
       if (request.node !== this.#context.self) this.#mail.pill(request.node);

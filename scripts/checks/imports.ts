@@ -132,6 +132,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "ha/kinds.ts",
     "ha/checks/properties.ts",
     "ha/readiness/obstacle.ts",
+    "ha/files/protected_services.ts",
     "host/linux/net/trust_store.ts",
   ],
 };

@@ -54,6 +54,7 @@ export const HA_VIEW = z.lazy(() =>
     armed: z.boolean(),
     mode: z.enum(["armed", "disarmed", "arming"]),
     isPaddingOff: z.boolean(),
+    hasUnpaddedServices: z.boolean(),
     listsGuests: z.boolean().meta({ description: "True if guests here end with the lease" }),
     watchdog: z.string().nullable(),
     watchdogWhy: z.string().nullable(),

@@ -52,14 +52,16 @@ export interface OwnProofAhead {
 type NodeProofTime = ProofTime & Pick<ProofAhead, "proof">;
 
 /** The proofs that free single resources of a node that has a watchdog and is of this version. */
-export function ownProofTimes(timing: Timing): readonly ProofTime[] {
+export function ownProofTimes(timing: Timing, hasUnpaddedServices = false): readonly ProofTime[] {
   const { addressGoneMs, leaseMs, slackMs } = timing;
   const replication = "leaseMs + slackMs; for replicated data only";
+  const wait = "deadMs + fenceWaitMinMs; for protected services only";
   const times: (ProofTime | null)[] = [
     { proof: "replication", value: leaseMs + slackMs, formula: replication },
     addressesExpire(timing)
       ? { proof: "expiry", value: addressGoneMs, formula: "addressGoneMs; for addresses only" }
       : null,
+    hasUnpaddedServices ? { proof: "wait", value: waitMsOf(timing, true), formula: wait } : null,
   ];
   return times.filter((each) => each !== null);
 }

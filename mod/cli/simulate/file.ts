@@ -107,7 +107,8 @@ export function simulationOf(file: SimulationFile): SimulationOptions {
     ),
     ...{ rules: file.rules, datacenter: file.datacenter, events },
     checks: file.checks,
-    padding: file.padding ?? true,
+    padding: file.padding,
+    protected: file.protected,
     // Events need not be listed in chronological order, so measure the time that the simulation
     // keeps running from the latest event, not from the last one listed.
     restMs: 1000 * Math.max(file.seconds ?? REST_SECONDS[file.profile], 1) +

@@ -7,6 +7,8 @@ import { databaseResource } from "../../base/cluster/replicated_database.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { isResourceId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { PROTECTED_FILE } from "../../base/tree_paths.ts";
+import { parseProtectedServices } from "../../ha/files/protected_services.ts";
 import { isGuestId } from "../../ha/kinds.ts";
 import { isCuredByMigration, isLackOfData } from "../../ha/readiness/obstacle.ts";
 import type { NodeStatus, ResourceStatus, StatusDocument } from "../../node/view.ts";
@@ -92,10 +94,22 @@ export async function liveCluster(
     }),
     rules: holding ?? await textOf(client, "ha/rules.cfg"),
     ...(status.ha.checks && { checks: await checksOf(client) }),
-    // The padding still applies while any node runs an older version.
-    ...(status.nodes.some(({ self, padding }) => self && padding === false) && { padding: false }),
+    ...await readWaits(client, status),
     datacenter: await textOf(client, "datacenter.cfg"),
   };
+}
+
+/** The padding still applies while any node runs an older version, whatever the setting says. */
+async function readWaits(
+  client: Reader,
+  { nodes, services, databases }: StatusDocument,
+): Promise<Pick<SimulationFile, "padding" | "protected">> {
+  const own = nodes.find(({ self }) => self);
+  const text = services || databases ? await textOf(client, PROTECTED_FILE) : "";
+  const ids = parseProtectedServices(text).map(({ resource }) => resource);
+  if (ids.length === 0) return own?.padding === false ? { padding: false } : {};
+  if (own?.protected_padding === false) return { protected: ids };
+  return { protected: ids, padding: own?.padding ?? true };
 }
 
 /** The nodes that have an instance, and those on which it has failed, even if it is being retried. */

@@ -257,7 +257,8 @@ export const HA: Explanations = {
     "the node was silent for so long that nothing can still be running there, so its resources " +
     "may start elsewhere",
     "the node is down or cut off, and no fence device confirmed its death sooner",
-    "bring the node back; to wait 20 s instead of 60 s, run pentad heartbeat padding off; for " +
+    "bring the node back; to wait 20 s instead of 60 s, as protected services do by default, " +
+    "run pentad heartbeat padding off; for " +
     "takeovers within seconds, add a fence device with pentad node fence-device add",
   ],
   "ha.fence-unarmed": [

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { isPaddingOff, PADDING_FILE } from "../../base/padding.ts";
+import { type Padding, PADDING_FILE, parsePadding } from "../../base/padding.ts";
 import { COMMANDS_FILE, PROTECTED_FILE } from "../../base/tree_paths.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { type ClusterSpec, memberOf, nameOf } from "../../base/cluster/cluster.ts";
@@ -27,6 +27,7 @@ import { meantPath, type MisnamedFile } from "./misnamed.ts";
 import { DISARM_FILE, type Mode, modeIn } from "./mode.ts";
 import {
   indexProtectedServices,
+  isUnpadded,
   parseProtectedServices,
   type ProtectedService,
 } from "./protected_services.ts";
@@ -63,7 +64,7 @@ export class HaFiles {
   /** The definitions of resources, rules and groups. */
   readonly sections = new SectionFiles();
   datacenter: Datacenter = readDatacenter("");
-  isPaddingOff = false;
+  #padding: Padding = "auto";
   /** The nodes that have reported running on battery, keyed by name. */
   power: ReadonlyMap<string, BatteryNote> = new Map();
   /** The fence devices that switch the members' power. */
@@ -151,6 +152,23 @@ export class HaFiles {
     return this.#protectedIndex.index;
   }
 
+  get isPaddingOff(): boolean {
+    return this.#padding === "off";
+  }
+
+  /** True if there are protected services, and they alone are taken over without padding. */
+  get hasUnpaddedServices(): boolean {
+    return this.#padding === "auto" && this.#protectedServices.length > 0;
+  }
+
+  /** True if the resource belongs to such a service. */
+  isUnpadded(id: ResourceId): boolean {
+    const service = this.hasUnpaddedServices ? this.protectedResources.get(id) : undefined;
+    const resource = this.definitions.resources.get(id);
+    return service !== undefined && resource !== undefined &&
+      isUnpadded(resource, this.#protectedServices, this.sections);
+  }
+
   /** The resources that go to another node at every shutdown, even at a reboot. */
   get handedOver(): { has(id: ResourceId): boolean } {
     return this.datacenter.hasShutdownPolicy ? new Set() : this.protectedResources;
@@ -205,7 +223,7 @@ export class HaFiles {
     this.locks.clear();
     this.records.clear();
     this.datacenter = readDatacenter("");
-    this.isPaddingOff = false;
+    this.#padding = "auto";
     this.#protectedServices = [];
     this.fenceDevices = NO_DEVICES;
     this.status = EMPTY_STATUS;
@@ -240,7 +258,7 @@ export class HaFiles {
         this.datacenter = readDatacenter(fileText(bytes).text);
         return;
       case PADDING_FILE:
-        this.isPaddingOff = isPaddingOff(bytes);
+        this.#padding = parsePadding(bytes);
         return;
       case PROTECTED_FILE:
         this.#protectedServices = parseProtectedServices(fileText(bytes).text);

@@ -1,7 +1,9 @@
 /** Which resources belong to the services that `pentad protect` has set up. @module */
 import { isResourceId, type ResourceId } from "../../base/id.ts";
 import type { MonitoredService } from "../agents/agent_driver.ts";
+import { isGuestId } from "../kinds.ts";
 import { groupId } from "../rules/resource_groups.ts";
+import type { Resource } from "./resources.ts";
 import type { SectionFiles } from "./section_files.ts";
 
 export interface ProtectedService extends MonitoredService {
@@ -51,4 +53,16 @@ export function indexProtectedServices(
     }
   }
   return index;
+}
+
+/** Of the resources in that index, those that were only tied to a service keep the padding. */
+export function isUnpadded(
+  { id, action, luns }: Resource,
+  services: readonly ProtectedService[],
+  { resourceGroups }: Pick<SectionFiles, "resourceGroups">,
+): boolean {
+  if (isGuestId(id) || luns.length > 0) return false;
+  const group = resourceGroups.find(({ members }) => members.includes(id));
+  const names = [id, group && groupId(group.name)];
+  return action.kind === "ip" || services.some(({ resource }) => names.includes(resource));
 }

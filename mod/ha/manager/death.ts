@@ -123,7 +123,7 @@ export function proofFor(
 
 /** What fences a resource, and how long its node must have been silent for that. */
 export interface OwnFence {
-  readonly proof: OwnProof;
+  readonly proof: OwnProof | "wait";
   readonly silenceMs: Millis;
 }
 

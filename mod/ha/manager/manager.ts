@@ -416,6 +416,7 @@ export class Manager {
       ...(rebalancing.onStart && { rebalanceOnStart: true }),
       ...{ ...knowledge, ...files, self, spec, timing, machines, removed, mode, out },
       protectedResources: this.#files.protectedResources,
+      isUnpadded: (id) => this.#files.isUnpadded(id),
       handedOver: this.#files.handedOver,
       goneFor: (node) => this.#context.goneFor(node),
       leaseless: (node) => this.#leaseless.for(node, now),

@@ -1,11 +1,12 @@
 /**
  * Resources with a fence of their own: something other than the daemon and the keeper makes them
- * harmless once their node's lease has expired, so nobody needs to wait for the watchdog. The
+ * harmless once their node's lease has expired, so nobody needs to wait for its death. The
  * manager and the verdict both ask here; see "Fences of single resources" in `DESIGN.md`.
  *
  * @module
  */
 import type { NodeId, ResourceId } from "../../base/id.ts";
+import { hasPadding, hasShortWatchdog, waitMsOf } from "../../base/padding.ts";
 import { entriesOf } from "../instances/entries.ts";
 import type { Following } from "../rules/following.ts";
 import type { OwnFence } from "./death.ts";
@@ -15,7 +16,8 @@ import { databaseFenceOf, diskFenceOf } from "./replication_fences.ts";
 /** Returns a fence only on positive evidence about the incarnation that was heard last. */
 type FenceCase = (situation: Situation, node: NodeId, id: ResourceId) => OwnFence | null;
 
-const CASES: readonly FenceCase[] = [expiryOf, databaseFenceOf, diskFenceOf];
+/** The first that applies counts, so the slowest is last. */
+const CASES: readonly FenceCase[] = [expiryOf, databaseFenceOf, diskFenceOf, findWatchdogFence];
 
 /** The kernel removes an address whose lifetime is not renewed. */
 function expiryOf(situation: Situation, node: NodeId, id: ResourceId): OwnFence | null {
@@ -24,6 +26,22 @@ function expiryOf(situation: Situation, node: NodeId, id: ResourceId): OwnFence 
   if (action?.kind !== "ip" || !action.probe) return null;
   if (situation.expires?.(node, id) !== true) return null;
   return { proof: "expiry", silenceMs: situation.timing.addressGoneMs };
+}
+
+/** A protected service waits for the short watchdog that its node has announced, and no longer. */
+function findWatchdogFence(situation: Situation, node: NodeId, id: ResourceId): OwnFence | null {
+  const { self, spec, timing, health } = situation;
+  if (!hasPadding(timing) || situation.isUnpadded?.(id) !== true) return null;
+  const hasAnnounced = (member: NodeId) => {
+    if (member === self) return situation.vitals(self)?.shortWatchdog === true;
+    const known = health(member);
+    return known !== null && hasShortWatchdog(known);
+  };
+  if (!hasAnnounced(node)) return null;
+  // An older version would wait longer as the manager, and the verdict cannot know who that will be.
+  const online = spec.members.filter((each) => health(each.id)?.state === "online");
+  if (!online.every((each) => hasAnnounced(each.id))) return null;
+  return { proof: "wait", silenceMs: waitMsOf(timing, true) };
 }
 
 /**

@@ -42,6 +42,8 @@ export interface Situation {
   readonly spec: ClusterSpec;
   readonly timing: Timing;
   readonly isPaddingOff?: boolean;
+  /** True if the resource omits the padding although the others keep it. */
+  readonly isUnpadded?: (id: ResourceId) => boolean;
   /**
    * The manager's previous decisions, as this node currently sees them; the plan starts from them.
    */

@@ -7,6 +7,7 @@
  * @module
  */
 import type { NodeId, ResourceId } from "../../base/id.ts";
+import { waitMsOf } from "../../base/padding.ts";
 import { pausing } from "../../base/slices.ts";
 import { after, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import type { StartSpec } from "../agents/agent_driver.ts";
@@ -22,6 +23,8 @@ const PREPARATIONS_MAX = 32;
 /** A resource that has not come after this long, twice the slowest proof of death, is not expected. */
 const EXPECTED_MS: Millis = 120_000;
 
+type Silences = ReadonlyMap<NodeId, ReadonlySet<Millis>>;
+
 /** The part of the agent's permit that matters here. */
 interface Permit {
   /** True if the decisions are current. An idle node may not start anything yet, but prepares. */
@@ -30,6 +33,7 @@ interface Permit {
   readonly status: ManagerStatus;
   readonly definitions: Definitions;
   readonly rules: RuleBook;
+  readonly protectedResources?: { has(id: ResourceId): boolean } | undefined;
 }
 
 /** This node's part in preparing for moves and takeovers, at both ends. */
@@ -39,8 +43,8 @@ export class Preparations {
   /** Since when each resource that needs preparation has been expected here. */
   #expected: ReadonlyMap<ResourceId, Instant> = new Map();
   #prepared: ReadonlySet<ResourceId> = new Set();
-  /** The nodes in `fence` from which such a resource is expected. */
-  #silent: ReadonlySet<NodeId> = new Set();
+  /** The nodes in `fence` from which a resource is expected, with the silences that may free it. */
+  #silent: Silences = new Map();
   /** For each resource that is leaving, when its target should be prepared. */
   #leaving: ReadonlyMap<ResourceId, Instant> = new Map();
   /** The tag of each `prepare-stop` in progress. */
@@ -90,17 +94,24 @@ export class Preparations {
   }
 
   /** Begins and ends the preparations for the resources that may come to this node. */
-  tend({ status, definitions, stop }: Permit, specOf: (each: Resource) => StartSpec): void {
+  tend(
+    { status, definitions, stop, protectedResources }: Permit,
+    specOf: (each: Resource) => StartSpec,
+  ): void {
     const { now } = this.#context;
     const expected = new Map<ResourceId, Instant>();
     const due: Resource[] = [];
-    const silent = new Set<NodeId>();
+    const silent = new Map<NodeId, ReadonlySet<Millis>>();
     for (const [id, entry] of pausing(stop ? status.services : NONE)) {
       const resource = this.#mayCome(id, entry) ? definitions.resources.get(id) : undefined;
-      if (resource?.wanted !== "started" || prepareMsOf(resource) === 0) continue;
+      if (resource?.wanted !== "started") continue;
+      if (entry.state === "fence" && entry.node !== null) {
+        const lengths = this.#listSilences(resource, protectedResources?.has(id) === true);
+        silent.set(entry.node, new Set([...silent.get(entry.node) ?? [], ...lengths]));
+      }
+      if (prepareMsOf(resource) === 0) continue;
       const since = this.#expected.get(id) ?? now;
       expected.set(id, since);
-      if (entry.state === "fence" && entry.node !== null) silent.add(entry.node);
       if (now - since < EXPECTED_MS && due.length < PREPARATIONS_MAX) due.push(resource);
     }
     const prepared = new Set(due.map(({ id }) => id));
@@ -115,11 +126,19 @@ export class Preparations {
     this.#awaitSilence(silent);
   }
 
+  #listSilences(resource: Resource, isProtected: boolean): readonly Millis[] {
+    const { timing } = this.#context;
+    const { leaseMs, slackMs, addressGoneMs } = timing;
+    if (isProtected) return [leaseMs + slackMs, addressGoneMs, waitMsOf(timing, true)];
+    return prepareMsOf(resource) === 0 ? [] : [addressGoneMs];
+  }
+
   /** The manager needs this node's report of the silence, which should not wait for a heartbeat. */
-  #awaitSilence(silent: ReadonlySet<NodeId>): void {
-    const { addressGoneMs: silentMs } = this.#context.timing;
-    for (const node of silent.difference(this.#silent)) {
-      this.#context.ask({ request: "heartbeat.await-silence", node, silentMs });
+  #awaitSilence(silent: Silences): void {
+    for (const [node, lengths] of silent) {
+      for (const silentMs of lengths.difference(this.#silent.get(node) ?? new Set())) {
+        this.#context.ask({ request: "heartbeat.await-silence", node, silentMs });
+      }
     }
     this.#silent = silent;
   }

@@ -2,7 +2,8 @@
 import { formatBytes } from "../../base/size.ts";
 import type { Sliced } from "../../base/slices.ts";
 import { readRules, RULES_FILE } from "../../ha/mod.ts";
-import { isPadded, setPadding } from "../cluster/padding.ts";
+import { toPadding } from "../../base/padding.ts";
+import { readPadding, setPadding } from "../cluster/padding.ts";
 import type { Draft } from "../draft.ts";
 import { type ScheduleChange, scheduleIn, setSchedule } from "../drills/schedule.ts";
 import type { Cluster } from "../operation.ts";
@@ -77,16 +78,16 @@ function planSchedule(file: GivenFile, plan: Plan): void {
 
 /** Absent while the cluster has the default. */
 export function timingEntry(files: Draft): Entry | undefined {
-  return isPadded(files) ? undefined : { padding: false };
+  const padding = readPadding(files);
+  return padding === "auto" ? undefined : { padding: padding === "on" };
 }
 
 function planTiming(file: GivenFile, plan: Plan): void {
   const { files } = plan.cluster;
   const item = { section: "heartbeat", name: "timing" } as const;
-  const before = isPadded(files);
+  const before = timingEntry(files);
   const given = file.heartbeat.get(item.name);
-  if (given === undefined && (before || !plan.mayRemove(item))) return;
-  const padding = !given || given.padding !== false;
-  setPadding(files, padding);
-  plan.record(item, { padding: before }, { padding });
+  if (given === undefined && (before === undefined || !plan.mayRemove(item))) return;
+  setPadding(files, toPadding(given ? given.padding : undefined));
+  plan.record(item, before ?? {}, timingEntry(files) ?? {});
 }

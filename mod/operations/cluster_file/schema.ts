@@ -235,7 +235,8 @@ function drills(): SectionSchema {
 
 function heartbeat(): SectionSchema {
   const padding = onOff().meta({
-    description: "false: a takeover waits only for the silent node's lease and watchdog",
+    description: "false: a takeover waits only for the silent node's lease and watchdog. " +
+      "If absent, only that of a protected service does",
   });
   const name = z.string().regex(/^timing$/, 'is unknown; the only key is "timing"');
   return { description: "How long a takeover waits", name, entry: mapping({ padding }) };

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { refusesShortTimeouts } from "../../base/padding.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
 import { needsHolder } from "../../base/timing.ts";
@@ -23,6 +24,8 @@ export class HostWatchdog {
    * False if this host has no watchdog. If the option `watchdogPresent` is false, no host has one.
    */
   isThere = true;
+  /** The device rounds shorter timeouts up to this one. */
+  minSeconds = 0;
   /** Called for each keepalive, with the virtual time; used by checks. */
   onPet: (at: Millis) => void = nothing;
   readonly #clock: HostClock;
@@ -61,14 +64,15 @@ export class HostWatchdog {
   arm(timeoutMs: Millis): number {
     this.#timeoutMs = timeoutMs;
     this.#limitMs = Infinity;
-    this.#closesWithDaemon = !needsHolder(timeoutMs);
+    this.#closesWithDaemon = !needsHolder(timeoutMs) &&
+      !refusesShortTimeouts(timeoutMs, (seconds) => Math.max(seconds, this.minSeconds));
     this.#wind();
     return ++this.#opening;
   }
 
   pet(opening: number, limitMs: Millis = Infinity): void {
     if (opening !== this.#opening || this.#timeoutMs === null) return;
-    this.#limitMs = limitMs;
+    this.#limitMs = Math.max(limitMs, 1000 * this.minSeconds);
     this.#wind();
     this.world.note("pet");
     this.onPet(this.world.now);

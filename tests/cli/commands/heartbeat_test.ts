@@ -84,12 +84,12 @@ Deno.test("heartbeat padding writes one file, and says how long a takeover waits
     const padding = (...more: string[]) => cli(["heartbeat", "padding", ...more]);
     assert.match((await padding("off", "--dry-run")).out, /applies to the standard .* 4.2 s$/m);
     record(node, [3]);
-    assert.match(done(await padding("on")).out, /^nothing changes: with padding, .* 1 m 0 s$/m);
-    assert.equal(node.read("ha/padding"), null);
+    assert.match(done(await padding("on")).out, /^with padding, .* 1 m 0 s$/m);
+    assert.equal(node.text("ha/padding"), "on\n");
     assert.match(done(await padding("off")).out, /^without padding, .* after 20.2 s$/m);
     assert.equal(node.text("ha/padding"), "off\n");
     assert.equal(json(await padding("off", "--json")).changed, false);
-    done(await padding("on"));
+    assert.match(done(await padding("auto")).out, /1 m 0 s, .* services move after 20.2 s$/m);
     assert.equal(node.read("ha/padding"), null);
   });
 });

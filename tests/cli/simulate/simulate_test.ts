@@ -216,6 +216,29 @@ Deno.test("simulate() waits without padding if the file says so", () => {
   assert.deepEqual([silenceWith(true), silenceWith(false)], [60, 20]);
 });
 
+Deno.test("simulate() keeps the padding for a guest, and for what is only tied to a protected service", () => {
+  const findWait = (other: string, { isGroup = true, ...more }: Record<string, unknown> = {}) => {
+    const members = ["systemd:web", other];
+    const file = fileOf({
+      profile: "standard",
+      seconds: 70,
+      resources: members.map((id) => ({ id, node: "pve1" })),
+      rules: `resource-affinity: group-web\n\tresources ${members}\n\taffinity positive\n\n` +
+        `ordering: group-web-order\n\tresources ${members}\n\tstrict 1\n`,
+      protected: [isGroup ? "group:web" : "systemd:web"],
+      ...more,
+    });
+    const { lines } = simulate(simulationOf(readSimulation(file)));
+    const proof = lines.find(({ because }) => because?.code === "ha.fence-wait")?.because;
+    return Math.floor(Number(proof?.args.ms) / 10_000) * 10;
+  };
+  assert.equal(findWait("systemd:php"), 20);
+  assert.equal(findWait("systemd:php", { padding: true }), 60);
+  assert.equal(findWait("vm:100"), 60);
+  assert.equal(findWait("systemd:php", { isGroup: false }), 60);
+  assert.equal(findWait("ip:10.9.0.1", { isGroup: false }), 20);
+});
+
 Deno.test("simulate() reports what it cannot read, and runs the rest", () => {
   const file = fileOf({
     resources: [{ id: "exec:web" }, { id: "ip:web" }],

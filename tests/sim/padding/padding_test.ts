@@ -8,9 +8,9 @@ import type { Prng } from "../../../mod/base/prng.ts";
 import { timingOf } from "../../../mod/base/timing.ts";
 import type { SimNode } from "../../../mod/sim/mod.ts";
 import { commitSeed } from "../../support/seed.ts";
-import { FOR_GOOD_MS, SHAPES, Site } from "./site.ts";
+import { FOR_GOOD_MS, MANUAL, SHAPES, Site, WEB } from "./site.ts";
 
-const SEEDS = Number(Deno.env.get("PENTAD_PADDING_SEEDS") || 12);
+const SEEDS = Number(Deno.env.get("PENTAD_PADDING_SEEDS") || 20);
 const THREE = SHAPES["three nodes"];
 const UNPADDED_MS = 20_210;
 const PADDED_MS = 60_000;
@@ -109,6 +109,81 @@ Deno.test("the takeover waits 60 s if the padding is turned off after the node f
   assertAfter(site.takeOver(owner), PADDED_MS);
 });
 
+/** A report of the silence, a commit and a start; far less than the time between two heartbeats. */
+const PROMPT_MS = 400;
+
+for (const [name, shape] of Object.entries(SHAPES)) {
+  Deno.test(`with ${name}, a protected service leaves after 20.2 s, and its neighbour after 60 s`, () => {
+    for (let seed = 1; seed <= 3; seed++) {
+      const site = new Site(seed, shape);
+      const owner = site.start({ padding: "auto" });
+      site.addManual(owner);
+      owner.host.powerCut(null);
+      site.pass(15_000);
+      const told = managerOf(site)?.runtime?.node.ha.view().ownFences(owner.id);
+      assert.deepEqual(told, [{ id: WEB, proof: "wait", silenceMs: UNPADDED_MS }]);
+      assertAfter(site.takeOver(owner), UNPADDED_MS);
+      assertAfter(site.takeOver(owner, MANUAL), PADDED_MS);
+      assert.ok(site.loggedMs < UNPADDED_MS + PROMPT_MS, `${site.loggedMs} ms`);
+    }
+  });
+}
+
+Deno.test("a protected service has ended in time, even if the watchdog takes no short timeout", () => {
+  for (const minSeconds of [0, 6, 10]) {
+    for (const frozenMs of [0, 6000, 9000]) {
+      const site = new Site(frozenMs, THREE);
+      for (const { host } of site.cluster.nodes) host.watchdog.minSeconds = minSeconds;
+      const owner = site.start({ padding: "auto" });
+      site.cut(owner, "both");
+      site.pass(frozenMs);
+      site.freeze(owner);
+      site.killLate(owner);
+      assertAfter(site.takeOver(owner), UNPADDED_MS);
+    }
+  }
+});
+
+function rollBack(site: Site, node: SimNode): void {
+  site.older.add(node.id);
+  site.restart(node);
+  site.pass(15_000);
+}
+
+const PROTECTED_PADDED: typeof PADDED = {
+  ...PADDED,
+  "its node was rolled back with an announced restart": (site, owner) => {
+    rollBack(site, owner);
+    owner.host.powerCut(null);
+  },
+  "the manager is older": (site, owner) => {
+    rollBack(site, managerOf(site) ?? assert.fail());
+    owner.host.powerCut(null);
+  },
+  "it is unprotected during the failure": (site, owner) => {
+    owner.host.powerCut(null);
+    site.setProtected(false);
+  },
+};
+
+for (const [what, fail] of Object.entries(PROTECTED_PADDED)) {
+  Deno.test(`a protected service waits 60 s if ${what}`, () => {
+    const site = new Site(1, THREE);
+    site.start({ padding: "auto" });
+    const other = site.cluster.nodes.findLast((each) => each !== managerOf(site));
+    const owner = site.moveTo(other ?? assert.fail());
+    fail(site, owner);
+    assertAfter(site.takeOver(owner), PADDED_MS);
+  });
+}
+
+Deno.test("a protected service outwaits the watchdog that an announced restart has prolonged", () => {
+  const site = new Site(1, THREE);
+  const owner = site.start({ padding: "auto" });
+  site.restart(owner, () => site.freeze(owner));
+  assert.ok(site.takeOver(owner) > PADDED_MS);
+});
+
 type Fault = (site: Site, owner: SimNode, prng: Prng) => void;
 
 /** After one of these, the owner may be unable to stop its service. */
@@ -143,6 +218,9 @@ const SIDE_FAULTS: Readonly<Record<string, Fault>> = {
   heal: ({ cluster }) => cluster.site.network.heal(),
   "padding on": (site) => site.setPadding(true),
   "padding off": (site) => site.setPadding(false),
+  protected: (site) => site.setProtected(true),
+  unprotected: (site) => site.setProtected(false),
+  "restart announced": (site, owner) => site.restart(owner),
   "manager killed": (site) => managerOf(site)?.host.crashDaemon(),
   "version changed": (site, owner) => {
     if (!site.older.delete(owner.id)) site.older.add(owner.id);
@@ -157,7 +235,10 @@ function play(seed: number): boolean {
   const { world, nodes } = site.cluster;
   const prng = world.prng("padding");
   if (prng.chance(0.25)) { for (const { id } of nodes) if (prng.chance(0.5)) site.older.add(id); }
-  const owner = site.start({ padding: prng.chance(0.1) });
+  for (const { host } of nodes) {
+    if (prng.chance(0.2)) host.watchdog.minSeconds = prng.between(6, 10);
+  }
+  const owner = site.start({ padding: prng.chance(0.6) ? "auto" : prng.chance(0.1) });
   const plan: string[] = [];
   const schedule = (faults: Readonly<Record<string, Fault>>, ms: number) => {
     const [name, fault] = prng.pick(Object.entries(faults)) ?? assert.fail();

@@ -1,14 +1,17 @@
 /** A simulated cluster with one service, whose nodes may run an older version. @module */
 import assert from "node:assert/strict";
-import { PADDING_FILE, PADDING_OFF } from "../../../mod/base/padding.ts";
+import { PADDING_FILE, toPadding } from "../../../mod/base/padding.ts";
 import { type NodeId, resourceId } from "../../../mod/base/id.ts";
+import { PROTECTED_FILE } from "../../../mod/base/tree_paths.ts";
 import type { Instant, Millis } from "../../../mod/base/time.ts";
 import type { ProfileName } from "../../../mod/base/timing.ts";
 import { NodeCore, type NodeOptions } from "../../../mod/node/mod.ts";
 import { Admin } from "../../../mod/sim/admin.ts";
 import { Checks, SimCluster, type SimNode } from "../../../mod/sim/mod.ts";
 
-const WEB = resourceId("exec:web");
+export const WEB = resourceId("exec:web");
+/** Defined by hand, on the same node. */
+export const MANUAL = resourceId("exec:manual");
 const STEP_MS = 50;
 const LIMIT_MS = 240_000;
 /** Longer than any test. */
@@ -27,6 +30,8 @@ export class Site {
   readonly checks: Checks;
   /** The nodes whose next daemon is of a version that does not know the setting. */
   readonly older = new Set<NodeId>();
+  /** The last takeover, from when the manager saw a sign of life: a pulse on a disk is read late. */
+  loggedMs: Millis = Infinity;
   /** The hosts on which every new daemon hangs at once. */
   readonly #stuck = new Set<SimNode>();
   readonly #admin: Admin;
@@ -37,7 +42,12 @@ export class Site {
       options: { watchdogPetsOnClose: true, processStartFails: 0 },
       makeCore: (options, now) => this.#coreOf(options, now),
       events: {
-        onFact: (node, fact) => this.checks.onFact(node, fact),
+        onFact: (node, fact) => {
+          this.checks.onFact(node, fact);
+          if (fact.fact === "ha.takeover" && fact.id === WEB) {
+            this.loggedMs = Object.values(fact.phases).reduce((sum, ms) => sum + ms);
+          }
+        },
         onSaying: () => {},
         onLife: (node, what) => {
           if (what === "watchdog" || what === "power") this.#stuck.delete(node);
@@ -55,14 +65,16 @@ export class Site {
     const step = core.ha.step.bind(core.ha);
     core.ha.step = (event, at) => {
       if (event.kind !== "fact" || event.fact.fact !== "config.applied") return step(event, at);
-      const changes = event.fact.changes.filter(({ path }) => path !== PADDING_FILE);
+      const changes = event.fact.changes.filter(({ path }) =>
+        path !== PADDING_FILE && path !== PROTECTED_FILE
+      );
       return step({ ...event, fact: { ...event.fact, changes } }, at);
     };
     return core;
   }
 
-  /** Starts the cluster and the service; returns the service's node. */
-  start({ padding }: { readonly padding: boolean }): SimNode {
+  /** Starts the cluster and the service; returns the service's node. With `auto`, it is protected. */
+  start({ padding }: { readonly padding: boolean | "auto" }): SimNode {
     const { nodes } = this.cluster;
     this.cluster.bootAll();
     this.until("all nodes are known", () => {
@@ -70,21 +82,47 @@ export class Site {
     });
     this.#admin.set(WEB, {});
     this.#admin.apply();
-    this.setPadding(padding);
+    if (padding === "auto") this.setProtected(true);
+    else this.setPadding(padding);
     this.until("it runs", () => this.hosts().length === 1);
     this.pass(3000);
     return this.hosts()[0] ?? assert.fail();
   }
 
   /** Moves the service, and returns its new node. */
-  moveTo(node: SimNode): SimNode {
-    this.#admin.order(`migrate ${WEB} ${node.name} cold`);
-    this.until("it has moved", () => this.hosts()[0] === node);
+  moveTo(node: SimNode, id = WEB): SimNode {
+    this.#admin.order(`migrate ${id} ${node.name} cold`);
+    this.until("it has moved", () => this.hosts(id)[0] === node);
     return node;
   }
 
   setPadding(padding: boolean): void {
-    this.#admin.write(PADDING_FILE, padding ? "" : PADDING_OFF);
+    this.#admin.write(PADDING_FILE, toPadding(padding));
+  }
+
+  /** Writes as little as version 0.2.0 does. */
+  setProtected(isProtected: boolean): void {
+    const plans = isProtected ? [{ service: { resource: WEB }, source: "" }] : [];
+    this.#admin.write(PROTECTED_FILE, JSON.stringify(plans));
+  }
+
+  addManual(node: SimNode): void {
+    this.#admin.set(MANUAL, {});
+    this.#admin.apply();
+    this.until("the other runs", () => this.hosts(MANUAL).length === 1);
+    this.moveTo(node, MANUAL);
+    this.pass(3000);
+  }
+
+  /** Restarts the daemon as an upgrade does, and calls `onExit` just before the old one ends. */
+  restart({ runtime, host }: SimNode, onExit = () => {}): void {
+    if (host.paused) return;
+    runtime?.announceRestart(() =>
+      this.cluster.world.after(0, () => {
+        onExit();
+        host.stopDaemon();
+      })
+    );
   }
 
   /** Drops the packets between the node and all others: those that it sends, receives, or both. */
@@ -112,8 +150,8 @@ export class Site {
     }
   }
 
-  hosts(): SimNode[] {
-    return [...this.cluster.site.plant.running().get(WEB) ?? []].map((at) => this.cluster.node(at));
+  hosts(id = WEB): SimNode[] {
+    return [...this.cluster.site.plant.running().get(id) ?? []].map((at) => this.cluster.node(at));
   }
 
   pass(ms: Millis): void {
@@ -128,9 +166,9 @@ export class Site {
   }
 
   /** Waits until another node runs the service; returns the time since the owner was last heard. */
-  takeOver(owner: SimNode): Millis {
+  takeOver(owner: SimNode, id = WEB): Millis {
     const heardAt = this.checks.lastHeard(owner);
-    this.until("it is taken over", () => this.hosts().some((each) => each !== owner));
+    this.until("it is taken over", () => this.hosts(id).some((each) => each !== owner));
     assert.deepEqual(this.checks.violations, []);
     return this.cluster.world.now - heardAt;
   }

@@ -71,7 +71,7 @@ export class Bed {
       }
       if (host !== "plain") await this.#installNode(host);
     }));
-    await rack.must("nodeA", "pentad init prod --no-padding; pentad join ticket new > /given/join");
+    await rack.must("nodeA", "pentad init prod; pentad join ticket new > /given/join");
     await rack.must("nodeB", "pentad join --ticket - < /given/join");
     await until("both nodes vote", COMMAND_LIMIT_S, async () => {
       const nodes = (await this.readStatus("nodeA"))?.nodes ?? [];

@@ -14,7 +14,7 @@
  * @module
  */
 import { decodeText } from "../../../base/codec/bytes.ts";
-import { hasShortWatchdog, isPaddingOff, PADDING_FILE, waitMsOf } from "../../../base/padding.ts";
+import { hasShortWatchdog, PADDING_FILE, parsePadding, waitMsOf } from "../../../base/padding.ts";
 import type { NodeId } from "../../../base/id.ts";
 import type { Timing } from "../../../base/timing.ts";
 import type { StoredRow } from "../../../host/ports.ts";
@@ -123,7 +123,7 @@ export class LockDeaths {
 function wasReset(health: MemberHealth, timing: Timing, tree: TreeReader): boolean {
   const { silentMs, vitals } = health;
   const isUnpadded = hasShortWatchdog(health) &&
-    isPaddingOff(tree.find(PADDING_FILE)?.data ?? null);
+    parsePadding(tree.find(PADDING_FILE)?.data ?? null) === "off";
   return vitals?.armed === true && silentMs >= waitMsOf(timing, isUnpadded);
 }
 

@@ -32,6 +32,8 @@ const SHELL: Program = {
 
 /** Starts, replaces and ends the holder of one device. */
 export class Holder {
+  /** True if the device needs a holder with any timeout, because it cannot shorten that. */
+  isRequired = false;
   readonly #pidFile: string;
   #process: HoldingProcess | null = null;
   #isHolding = false;
@@ -53,7 +55,7 @@ export class Holder {
 
   /** Starts a holder if this timeout needs one and none is alive. This may wait for a disk. */
   prepare(seconds: number): void {
-    if (!needsHolder(1000 * seconds) || this.#process?.isAlive()) return;
+    if (!(this.isRequired || needsHolder(1000 * seconds)) || this.#process?.isAlive()) return;
     this.end();
     this.#process = HoldingProcess.start(SHELL);
     if (this.#process !== null) this.#note(this.#process.pid);

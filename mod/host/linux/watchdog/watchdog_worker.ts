@@ -6,6 +6,7 @@
  * @module
  */
 import { answerProbe } from "../../../base/build/probe.ts";
+import { refusesShortTimeouts } from "../../../base/padding.ts";
 import { instant, type Millis } from "../../../base/time.ts";
 import { RESTART_MS } from "../../../base/timing.ts";
 import { boottime } from "../../ffi/pidfd.ts";
@@ -14,7 +15,7 @@ import { Holder } from "./holder.ts";
 import { loadSoftdog } from "./softdog.ts";
 import { unstoppable, watchdogDevices, watchdogsBelow } from "./watchdog_choice.ts";
 import { Countdown, lengthen } from "./watchdog_countdown.ts";
-import { fitIdentityOf } from "./watchdog_fitness.ts";
+import { fitIdentityOf, IPMI } from "./watchdog_fitness.ts";
 import { WatchdogOrders } from "./watchdog_orders.ts";
 
 /** What is the same for every device of a daemon. */
@@ -126,9 +127,10 @@ function operate(
   for (;;) {
     const keepHeld = () => orders.ended ? undefined : holder.keep(file, timeout);
     keepHeld();
-    const identity = arm(file, timeout);
+    const identity = arm(file, timeout, holder);
     const isArmed = identity !== null;
     if (isArmed) {
+      keepHeld();
       scope.postMessage({ news: "armed", identity });
       serve(orders, new Countdown(file, boottime, timeout), keepHeld);
     }
@@ -156,9 +158,12 @@ function operate(
 /**
  * Arms the device; returns its identity, or null if it does not reset the host within `seconds`.
  */
-function arm(file: WatchdogFile, seconds: number): string | null {
+function arm(file: WatchdogFile, seconds: number, holder: Holder): string | null {
   const identity = fitIdentityOf(file);
   if (identity === null) return null;
+  // A board takes any timeout, but may be too slow to try them all.
+  holder.isRequired = identity !== IPMI &&
+    refusesShortTimeouts(1000 * seconds, (each) => file.setTimeout(each));
   const set = file.setTimeout(seconds);
   return set !== null && set >= 1 && set <= seconds && file.keepAlive() ? identity : null;
 }
