@@ -256,6 +256,7 @@ function services(): SectionSchema {
     jobs: z.array(LINE).optional().meta({ description: "Timers, and files of cron" }),
     waive: z.array(LINE).optional(),
     disk: onOff(),
+    recover_on: z.enum(["death", "storage"]).optional(),
     size: asText(size),
     place: LINE.optional(),
     standby: asText(LINE).optional(),

@@ -1,4 +1,4 @@
-/** What a repeated `protect` changes in the records alone: waivers, jobs, the link, and the observation. Pure. @module */
+/** What a repeated `protect` changes without a restart, such as waivers, jobs and `recover_on`. Pure. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import {
   ENTRIES_MAX,
@@ -15,8 +15,9 @@ import type { Cluster } from "../operation.ts";
 import type { Asking } from "../calls.ts";
 import { describeLinkChange, type LinkChange, writeLink } from "../links/change.ts";
 import { planRelink } from "./link.ts";
+import { describeRecovery, readRecovery, setRecovery } from "./group/recovery.ts";
 import { readRequirements } from "./outline.ts";
-import { type Plan, type ProtectRequest, readUnitLayout } from "./plan.ts";
+import { type Plan, type ProtectRequest, readUnitLayout, type Recovery } from "./plan.ts";
 import { writeRecord } from "./record.ts";
 import { planJobs } from "../jobs/plan.ts";
 
@@ -26,6 +27,8 @@ export interface Amendment {
   readonly plan: Plan;
   readonly waived: readonly string[];
   readonly links: readonly LinkChange[];
+  /** Absent if it stays as it is. */
+  readonly recovery: Recovery | undefined;
   /** What changes, as sentences. */
   readonly lines: readonly string[];
 }
@@ -52,7 +55,11 @@ export function* planAmendment(
     return firstOf(matching, NAMED_MAX, "; ") || `${waiver}, which matches no present finding`;
   };
   const links = yield* planRelink(plan, request.link, cluster);
+  const recovery = request.recover_on === readRecovery(plan, cluster)
+    ? undefined
+    : request.recover_on;
   const lines = [
+    ...recovery === undefined ? [] : describeRecovery(plan, recovery, cluster),
     ...links.map(describeLinkChange),
     ...waived.filter((key) => !record.waived.includes(key)).map((key) =>
       `accepted: ${describe(key)}`
@@ -63,10 +70,10 @@ export function* planAmendment(
   ];
   // A service that version 0.2.0 has protected keeps the host's mounts until its owner asks.
   const isolated = plan.service.layout === undefined ? record.footprint?.isolable ?? [] : [];
-  if (isolated.length === 0) return { plan, waived, links, lines };
+  if (isolated.length === 0) return { plan, waived, links, recovery, lines };
   const service = { ...plan.service, layout: { ...readUnitLayout(plan), isolated } };
   lines.push(`from its next start, ${isolated.join(", ")} has PrivateMounts=yes, and is observed`);
-  return { plan: { ...plan, service }, waived, links, lines };
+  return { plan: { ...plan, service }, waived, links, recovery, lines };
 }
 
 export function* addJobs(
@@ -82,7 +89,8 @@ export function* addJobs(
   return { ...amendment, plan, lines: [...lines, ...yield* planJobs(plan, added, cluster)] };
 }
 
-export function amend({ plan, waived, links, lines }: Amendment, { files, note }: Cluster): void {
+export function amend({ plan, waived, links, recovery, lines }: Amendment, cluster: Cluster): void {
+  const { files, note } = cluster;
   if (lines.length === 0) return;
   const path = requirementsPath(plan.service.resource);
   const record = parseRequirements(files.read(path));
@@ -95,6 +103,7 @@ export function amend({ plan, waived, links, lines }: Amendment, { files, note }
   files.write(path, printRequirements({ ...record, waived }));
   writeRecord(files, { ...plan, request: { ...plan.request, waive: waived } });
   for (const change of links) writeLink(files, change);
+  if (recovery !== undefined) setRecovery(plan, recovery, cluster);
   lines.forEach((line) => note(line));
 }
 

@@ -9,6 +9,7 @@ import type { Cluster } from "../operation.ts";
 import { GIB, measure, mustBeApart, USABLE } from "./directories.ts";
 import { addNeeds, mustAllTakePart } from "./first_look.ts";
 import { isWanted, partsOfService, rootOf, storageOf } from "./group/members.ts";
+import { readRecovery } from "./group/recovery.ts";
 import type { Needs } from "./needs.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import {
@@ -79,8 +80,9 @@ function isLarger({ disk }: Plan, request: ProtectRequest): boolean {
   return disk !== null && readSize(request) > disk.size;
 }
 
-/** To take in what was found restarts the service, which nobody expects of a waiver or a job. */
+/** To take in what was found restarts the service, which nobody expects of a waiver, a job or `recover_on`. */
 function takesFound(plan: Plan, request: ProtectRequest, { files }: Cluster): boolean {
+  if (![undefined, readRecovery(plan, { files })].includes(request.recover_on)) return false;
   const { footprint, waived } = readRequirements(files, plan.service.resource);
   return canExtend(plan) && !request.jobs?.length &&
     waived.toSorted().join() === request.waive?.join() &&

@@ -12,6 +12,7 @@ import type { Plan as Comparison } from "../cluster_file/plan.ts";
 import type { Draft } from "../draft.ts";
 import { hasPath, hasUnit } from "./change.ts";
 import { partsOfService } from "./group/members.ts";
+import { readRecovery } from "./group/recovery.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import { type Plan, readUnitLayout } from "./plan.ts";
 
@@ -39,6 +40,9 @@ function describeService(plan: Plan, files: Draft): Entry {
     waive: readRequirements(files, service.resource).waived,
     disk: request.disk,
     size: disk === null ? undefined : `${disk.size / bytes}${unit}`,
+    recover_on: disk !== null && readRecovery(plan, { files }) === "storage"
+      ? "storage"
+      : undefined,
     place: request.place,
     standby: request.standby,
   });
@@ -53,12 +57,31 @@ export function planServices(file: GivenFile, comparison: Comparison): void {
     const before = plan && describeService(plan, files);
     for (const key of plan ? listParts(plan, files) : []) comparison.implied.add(key);
     const wanted = entryOf(Object(given));
+    const dissenter = plan &&
+      findDissenter(file, partsOfService({ files }, plan.service.resource), wanted);
+    if (dissenter !== undefined) {
+      const why =
+        `${dissenter} is listed with another recover_on; make them agree, or leave one out`;
+      complaints.add([item.section, name], why);
+    }
     comparison.record(item, before, plan && before ? extend(plan, before, wanted) : wanted);
     if (isDryRun || !comparison.isRecorded(item)) continue;
     const why =
       "it is not protected with these options yet; first pass them to pentad protect, on the host that runs it";
     complaints.addRisk([item.section, name], why);
   }
+}
+
+/** Such an entry would take back what the call has set, at every `apply`. */
+function findDissenter(
+  { resources }: GivenFile,
+  members: readonly string[],
+  { recover_on: wanted }: Entry,
+): string | undefined {
+  if (wanted === undefined) return undefined;
+  return members.find((id) =>
+    resources.has(id) && (Object(resources.get(id)).recover_on ?? "death") !== wanted
+  );
 }
 
 function listParts({ service: { name, resource }, disk }: Plan, files: Draft): readonly string[] {
@@ -89,6 +112,7 @@ function extend(plan: Plan, before: Entry, wanted: Entry): Entry {
     config: unite("config", isMoving),
     jobs: unite("jobs", (source) => listAt(before, "jobs").includes(source)),
     waive: unite("waive", (key) => listAt(before, "waive").includes(key)),
+    recover_on: (wanted.recover_on ?? before.recover_on) === "storage" ? "storage" : undefined,
     ...(isLarger && { size: wanted.size }),
     ...(!isSameAddress && { address: wanted.address }),
   });

@@ -15,6 +15,7 @@ import {
   resolveDirectories,
 } from "./directories.ts";
 import { addLink } from "./link.ts";
+import { describeRecovery } from "./group/recovery.ts";
 import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
 import { applyChange, type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
@@ -33,6 +34,7 @@ export function* firstLook(
   const standby = standbyOf(request, source, cluster);
   mustBeArmed(cluster);
   mustAllTakePart(cluster, request.with?.length ? SEVERAL_UNITS : THIRD_RELEASE.version);
+  if (request.recover_on === "storage") mustAllTakePart(cluster, SEVERAL_UNITS);
   const address = request.address === undefined ? null : yield* addPrefix(request.address);
   const recipe = recipeFor(request.service, request);
   const found = yield* recipe.inspect(request, cluster);
@@ -62,6 +64,7 @@ export function* addNeeds(
     ...yield* describeVolumes(plan.service, "protect"),
     ...describeGaps(needs, plan),
     ...yield* planJobs(applyChange(plan), plan.before ? [] : plan.request.jobs ?? [], cluster),
+    ...plan.before === undefined ? describeRecovery(plan, plan.request.recover_on, cluster) : [],
   ];
   const accounts = needs.requirements?.filter(({ kind }) => kind === "account") ?? [];
   const { version } = status.nodes.find(({ name }) => name === plan.standby) ?? {};

@@ -9,6 +9,8 @@ export const SEVERAL_UNITS = "0.3.0";
 /** A host runs one job at a time, and two plans must not count on the same room. */
 export const PROTECT_LOCK = "protect";
 
+export type Recovery = "death" | "storage";
+
 export interface ProtectRequest {
   /** A unit, or the absolute path of a file. */
   readonly service: string;
@@ -25,6 +27,7 @@ export interface ProtectRequest {
   readonly config: readonly string[];
   readonly address?: string | undefined;
   readonly size?: string | undefined;
+  readonly recover_on?: Recovery | undefined;
   /** The volume group or directory in which each host creates the disk. */
   readonly place?: string | undefined;
   readonly standby?: string | undefined;

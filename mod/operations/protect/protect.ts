@@ -105,6 +105,9 @@ export const PROTECT = operation({
       size: z.string().max(64).optional().meta({
         description: "Default: twice the data, and at least 1G",
       }),
+      recover_on: z.enum(["death", "storage"]).optional().meta({
+        description: "storage: take over as soon as the old host can no longer write to the disk",
+      }),
       place: placeText().optional().meta({
         description: "A volume group or directory for the disk",
       }),

@@ -454,3 +454,33 @@ Deno.test("a job is added in place and once, or refused with the reason", async 
   };
   assert.match((await add("certbot.timer")).why, /nodeB is away, or too old/);
 });
+
+Deno.test("the plan offers recover_on storage, which all members get at first or later", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  withHosts(node);
+  const protect = (more: object) => ended(pair, "/v1/protect", { ...REQUEST, ...more });
+  const count = (pattern: RegExp) => node.text("ha/resources.cfg").match(pattern)?.length ?? 0;
+  const { result } = await protect({ plan_only: true });
+  assert.match(
+    result.plan.join("\n"),
+    /waits [\d.]+ s, or [\d.]+ s with --recover-on storage; a host/,
+  );
+  assert.equal((await protect({ recover_on: "storage" })).why, "");
+  assert.equal(count(/recover_on storage/g), count(/^\w+: /gm));
+  node.askInspector = () => assert.fail("the service is not to be touched");
+  assert.deepEqual((await protect({})).result.plan, []);
+  assert.equal((await protect({ recover_on: "death" })).why, "");
+  assert.equal(count(/recover_on/g), 0);
+  assert.match((await protect({ recover_on: "storage" })).notes.join(), / s instead of /);
+  assert.equal(count(/recover_on storage/g), count(/^\w+: /gm));
+  assert.deepEqual((await protect({ recover_on: "storage" })).result.plan, []);
+  const { file } = await (await pair.nodeA.request("GET", "/v1/cluster-file")).json();
+  const compare = async (file: object) =>
+    await (await pair.nodeA.request("PUT", "/v1/cluster-file", { file, dry_run: true })).json();
+  assert.equal(file.services.nginx.recover_on, "storage");
+  assert.deepEqual((await compare(file)).result.changes, []);
+  file.services.nginx.recover_on = "death";
+  assert.equal((await compare({ services: file.services })).result.changes.length, 1);
+  assert.match(JSON.stringify(await compare(file)), /listed with another recover_on/);
+});

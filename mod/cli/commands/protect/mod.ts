@@ -55,17 +55,26 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .addOption(new Option("--from <place>", "the same as --place").conflicts("place"))
     .option("--standby <node>", "the node that takes over, if there are more than two")
     .option("--link <link>", "the interface or network for replication; default: a private one")
+    .addOption(
+      new Option(
+        "--recover-on <proof>",
+        "storage: take over once the old host cannot write to the disk",
+      )
+        .choices(["death", "storage"] as const),
+    )
     .option("--disk", "keep even a database on a replicated disk")
     .option("--waive <key>", "accept a finding, or leave a path behind; may be repeated", addKey)
     .option("--revoke <key>", "end such a waiver; may be repeated", addKey)
     .option("--prove", "then move the service there and back")
     .option("--yes", YES_HELP)
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (service, units, { prove: mustProve, yes, dryRun, from, job, ...options }) => {
+    .action(async (service, units, { prove: mustProve, yes, dryRun, ...given }) => {
+      const { from, job, recoverOn, ...options } = given;
       const more = {
         ...units.length > 0 && { with: units },
         ...job !== undefined && { jobs: job },
         ...from !== undefined && { place: from },
+        ...recoverOn !== undefined && { recover_on: recoverOn },
       };
       const call = callOf("/v1/protect", { service: serviceOf(cli, service), ...more, ...options });
       const planning = askForPlan(call);
@@ -81,7 +90,11 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
       }
       printJson(cli, ended);
     });
-  const unprotect = new Command("unprotect")
+  return [protect, unprotectCommand(cli)];
+}
+
+function unprotectCommand(cli: Cli): CommandUnknownOpts {
+  return new Command("unprotect")
     .description("turn a protected service into a plain one, on the host where it runs now")
     .argument("<service>", "its name, or what was given to pentad protect")
     .option("--yes", YES_HELP)
@@ -97,7 +110,6 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
       }
       printJson(cli, ended);
     });
-  return [protect, unprotect];
 }
 
 function addPath(path: string, earlier: readonly string[] = []): string[] {

@@ -23,6 +23,7 @@ import {
   untilStarted,
 } from "./members.ts";
 import { copyTask, type GroupRecipe, recordService, setAside } from "./protect.ts";
+import { readRecovery, setRecovery } from "./recovery.ts";
 import { DROP_COPIES, RESIZE } from "./scripts.ts";
 
 /** The service keeps running. A disk that has grown stays so, also if the change is taken back. */
@@ -133,6 +134,7 @@ function addTask(plan: Plan, all: readonly Member[]): Task {
     plansIn(files).some((each) => each.service.name === name && count(each) > count(before));
   const define = (cluster: Cluster) => {
     const members = [...partsOfService(cluster, resource)];
+    const recovery = readRecovery(plan, cluster);
     for (const member of added) {
       defineResource(cluster, member.id, { ...member.properties, state: "started" });
       const earlier = [
@@ -142,6 +144,7 @@ function addTask(plan: Plan, all: readonly Member[]): Task {
       members.splice(members.findLastIndex((id) => earlier.includes(id)) + 1, 0, member.id);
     }
     editGroup(cluster, { edit: "set", name, members });
+    if (recovery === "storage") setRecovery(plan, recovery, cluster);
   };
   return {
     name: "starting the resources",

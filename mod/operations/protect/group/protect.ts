@@ -26,6 +26,7 @@ import {
   untilGone,
   untilStarted,
 } from "./members.ts";
+import { setRecovery } from "./recovery.ts";
 import { COPY_TO_DISK, PUT_BACK, SET_ASIDE } from "./scripts.ts";
 
 export interface GroupRecipe {
@@ -121,6 +122,7 @@ function defineMembers(plan: Plan, members: readonly Member[], cluster: Cluster)
   if (disk !== null) {
     editGroup(cluster, { edit: "set", name, members: [...storageOf(plan), ...ids] });
     confineDisk(plan, [source, standby], cluster);
+    if (plan.request.recover_on === "storage") setRecovery(plan, "storage", cluster);
     return;
   }
   if (ids.length > 1) editGroup(cluster, { edit: "add", name, members: ids });

@@ -41,7 +41,18 @@ export function protectTask(host: string): Task {
         const all = fieldsOf(api, "post /v1/protect");
         return {
           main: named(all, "service", "address", "data"),
-          more: named(all, "with", "config", "name", "size", "place", "standby", "disk", "waive"),
+          more: named(
+            all,
+            "with",
+            "config",
+            "name",
+            "size",
+            "place",
+            "standby",
+            "disk",
+            "recover_on",
+            "waive",
+          ),
         };
       },
     },
@@ -77,7 +88,7 @@ export function changeServiceTask(name: string): Task {
         const all = fieldsOf(api, "post /v1/protect");
         return {
           main: named(all, "data", "config", "size"),
-          more: named(all, "with", "waive", "revoke"),
+          more: named(all, "with", "waive", "revoke", "recover_on"),
         };
       },
     },

@@ -1,0 +1,49 @@
+/** `recover_on` of a whole service. Only its resources store it, so `ha set` cannot outdate a record. Pure. @module */
+import { waitMsOf } from "../../../base/padding.ts";
+import { formatMillis } from "../../../base/time.ts";
+import { timingOf } from "../../../base/timing.ts";
+import { profileOf } from "../../../explain/mod.ts";
+import { readPadding } from "../../cluster/padding.ts";
+import { usage } from "../../disks/stored.ts";
+import { resourceIn, setResource } from "../../files/definitions.ts";
+import type { Ground } from "../../operation.ts";
+import type { Plan, Recovery } from "../plan.ts";
+import { partsOfService } from "./members.ts";
+
+const PRICE = "a host that hangs may then run the service until its watchdog fires, " +
+  "though it cannot write to the disk";
+
+/** Returns null if the members differ. */
+export function readRecovery({ service }: Plan, cluster: Pick<Ground, "files">): Recovery | null {
+  const accepts = partsOfService(cluster, service.resource)
+    .map((id) => resourceIn(cluster, id)?.get("recover_on") === "storage");
+  return !accepts.includes(true) ? "death" : accepts.includes(false) ? null : "storage";
+}
+
+export function setRecovery({ service }: Plan, recovery: Recovery, cluster: Ground): void {
+  for (const id of partsOfService(cluster, service.resource)) {
+    setResource(cluster, id, { recover_on: recovery === "storage" ? recovery : null });
+  }
+}
+
+/** Returns the plan's line about the choice, if there is one. Throws if the service cannot have it. */
+export function describeRecovery(
+  { disk, address, service }: Plan,
+  recovery: Recovery | undefined,
+  { files, status }: Ground,
+): readonly string[] {
+  if (disk === null && recovery === "storage") {
+    throw usage(`${service.name} has no replicated disk; leave out --recover-on storage`);
+  }
+  const timing = timingOf(profileOf(status));
+  const deathMs = waitMsOf(timing, readPadding(files) !== "on");
+  const storageMs = address === null ? timing.leaseMs + timing.slackMs : timing.addressGoneMs;
+  if (disk === null || storageMs >= deathMs) {
+    return recovery === undefined ? [] : [`its resources get recover_on ${recovery}`];
+  }
+  const [death, storage] = [deathMs, storageMs].map((ms) => formatMillis(ms));
+  const choice = recovery === "storage"
+    ? `${storage} instead of ${death}`
+    : `${death}, or ${storage} with --recover-on storage`;
+  return [`after a power cut, the takeover waits ${choice}; ${PRICE}`];
+}
