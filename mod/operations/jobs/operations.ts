@@ -6,6 +6,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { type Cluster, operation, type Step, UNDONE, waitOrFail } from "../operation.ts";
 import { PROTECT_LOCK } from "../protect/plan.ts";
 import { plansIn, writeRecord } from "../protect/record.ts";
+import { isThere } from "../../node/votes.ts";
 
 interface Job {
   readonly name: string;
@@ -49,8 +50,13 @@ const RUN = operation({
 function awaitRun(job: Job, cluster: Cluster): Step<Job, Job> {
   findJob(job.name, cluster);
   const record = readRuns(job, cluster);
-  if (isWaiting(record) || record.entries.some(({ run }) => run?.cause === "requested")) {
-    const node = cluster.status.jobs?.find(({ name }) => name === job.name)?.node;
+  const run = record.entries.find((each) => each.run?.cause === "requested")?.run;
+  if (isWaiting(record) || run !== undefined) {
+    // A run has no time limit, and goes on while HA is disarmed.
+    const runner = cluster.status.nodes.find(({ name, state }) =>
+      name === run?.node && isThere(state)
+    );
+    const node = runner?.name ?? cluster.status.jobs?.find(({ name }) => name === job.name)?.node;
     if (node && !record.isRequested) return { wait: `running ${job.name} on ${node}` };
     return waitOrFail(
       cluster,
