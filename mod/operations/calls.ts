@@ -1,5 +1,6 @@
 /** What a step may ask of the node that runs it. Pure. @module */
 import type { Member } from "../base/cluster/cluster.ts";
+import type { Trial, TrialReport } from "../base/platform/trial.ts";
 import type { InspectorQuestion } from "../base/requirements/inspector_calls.ts";
 import type { ProfileName } from "../base/timing.ts";
 import type { ProvenTiming } from "../explain/mod.ts";
@@ -58,6 +59,8 @@ export interface NodeQuestions {
   memberAddresses(): readonly Pick<Member, "name" | "peer" | "links">[];
   /** Returns the path of the volume that this node would create for a disk. Throws if it has no room. */
   planVolume(volume: { name: string; from: string; size: number }): string;
+  /** Has these members try their hosts, all at once. One that does not answer is left out. */
+  tryHosts(trials: ReadonlyMap<string, Trial>): ReadonlyMap<string, TrialReport>;
   /** Runs a script that changes nothing. */
   lookAtHost(script: Script): ScriptResult;
   /** Connects to the ports of a protected service, which takes seconds. */

@@ -23,6 +23,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
       ...nameTests("lab", "protect/wireguard"),
       ...nameTests("daemon", "systemd", "upgrade", "files/mount"),
       ...nameTests("cli", "install_cut"),
+      ...nameTests("host", "compose/engines"),
     ],
     [
       ...nameTests("lab", "protect/compose", "protect/reboot"),

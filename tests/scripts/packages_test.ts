@@ -38,6 +38,11 @@ for (const { machine } of TARGETS) {
     assert.match(control, new RegExp(`^Architecture: ${names.deb}$`, "m"));
     const rpm = new TextDecoder("latin1").decode(of(`pentad-1.2.3-1.${machine}.rpm`));
     assert.ok(rpm.includes(`\0linux\0${machine}\0`));
+    assert.ok(rpm.includes("\0tar\0"), "the executable unpacks itself with tar");
+    assert.match(
+      control,
+      /^Recommends: esmtp-run \|.* drbd-utils,.* resource-agents-extra \| resource-agents,/m,
+    );
     const npm = new TextDecoder().decode(gunzipSync(of(`pentad-1.2.3-${names.npm}.tgz`)));
     assert.match(npm, new RegExp(`"cpu": \\[\\s*"${names.npm}"\\s*\\]`));
     assert.deepEqual(make(machine), made);

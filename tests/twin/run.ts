@@ -162,7 +162,10 @@ export class Run implements Observer {
         (await bed.readStatus(findPeer(node)))?.nodes
           .find(({ name, state }) => name === node && state === "online")?.version;
       const old = await readVersion();
-      await bed.rack.must(node, "apt-get install -y /given/pentad.deb; sync -f /");
+      await bed.rack.must(
+        node,
+        "apt-get install -y --no-install-recommends /given/pentad.deb; sync -f /",
+      );
       await until(
         `${node} runs the new version`,
         COMMAND_LIMIT_S,

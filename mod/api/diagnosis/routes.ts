@@ -5,12 +5,18 @@ import { incidentSummary } from "../../explain/incident_summary.ts";
 import { foldIncident, meaningOf } from "../../explain/mod.ts";
 import { codeReport, EVENTS_MAX, incidentReport, REBOOT } from "../../explain/reports.ts";
 import type { PastEvent } from "../../node/view.ts";
+import { type Finding, ill } from "../../explain/finding.ts";
+import { checkAbilities } from "../../operations/abilities/check.ts";
+import { answerOf, groundOf } from "../operations/attempt.ts";
 import { haFilesOf } from "../ha_files.ts";
 import type { RunningNode } from "../node/running_node.ts";
 import { groupsOf } from "../resource_groups.ts";
 import { json, type Route, route } from "../route.ts";
 import { wholeStatus } from "../routes/status.ts";
 import { PAST_EVENT } from "../schemas.ts";
+
+/** Less than a client waits for the check. */
+const TRIALS_MS = 25_000;
 
 const INCIDENTS = z.lazy(() => {
   const event = z.strictObject({
@@ -144,13 +150,34 @@ export const diagnosisRoutes: readonly Route[] = [
       "Checks this host and its cluster, with a remedy for each problem; takes a few seconds",
     answer: { status: 200, content: CHECK },
     problems: ["node.timeout", "node.stopped"],
-    async handle({ shared: { hostCheck } }) {
+    async handle({ node, shared: { hostCheck } }) {
       if (hostCheck === null) throw new ProblemError("node.offline", "there is no host to check");
+      const [report, tried] = await Promise.all([hostCheck.run(), tryAbilities(node)]);
       // The check may have begun before this request, and clients compare the time with theirs.
-      return json({ ...await hostCheck.run(), time_ms: Date.now() });
+      return json({ ...report, findings: [report.findings, tried].flat(), time_ms: Date.now() });
     },
   }),
 ];
+
+async function tryAbilities(node: RunningNode): Promise<readonly Finding[]> {
+  const late = Promise.withResolvers<readonly Finding[]>();
+  const slow = ill(
+    "warn",
+    "trial",
+    "the trial of ports and volumes takes too long",
+    "look for a disk that hangs",
+  );
+  const timer = setTimeout(() => late.resolve([slow]), TRIALS_MS);
+  try {
+    return await Promise.race([answerOf(node, checkAbilities(await groundOf(node))), late.promise]);
+  } catch (error) {
+    // The other findings say that this is no member, or that a file is damaged.
+    if (error instanceof ProblemError) return [];
+    throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
 
 async function eventsOf(node: RunningNode): Promise<readonly PastEvent[]> {
   const all = Number.MAX_SAFE_INTEGER;

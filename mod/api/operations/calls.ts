@@ -1,4 +1,5 @@
 /** Carries out what the steps of operations ask of the node. @module */
+import type { TrialReport } from "../../base/platform/trial.ts";
 import type { HaView } from "../../ha/mod.ts";
 import type { NodeActions, NodeQuestions, SharedDiskState } from "../../operations/calls.ts";
 import { importChange, writeImport } from "../imported_files.ts";
@@ -36,6 +37,14 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
   askMember: (node, name, question) => node.callMember(name, question),
   memberAddresses: (node) => Promise.try(() => node.describe().nodes),
   planVolume: (node, volume) => node.storage.planVolume(volume),
+  async tryHosts(node, trials) {
+    const reports = new Map<string, TrialReport>();
+    await Promise.allSettled([...trials].map(async ([name, trial]) => {
+      const { outcome, text } = await node.callMember(name, { kind: "try-host", trial });
+      if (outcome === "done") reports.set(name, JSON.parse(text));
+    }));
+    return reports;
+  },
   lookAtHost: (node, script) => node.lookAtHost(script),
   probePorts: (_node, address, ports) => collectAnswers(address, ports),
   askInspector: (node, question) => node.askInspector(question),

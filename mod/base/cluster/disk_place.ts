@@ -6,7 +6,7 @@
  */
 
 /**
- * Lets the node choose where to store its copy: in a volume group if it has one, otherwise in a
+ * Lets the node choose where to store its copy: in a volume group if one has room, otherwise in a
  * file.
  */
 export const ANYWHERE = "*";

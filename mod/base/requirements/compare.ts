@@ -1,4 +1,5 @@
 /** Reads a requirement's values off one host, and compares them with another host. Pure. @module */
+import { adviseInstall, type Distribution } from "../platform/distribution.ts";
 import { shellWord } from "../text/shell_word.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
@@ -7,6 +8,7 @@ export type Account = Of<"account">;
 
 /** What a host has. Null always means that the thing is missing. */
 export interface HostView {
+  readonly distribution: Distribution;
   exists(path: string): boolean;
   /** `like` is a digest from another host, which the result must be comparable with. */
   digestFile(path: string, like: string): string | null;
@@ -117,14 +119,14 @@ export function listShortfalls(
 function compare(need: Requirement, host: HostView, source: string): Difference | null {
   switch (need.kind) {
     case "file":
-      return host.exists(need.path) ? null : adviseCopy(need.path, "is missing", source);
+      return host.exists(need.path) ? null : adviseCopy(need.path, "is missing", { host, source });
     case "content": {
       const digest = host.digestFile(need.path, need.digest);
       const state = digest === null ? "is missing" : `differs from the one on ${source}`;
-      return digest === need.digest ? null : adviseCopy(need.path, state, source);
+      return digest === need.digest ? null : adviseCopy(need.path, state, { host, source });
     }
     case "package":
-      return comparePackage(need, host.findVersion(need.name));
+      return comparePackage(need, host);
     case "password":
       return comparePassword(need, host.digestPassword(need.name, need.digest), source);
     case "unit":
@@ -151,19 +153,31 @@ function compare(need: Requirement, host: HostView, source: string): Difference 
   }
 }
 
-function adviseCopy(path: string, state: string, source: string): Difference {
+function adviseCopy(
+  path: string,
+  state: string,
+  { host, source }: { readonly host: HostView; readonly source: string },
+): Difference {
+  // Only dpkg is asked for the owner of a file, but dnf takes a path in place of a package.
+  if (host.distribution.manager === "dnf" && /^\/usr\/(?!local\/)/.test(path)) {
+    const remedy = `${adviseInstall(host.distribution, [path])}, in the version of ${source}`;
+    return { what: `${path} ${state}`, remedy };
+  }
   const reload = path.includes("/systemd/") ? " && systemctl daemon-reload" : "";
   const remedy = `run rsync -aRL ${shellWord(`${source}:${path}`)} /${reload}`;
   return { what: `${path} ${state}`, remedy };
 }
 
-function comparePackage({ name, version }: Of<"package">, own: string | null): Difference | null {
+function comparePackage({ name, version }: Of<"package">, host: HostView): Difference | null {
+  const own = host.findVersion(name);
   if (own === null) {
-    return { what: `${name} is not installed`, remedy: `run apt-get install ${name}` };
+    return { what: `${name} is not installed`, remedy: adviseInstall(host.distribution, [name]) };
   }
   return version === "" || version === own ? null : {
     what: `${name} has the version ${own} instead of ${version}`,
-    remedy: `run apt-get install ${shellWord(`${name}=${version}`)}, or upgrade it on both hosts`,
+    remedy: `${
+      adviseInstall(host.distribution, [`${name}=${version}`])
+    }, or upgrade it on both hosts`,
     isMinor: true,
   };
 }

@@ -1,4 +1,5 @@
 /** Evaluates the facts about a host to find out whether it is fit to run a node. Pure. @module */
+import { FREE_WATCHDOG } from "../../base/platform/systemd_watchdog.ts";
 import { formatBytes } from "../../base/size.ts";
 import type { HostFacts, ModeFacts, WatchdogHost } from "../../host/linux/system/checkup.ts";
 import { isSoftdog } from "../../host/linux/watchdog/softdog.ts";
@@ -72,7 +73,8 @@ const FORBIDDEN = 'the settings contain "softdog": false';
  * is already taken, in which case the IPMI driver fails to load.
  */
 const HARDWARE = "a hardware watchdog is more reliable: add its driver (or ipmi_watchdog) to " +
-  "/etc/modules-load.d and reboot";
+  "/etc/modules-load.d and reboot; if modprobe -c shows it as blacklisted, as on Ubuntu, run " +
+  "systemctl edit pentad, and add ExecStartPre=-modprobe DRIVER to [Service] instead";
 /** The kernel of Proxmox VE blacklists these drivers, so /etc/modules-load.d has no effect. */
 const PROXMOX_HARDWARE = "a hardware watchdog is more reliable: name its driver as " +
   "WATCHDOG_MODULE in /etc/default/pve-ha-manager, and reboot";
@@ -143,12 +145,7 @@ export function watchdogFinding(
   const name = "watchdog";
   if (systemdWatchdog !== null) {
     const what = `systemd is using the watchdog: RuntimeWatchdogSec=${systemdWatchdog}`;
-    return ill(
-      "fail",
-      name,
-      what,
-      "set RuntimeWatchdogSec=off in /etc/systemd/system.conf, and reboot",
-    );
+    return ill("fail", name, what, FREE_WATCHDOG);
   }
   const holder = WATCHDOG_HOLDERS.find((each) => processes.has(each));
   if (holder !== undefined) {

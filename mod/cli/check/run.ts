@@ -1,4 +1,6 @@
 /** Checks this host and, if the daemon answers, its cluster. @module */
+import { adviseInstall } from "../../base/platform/distribution.ts";
+import { readDistribution } from "../../host/linux/footprint/distribution.ts";
 import { hostOf, parseAddress } from "../../base/address.ts";
 import { isProblemCode, ProblemError, PROBLEMS } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
@@ -228,8 +230,13 @@ async function ofPrograms(): Promise<Finding> {
   }
   const what = "programs needed to join over SSH are missing: " +
     `${missing.map(({ program }) => program).join(", ")}`;
-  const packages = [...new Set(missing.map((each) => each.package))].join(" ");
-  return ill("warn", "programs", what, `run apt install ${packages}, or join with a ticket`);
+  const packages = [...new Set(missing.map((each) => each.package))];
+  return ill(
+    "warn",
+    "programs",
+    what,
+    `${adviseInstall(await readDistribution(), packages)}, or join with a ticket`,
+  );
 }
 
 async function ofWays({ cluster, node, nodes }: Description): Promise<Finding[]> {

@@ -25,6 +25,7 @@ import { memberOf } from "../../base/cluster/cluster.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { reachFrom } from "../../host/linux/net/reach.ts";
 import { listHostAddresses } from "../../host/linux/system/host_facts.ts";
+import { runTrial } from "../requirements/trial.ts";
 import { logCommand, type LogRange } from "./log_commands.ts";
 import { LogReaders } from "./log_readers.ts";
 import { MemberCalls } from "./member_calls.ts";
@@ -115,6 +116,8 @@ export class ResourceControl {
         const target = { hostname: call.to, port };
         return { ...DONE, text: await reachFrom(call.from, target) ?? "" };
       }
+      case "try-host":
+        return { outcome: "done", text: JSON.stringify(await runTrial(call.trial)) };
       case "read-log":
         return await this.#logs.read(call.reader);
       case "close-log":

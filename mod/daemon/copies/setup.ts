@@ -15,6 +15,9 @@ import {
   removePath,
   writeDurably,
 } from "../../host/linux/fs/off_thread.ts";
+import { adviseInstall } from "../../base/platform/distribution.ts";
+import { readDistribution } from "../../host/linux/footprint/distribution.ts";
+import type { Finding } from "../../base/requirements/requirement.ts";
 import { describeDispute } from "../../storage/mod.ts";
 import { answersPath } from "./helper.ts";
 import { identityOf, locate, signatureOf } from "./identity.ts";
@@ -80,18 +83,35 @@ export async function configuredPair(name: string): Promise<string | null> {
  */
 export async function prepareHost(places: CopyPlaces): Promise<void> {
   await installHelper(places);
-  if (!inMemory(STATE_FILE, isThere)) await must("modprobe", "drbd");
-  const refusal = whyUnsupported(inMemory(STATE_FILE, (path) => Deno.readTextFileSync(path)));
-  if (refusal !== null) throw new Error(refusal);
+  const lack = await loadModule();
+  if (lack !== null) throw new Error(`${lack.what}; ${lack.remedy}`);
   inMemory(HELPER_PARAMETER, (path) => Deno.writeTextFileSync(path, places.helper));
 }
 
+/** Loads the kernel's module drbd. Returns null if pentad can drive it. */
+export async function loadModule(): Promise<Finding | null> {
+  try {
+    if (!inMemory(STATE_FILE, isThere)) await must("modprobe", "drbd");
+    return whyUnsupported(inMemory(STATE_FILE, (path) => Deno.readTextFileSync(path)));
+  } catch (error) {
+    const [why, distribution] = [messageOf(error), await readDistribution()];
+    const remedy = why.includes("not installed")
+      ? adviseInstall(distribution, ["kmod"])
+      : why.includes("not found")
+      ? distribution.moduleRemedy
+      : "make modprobe drbd work: a container, Secure Boot or /etc/modprobe.d may forbid it";
+    return { key: "module", what: `the kernel's module drbd does not load (${why})`, remedy };
+  }
+}
+
 /** Says why pentad cannot drive the DRBD that has this /proc/drbd; null if it can. */
-export function whyUnsupported(state: string): string | null {
+export function whyUnsupported(state: string): Finding | null {
   const version = /^version: (\S+)/.exec(state)?.[1] ?? "of an unknown version";
-  if (version.startsWith("8.4.")) return null;
-  return `this host has DRBD ${version}, but pentad supports only DRBD 8.4, which is part of ` +
-    "Linux; remove the other module (drbd-dkms or kmod-drbd), and restart the host";
+  return version.startsWith("8.4.") ? null : {
+    key: "module-version",
+    what: `this host has DRBD ${version}, but pentad supports only DRBD 8.4`,
+    remedy: "remove drbd-dkms, or replace kmod-drbd9x with kmod-drbd84, and restart the host",
+  };
 }
 
 /** What {@link setUpCopy} needs to know besides the disk. */

@@ -26,6 +26,7 @@ import {
   removePath,
   statPath,
 } from "../../host/linux/fs/off_thread.ts";
+import { readableValue } from "../../host/linux/fs/readable.ts";
 import { signatureOf } from "./identity.ts";
 import { LVM } from "./managers/lvm.ts";
 import type { ThinPool } from "./managers/manager.ts";
@@ -77,7 +78,8 @@ export async function planVolume(
   const pool = await choosePool(wish, groups, bytes);
   const group = pool
     ? { name: pool.group, free: Infinity }
-    : groups.find(({ name }) => wish === ANYWHERE || name === wish);
+    // Installers often give the whole group to the root file system, which then has the room.
+    : groups.find(({ name, free }) => wish === ANYWHERE ? free >= bytes : name === wish);
   if (group === undefined && wish !== ANYWHERE && !wish.startsWith("/")) {
     const known = groups.map((each) => each.name).join(", ") || "none";
     throw new Error(`there is no volume group "${wish}" (${known})`);
@@ -91,7 +93,8 @@ export async function planVolume(
   const room = group === undefined ? await roomFor(folder) : group.free;
   if (room >= bytes) return path;
   const where = group === undefined ? `"${folder}"` : `volume group "${group.name}"`;
-  throw new Error(tooFull(where, room, bytes));
+  const also = wish === ANYWHERE && groups.length > 0 ? ", and no volume group has that much" : "";
+  throw new Error(tooFull(where, room, bytes) + also);
 }
 
 /**
@@ -171,10 +174,16 @@ function tooFull(where: string, room: number, bytes: number): string {
  * other uses.
  */
 async function roomFor(folder: string): Promise<number> {
-  let above = folder;
-  while (above !== "/" && !await pathExists(above)) above = above.replace(/[^/]*\/?$/, "");
-  const { availableBytes = 0, bytes = 0 } = await offThread(above, capacity) ?? {};
+  const { availableBytes = 0, bytes = 0 } = await offThread(await findNearest(folder), capacity) ??
+    {};
   return availableBytes - SPARE * bytes;
+}
+
+/** Returns `path` if it exists, or else the closest directory above it, with a slash at its end. */
+export async function findNearest(path: string): Promise<string> {
+  let above = path;
+  while (above !== "/" && !await pathExists(above)) above = above.replace(/[^/]*\/?$/, "");
+  return above;
 }
 
 /**
@@ -263,15 +272,31 @@ export async function openVolume(place: string): Promise<string> {
   const [open] = await loopsOf(place);
   if (open === undefined) {
     if (!inMemory("/sys/module/loop", isThere)) await must("modprobe", "loop");
-    // Direct I/O avoids caching all data twice in the host's memory.
-    const attach = ["--find", "--show", "--direct-io=on", place];
-    const device = (await must("losetup", ...attach)).trim();
+    const device = await attachFile(place);
     // Disable discards: mkfs discards the whole disk, which would free the file's reserved blocks.
     allowDiscard(device, false);
     return device;
   }
   await must("losetup", "--set-capacity", open);
   return open;
+}
+
+/**
+ * Direct I/O avoids caching all data twice. But it takes the sector size from the file system, and
+ * ZFS answers with its record size, which either the kernel or ext4 refuses.
+ */
+async function attachFile(file: string): Promise<string> {
+  const attach = async (option: string) =>
+    (await must("losetup", "--find", "--show", option, file)).trim();
+  const direct = await attach("--direct-io=on").catch(() => null);
+  if (direct !== null) {
+    const sector = readableValue(
+      `/sys/block/${direct.slice("/dev/".length)}/queue/logical_block_size`,
+    );
+    if (Number(sector) <= BLOCK) return direct;
+  }
+  await closeVolume(file);
+  return await attach("--sector-size=512");
 }
 
 /** Detaches a file from its loop devices, so that deleting it frees its space. */

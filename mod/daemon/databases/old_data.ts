@@ -20,7 +20,7 @@ size=$(du -s -B1 "$data" 2>/dev/null | cut -f 1)
 for place in "$data" "$(dirname "$data")"; do
   data_worker check-room "$place" $((size + size / 4)) "a new copy" || exit $(($? != ${NO_ROOM}))
 done
-mkdir -p -m 700 "$aside.new"; sync "$(dirname "$data")"
+mkdir -p -m 700 "$aside.new"; sync -d "$(dirname "$data")"
 echo reserved`;
 
 /** Takes the lock on the data, because a script of an earlier daemon may still be running. */
@@ -31,7 +31,7 @@ exec 9<"$data"; flock 9
 data_worker set-entries-aside "$data" "$aside.new" "$@"
 [ -d "$aside.new" ] || exit 0
 kept=$aside.$(date -u +%FT%H%M%SZ)
-mv -T "$aside.new" "$kept"; sync "$(dirname "$data")"
+mv -T "$aside.new" "$kept"; sync -d "$(dirname "$data")"
 echo "$kept"`;
 
 /** Returns false if there is no room for the old data beside a new copy. */

@@ -1,4 +1,6 @@
 /** Checks whether this host meets the requirements of a database. @module */
+import { adviseInstall } from "../../base/platform/distribution.ts";
+import { readDistribution } from "../../host/linux/footprint/distribution.ts";
 import type { HostFinding } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import { statPath } from "../../host/linux/fs/off_thread.ts";
@@ -28,7 +30,7 @@ export async function checkRequirement(
         kind: "lack",
         key: `locale:${need.name}`,
         what: `${need.usedBy} needs the locale ${need.name}, which is missing on ${node}`,
-        remedy: `on ${node}, run apt-get install locales-all`,
+        remedy: `on ${node}, ${adviseInstall(await readDistribution(), ["locales-all"])}`,
       };
     case "package": {
       // A version with which the standby cannot keep up shows as a fault of its copy.

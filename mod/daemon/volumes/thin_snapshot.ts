@@ -24,7 +24,7 @@ echo "$ranges" | while read -r what from length; do
       blkdiscard -f -z -o $from -l $length $device ;;
   esac
 done
-sync $device`;
+sync -d $device`;
 
 export class ThinSnapshot {
   readonly #name: SnapshotName;

@@ -57,3 +57,11 @@ export function cString(text: string): Uint8Array<ArrayBuffer> {
 export function addressOf(buffer: BufferSource): bigint {
   return Deno.UnsafePointer.value(Deno.UnsafePointer.of(buffer));
 }
+
+let pageBytes: number | null = null;
+
+/** Kernels for ARM may have pages of 16 or 64 KiB. */
+export function readPageBytes(): number {
+  // int getpagesize(void);
+  return pageBytes ??= openLibc({ getpagesize: { parameters: [], result: "i32" } }).getpagesize();
+}

@@ -58,9 +58,9 @@ export class RawSocket {
   }
 
   /** Opens a raw socket of this address family; returns an errno on failure. */
-  static open(family: number, protocol: number): RawSocket | number {
+  static open(family: number, protocol: number, type: number = SOCK_RAW): RawSocket | number {
     loaded ??= openLibc(SYMBOLS);
-    const fd = loaded.socket(family, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
+    const fd = loaded.socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
     return fd < 0 ? errno() : new RawSocket(loaded, fd);
   }
 
@@ -135,6 +135,11 @@ export class RawSocket {
     const size = BigInt(this.#buffer.length);
     const got = Number(this.#libc.recv(this.#fd, this.#buffer, size, MSG_DONTWAIT));
     return got <= 0 ? null : this.#buffer.slice(0, got);
+  }
+
+  /** True if an ICMP error was waiting: IP_RECVERR in ip(7). */
+  takeQueuedError(): boolean {
+    return this.#libc.recv(this.#fd, this.#buffer, 0n, MSG_DONTWAIT | HERE.MSG_ERRQUEUE) >= 0;
   }
 
   close(): void {

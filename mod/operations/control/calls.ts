@@ -2,6 +2,7 @@
 import { predates } from "../../base/build/build.ts";
 import { bool, type Infer, list, option, struct, text } from "../../base/codec/schema.ts";
 import { u32, union } from "../../base/codec/schema.ts";
+import { TRIAL } from "../../base/platform/trial.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { RESOURCES_MAX } from "../../ha/mod.ts";
 import type { NodeStatus } from "../../node/view.ts";
@@ -34,6 +35,8 @@ export const MEMBER_CALL = union({
   "list-addresses": [20, struct({})],
   /** The answer is the one of the addresses `from` with which the host reaches `to`, or empty. */
   reach: [21, struct({ from: list(IP, ADDRESSES_MAX), to: IP })],
+  /** The answer is a `TrialReport` as JSON. Version 0.2.0 gives none. */
+  "try-host": [16, struct({ trial: TRIAL })],
 });
 export type MemberCall = Infer<typeof MEMBER_CALL>;
 /** The calls that change nothing. */

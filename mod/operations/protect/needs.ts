@@ -1,4 +1,5 @@
 /** What the standby must have in common with the source, as an operation stores it. Pure. @module */
+import { adviseInstall, namePackages } from "../../base/platform/distribution.ts";
 import {
   isPerson,
   needAccount,
@@ -14,6 +15,7 @@ import type { Draft } from "../draft.ts";
 import type { Lack } from "./host_calls.ts";
 import { askInspector, planWatch, readRequirements } from "./outline.ts";
 import { applyChange, isWaived, type Plan, readChecksums, type Service } from "./plan.ts";
+import { lookAtDistribution } from "./task.ts";
 import { findOwnSettings } from "./units/settings_files.ts";
 
 const OWNERS_MAX = 100;
@@ -102,13 +104,15 @@ export function* checkNeeds(
   const absent = open.filter(isAbsent).map(({ key }) => key.slice("package:".length));
   const settings = yield* findOwnSettings(open, plan);
   const others = open.filter((each) => !isAbsent(each) && !settings.includes(each.key));
-  return { lacks: [...others.map(addChoices), ...reportAbsent(absent)], settings };
+  return { lacks: [...others.map(addChoices), ...yield* reportAbsent(absent)], settings };
 }
 
-export function reportAbsent(packages: readonly string[]): readonly Lack[] {
+export function* reportAbsent(packages: readonly string[]): Asking<readonly Lack[]> {
   if (packages.length === 0) return [];
-  const what = `${packages.join(", ")} ${packages.length === 1 ? "is" : "are"} not installed`;
-  return [{ what, remedy: `run apt-get install ${packages.join(" ")}` }];
+  const distribution = yield* lookAtDistribution();
+  const names = namePackages(distribution, packages);
+  const what = `${names.join(", ")} ${names.length === 1 ? "is" : "are"} not installed`;
+  return [{ what, remedy: adviseInstall(distribution, packages) }];
 }
 
 function addChoices({ key, what, remedy, requirement }: Shortfall): Lack {

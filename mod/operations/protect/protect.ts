@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { GUEST_ID } from "../../base/proxmox/drives.ts";
+import { tryPlan } from "../abilities/protect.ts";
 import type { Asking } from "../calls.ts";
 import { placeText } from "../disks/definition.ts";
 import { diskName, membersOf, nodeName } from "../disks/stored.ts";
@@ -168,7 +169,8 @@ export const PROTECT = operation({
       throw new ProblemError("storage.disk-exists", why);
     }
     const found = yield* firstLook(request, others, cluster);
-    const state = yield* inspect({ ...found, lacks: [], isPlanOnly, agreed }, cluster);
+    const tried = yield* tryPlan(found.plan, cluster);
+    const state = yield* inspect({ ...found, ...tried, isPlanOnly, agreed }, cluster);
     // A dry run ends here, and must not hide what this host lacks.
     if (cluster.isDryRun) mustLackNothing(state);
     return { state, progress: "inspecting the hosts", preview: outcome(state.plan) };

@@ -22,13 +22,6 @@ const TOOLS: Readonly<Record<string, string>> = {
 
 const MISSING = `for program; do command -v "$program" > /dev/null || echo "$program"; done`;
 
-const NO_MODULE =
-  "[ -e /proc/drbd ] || [ -d /sys/module/drbd ] || modprobe -qn drbd || echo missing";
-const LACK_OF_MODULE = {
-  what: "the kernel has no module drbd",
-  remedy: "install the kernel's other modules, such as linux-modules-extra-$(uname -r) on Ubuntu",
-};
-
 const UNITS = String.raw`for unit; do
   state=$(systemctl show --property=LoadState,UnitFileState,ActiveState -- "$unit")
   printf '%s ' "$unit" $state; echo
@@ -50,8 +43,7 @@ export function* survey(
     : {};
   const lacks = [
     ...unmet,
-    ...plan.disk !== null && (yield* lookForLines(NO_MODULE)).length > 0 ? [LACK_OF_MODULE] : [],
-    ...reportAbsent(tools.flatMap((program) => TOOLS[program] ?? [])),
+    ...yield* reportAbsent(tools.flatMap((program) => TOOLS[program] ?? [])),
   ];
   const directories: string[] = [];
   for (const directory of plan.service.directories) {

@@ -1,4 +1,9 @@
 /** One step of `protect` or `unprotect`, and how it reaches a host. Pure. @module */
+import {
+  type Distribution,
+  OS_RELEASE,
+  parseDistribution,
+} from "../../base/platform/distribution.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { TRY_AGAIN } from "../../base/shell/data_worker.ts";
 import { ask, type Asking } from "../calls.ts";
@@ -48,6 +53,10 @@ export function* look(script: string, ...args: readonly string[]): Asking<string
 /** Like {@link look}; returns the lines that are not empty. */
 export function* lookForLines(script: string, ...args: readonly string[]): Asking<string[]> {
   return (yield* look(script, ...args)).split("\n").filter((line) => line !== "");
+}
+
+export function* lookAtDistribution(): Asking<Distribution> {
+  return parseDistribution(yield* look(`cat ${OS_RELEASE} || :`));
 }
 
 /** Starts a job on this node's host, or looks after the one that runs. There is no time limit. */

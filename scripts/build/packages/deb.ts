@@ -17,6 +17,17 @@ import {
 } from "./content.ts";
 import { safeRestart } from "./restart.ts";
 
+/** What `join` and `protect` need. apt takes the first alternative that the distribution has. */
+const RECOMMENDED = [
+  // drbd-utils recommends mailx, for which apt would start Exim or Postfix on a host without a
+  // sendmail. This one has no daemon and asks no questions. It must come first.
+  "esmtp-run | mail-transport-agent",
+  ...["drbd-utils", "e2fsprogs", "iproute2", "kmod", "openssh-client", "openssh-server", "psmisc"],
+  "resource-agents-base | resource-agents",
+  "resource-agents-extra | resource-agents",
+  "rsync",
+];
+
 /** Debian's names of the architectures. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
 
@@ -135,8 +146,8 @@ function controlOf({ version, machine }: PackageParts, kilobytes: number): strin
     `Maintainer: ${MAINTAINER}`,
     `Installed-Size: ${kilobytes}`,
     "Depends: libc6 (>= 2.31), libgcc-s1, init-system-helpers (>= 1.58)",
-    "Recommends: openssh-client, openssh-server, rsync",
-    "Suggests: drbd-utils, fence-agents, qemu-system-x86, resource-agents",
+    `Recommends: ${RECOMMENDED.join(", ")}`,
+    "Suggests: fence-agents, qemu-system-x86",
     `Description: ${SUMMARY}`,
     ...DESCRIPTION.map((line) => ` ${line}`),
     "",

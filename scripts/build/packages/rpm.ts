@@ -24,6 +24,14 @@ import { safeRestart } from "./restart.ts";
 /** Flags of a file that is documentation, and of one that is a licence. */
 const [DOCUMENT, LICENCE_TEXT] = [2, 128];
 
+/** The executable may have to unpack itself, and a minimal installation has no tar. */
+const REQUIRED = ["coreutils", "gzip", "libgcc_s.so.1()(64bit)", "tar"];
+/** What `join` and `protect` need. dnf skips those that no enabled repository has. */
+const RECOMMENDED = [
+  ...["drbd84-utils", "e2fsprogs", "iproute", "kmod", "openssh-clients", "openssh-server"],
+  ...["psmisc", "resource-agents", "rsync"],
+];
+
 const RELEASE = "1";
 const LICENCE = "Apache-2.0";
 
@@ -128,6 +136,7 @@ function about(parts: PackageParts, items: readonly Item[]): readonly Entry[] {
   const needs = [
     ["/bin/sh", 0, ""],
     ["glibc", GREATER + EQUAL, "2.31"],
+    ...REQUIRED.map((name) => [name, 0, ""] as const),
     ["rpmlib(CompressedFileNames)", RPMLIB + LESS + EQUAL, "3.0.4-1"],
     ["rpmlib(FileDigests)", RPMLIB + LESS + EQUAL, "4.6.0-1"],
     ["rpmlib(PayloadFilesHavePrefix)", RPMLIB + LESS + EQUAL, "4.0-1"],
@@ -168,6 +177,9 @@ function about(parts: PackageParts, items: readonly Item[]): readonly Entry[] {
     [1125, "string", "gzip"],
     [1126, "string", "9"],
     [5011, "int32", [SHA256]],
+    [5046, "strings", RECOMMENDED],
+    [5047, "strings", RECOMMENDED.map(() => "")],
+    [5048, "int32", RECOMMENDED.map(() => 0)],
     [5062, "string", "utf-8"],
   ];
 }

@@ -1,7 +1,9 @@
 /** A host that has nothing. @module */
+import { DEBIAN } from "../../../mod/base/platform/distribution.ts";
 import type { HostView } from "../../../mod/base/requirements/compare.ts";
 
 export const BARE_HOST: HostView = {
+  distribution: DEBIAN,
   exists: () => false,
   digestFile: () => null,
   digestPassword: () => null,

@@ -47,7 +47,7 @@ Deno.test("a disk in use gets half of the highest rate, unless it is tuned", () 
 Deno.test("DRBD 9 is refused in plain words", () => {
   assert.equal(whyUnsupported("version: 8.4.11 (api:1/proto:86-101)\n"), null);
   assert.match(
-    whyUnsupported("version: 9.2.5 (api:2/proto:86-122)\n") ?? "",
+    whyUnsupported("version: 9.2.5 (api:2/proto:86-122)\n")?.what ?? "",
     /has DRBD 9.2.5, but/,
   );
 });

@@ -14,6 +14,8 @@ import {
   volumeBytes,
   whyNoRoom,
 } from "../../../mod/daemon/copies/volumes.ts";
+import { NO_TRIAL } from "../../../mod/base/platform/trial.ts";
+import { runTrial } from "../../../mod/daemon/requirements/trial.ts";
 
 const MIB = 1024 ** 2;
 const hasLoops = Deno.uid() === 0 &&
@@ -72,3 +74,55 @@ Deno.test("openVolume() refuses a path that is not a device", async () => {
   await assert.rejects(openVolume("/dev/null"), /is not a block device/);
   await assert.rejects(openVolume("/var/lib/no-such-file.img"), /is missing/);
 });
+
+/** `body` gets the directory that holds the stand-in. */
+async function withStandIn(
+  name: string,
+  script: string,
+  body: (folder: string) => Promise<void>,
+): Promise<void> {
+  const [folder, path] = [Deno.makeTempDirSync(), Deno.env.get("PATH") ?? ""];
+  try {
+    Deno.writeTextFileSync(`${folder}/${name}`, `#!/bin/sh\nPATH=\${PATH#*:}\n${script}`, {
+      mode: 0o755,
+    });
+    Deno.env.set("PATH", `${folder}:${path}`);
+    await body(folder);
+  } finally {
+    Deno.env.set("PATH", path);
+    Deno.removeSync(folder, { recursive: true });
+  }
+}
+
+Deno.test("a full volume group gives way to a file, unless it was named", async () => {
+  await withStandIn("vgs", 'echo "  system 0 $0"', async (folder) => {
+    Deno.symlinkSync("/bin/true", `${folder}/lvs`);
+    const wish = { size: MIB, begun: "" };
+    assert.equal(await planVolume("example", "*", wish), "/var/lib/pentad-disks/example.img");
+    await assert.rejects(planVolume("example", "system", wish), /"system" has room for 0/);
+  });
+});
+
+Deno.test(
+  "a trial volume does without direct I/O, and leaves nothing",
+  { ignore: !hasLoops },
+  async () => {
+    for (
+      const [refused, failures] of [["--nothing", 0], ["--direct-io", 0], ["--find", 2]] as const
+    ) {
+      await withStandIn(
+        "losetup",
+        `case $* in *${refused}*) exit 1; esac; exec losetup "$@"`,
+        async (folder) => {
+          const trial = { ...NO_TRIAL, volume: { from: `${folder}/new/`, size: MIB } };
+          const reports = await Promise.all([runTrial(trial), runTrial(trial)]);
+          const found = reports.flatMap(({ findings }) => findings).filter(({ isMinor }) =>
+            !isMinor
+          );
+          assert.equal(found.length, failures, JSON.stringify(found));
+          assert.deepEqual([...Deno.readDirSync(folder)].map(({ name }) => name), ["losetup"]);
+        },
+      );
+    }
+  },
+);

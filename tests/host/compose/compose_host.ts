@@ -2,8 +2,8 @@
  * A host with a real container engine, in a mount namespace of its own, on which the tasks of the
  * compose recipe and the real driver run. A directory that two such hosts mount stands for the disk.
  *
- * The engine is podman. With PENTAD_DOCKER, a directory that has docker, dockerd, containerd and
- * docker-compose, it is docker, in a network namespace.
+ * The engine is this machine's podman, or one of Debian 13 with that system's /usr and /etc, in a
+ * network namespace.
  *
  * @module
  */
@@ -16,40 +16,79 @@ import type { Job, Script } from "../../../mod/operations/protect/host_calls.ts"
 import type { Task } from "../../../mod/operations/protect/task.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { ContainerEngine } from "../../support/container_engine.ts";
+import { provideDebianRoot } from "../../twin/bed/debian_root.ts";
 import { AgentNode } from "../agent_world.ts";
-
-export const DOCKER = Deno.env.get("PENTAD_DOCKER");
 
 /** Nothing renews it, and it must outlast a test on a busy machine. */
 const LEASE_MS = 3_600_000;
 const SET_UP = `mount -t tmpfs -o size=4g none /var/lib; mkdir -p "$1"; mount --bind "$2" "$1"`;
-const SET_UP_DOCKER = `ip link set lo up
-for each in /run /opt; do mount -t tmpfs none $each; done
-mount --make-rshared /var/lib`;
+const PACKAGES =
+  "docker.io docker-cli docker-compose podman podman-compose runc busybox-static aardvark-dns ca-certificates";
+/** Takes the root, the path of deno, and the programs to remove. */
+const ENTER_DEBIAN = `ip link set lo up
+mount -t tmpfs none /run
+touch /run/deno; mount --bind "$2" /run/deno
+for each in etc opt usr; do
+  mkdir /run/$each.upper /run/$each.work
+  mount -t overlay -o "lowerdir=$1/$each,upperdir=/run/$each.upper,workdir=/run/$each.work" none /$each
+done
+[ -e "$2" ] || { install -D /dev/null "$2"; mount --bind /run/deno "$2"; }
+mount -t tmpfs none /var/cache
+mount --make-rshared /var/lib
+cd /usr; rm $3`;
+/** Each daemon takes the name of its control group, and its settings. */
 const DOCKERD = `echo "$2" >/run/daemon.json
 exec dockerd --config-file /run/daemon.json --iptables=false --bridge=none \\
-  --cgroup-parent="/$1" --default-ulimit nofile=1024:1024 >/run/dockerd.log 2>&1`;
-const IMAGE_STORES = {
-  classic: { "storage-driver": "vfs" },
-  containerd: { "storage-driver": "native", features: { "containerd-snapshotter": true } },
+  --cgroup-parent="/$1" --default-ulimit nofile=1024:1024 >/run/engine.log 2>&1`;
+const PODMAN = {
+  daemon: `echo "$2" >/etc/containers/containers.conf
+printf '[storage]\\ndriver="vfs"\\nrunroot="/run/containers/storage"\\ngraphroot="/var/lib/containers/storage"\\n' \\
+  >/etc/containers/storage.conf
+mkdir /run/podman
+exec podman system service --time 0 >/run/engine.log 2>&1`,
+  settings: `containers.default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+engine = { cgroup_manager = "cgroupfs", runtime = "runc", lock_type = "file" }
+network.firewall_driver = "none"`,
+  functions: `export PODMAN_IGNORE_CGROUPSV1_WARNING=1
+docker() { podman "$@"; }; compose() { podman compose "$@" >&2; }`,
+  ready: "test -S /run/podman/podman.sock",
 };
-const COMPOSE = `compose() { docker-compose "$@" >&2; }`;
+const DOCKER = {
+  daemon: DOCKERD,
+  removed: "bin/podman bin/podman-compose",
+  functions: `compose() { docker-compose "$@" >&2; }`,
+  ready: "docker info",
+};
+const ENGINES = {
+  "docker": { ...DOCKER, settings: '{"storage-driver": "vfs"}' },
+  "docker with containerd's store": {
+    ...DOCKER,
+    settings: '{"storage-driver": "native", "features": {"containerd-snapshotter": true}}',
+  },
+  "podman with Docker Compose": { ...PODMAN, removed: "bin/docker sbin/dockerd" },
+  "podman-compose": {
+    ...PODMAN,
+    removed: "bin/docker sbin/dockerd bin/docker-compose libexec/docker/cli-plugins/docker-compose",
+  },
+};
+export type DebianEngine = keyof typeof ENGINES;
 
 export class ComposeHost {
   readonly name: string;
   readonly node: AgentNode;
-  readonly #settings: string;
+  readonly #engine: typeof ENGINES[DebianEngine] | undefined;
   readonly #holder: Deno.ChildProcess;
   readonly #prefix: readonly string[];
   readonly #path: string;
   readonly #jobs = new HostJobs();
-  readonly #podman = DOCKER === undefined ? new ContainerEngine() : null;
-  #dockerd: Deno.ChildProcess | null = null;
+  readonly #podman: ContainerEngine | null;
+  #daemon: Deno.ChildProcess | null = null;
 
-  constructor(name: string, store: keyof typeof IMAGE_STORES = "classic") {
-    this.#settings = JSON.stringify(IMAGE_STORES[store]);
+  constructor(name: string, engine?: DebianEngine) {
+    this.#engine = engine && ENGINES[engine];
+    this.#podman = engine ? null : new ContainerEngine();
     this.name = name;
-    const spaces = DOCKER === undefined ? ["--mount"] : ["--mount", "--net"];
+    const spaces = engine === undefined ? ["--mount"] : ["--mount", "--net"];
     const args = [...spaces, "sh", "-c", "echo; exec cat"];
     this.#holder = new Deno.Command("unshare", { args, stdin: "piped", stdout: "piped" }).spawn();
     this.#prefix = ["nsenter", `--target=${this.#holder.pid}`, ...spaces, `--wdns=${Deno.cwd()}`];
@@ -65,25 +104,30 @@ export class ComposeHost {
     await this.sh(SET_UP, root, disk);
     await this.#podman?.open();
     this.#podman?.install(this.node.folder);
-    if (DOCKER !== undefined) await this.#startDocker(DOCKER);
+    if (this.#engine) await this.#startEngine(this.#engine);
     this.node.boot(LEASE_MS);
   }
 
-  async #startDocker(tools: string): Promise<void> {
-    const { standIns } = runPaths(this.node.folder);
-    await this.sh('mkdir -p "$2"; ln -s "$1"/* "$2"; ln -s /bin/true "$2/podman"', tools, standIns);
-    await this.sh(SET_UP_DOCKER);
+  async #startEngine(
+    { removed, daemon, settings, ready }: typeof ENGINES[DebianEngine],
+  ): Promise<void> {
+    await this.sh(
+      ENTER_DEBIAN,
+      await provideDebianRoot(PACKAGES, "engines"),
+      Deno.execPath(),
+      removed,
+    );
     const [program = "", ...args] = [
       ...this.#prefix,
       "sh",
       "-c",
-      DOCKERD,
+      daemon,
       "sh",
       this.#group,
-      this.#settings,
+      settings,
     ];
-    this.#dockerd = new Deno.Command(program, { args, env: { PATH: this.#path } }).spawn();
-    await until("dockerd answers", 120, () => this.sh("docker info").then(() => true, () => false));
+    this.#daemon = new Deno.Command(program, { args, env: { PATH: this.#path } }).spawn();
+    await until("the engine answers", 120, () => this.sh(ready).then(() => true, () => false));
   }
 
   get #group(): string {
@@ -93,7 +137,7 @@ export class ComposeHost {
   /** Runs a script, in which `docker` and `compose` are this host's. Throws if it fails. */
   async sh(script: string, ...args: readonly string[]): Promise<string> {
     const { code, out, err } = await lookAtHost(
-      this.#inside({ script: `${COMPOSE}\n${script}`, args }),
+      this.#inside({ script: `${(this.#engine ?? DOCKER).functions}\n${script}`, args }),
     );
     assert.equal(code, 0, `${script}: ${err}`);
     return out.trim();
@@ -129,14 +173,14 @@ export class ComposeHost {
     try {
       await this.sh('all=$(docker ps --all --quiet); [ -z "$all" ] || docker rm --force $all');
     } finally {
-      this.#dockerd?.kill();
-      await this.#dockerd?.status;
+      this.#daemon?.kill();
+      await this.#daemon?.status;
       await this.node.close();
       await this.#holder.stdin.close();
       await this.#holder.status;
       await this.#podman?.close();
       const script = 'find /sys/fs/cgroup/"$1" /sys/fs/cgroup/*/"$1" -depth -type d -delete';
-      if (DOCKER !== undefined) await lookAtHost({ script, args: [this.#group] });
+      if (this.#engine) await lookAtHost({ script, args: [this.#group] });
     }
   }
 }

@@ -183,6 +183,21 @@ const FREE: Tree = {
 };
 const WANTS = "etc/systemd/system/multi-user.target.wants";
 
+Deno.test("systemd's drop-ins count in its own order, as on Raspberry Pi OS", async () => {
+  const vendor = { "usr/lib/systemd/system.conf.d/40-rpi.conf": "RuntimeWatchdogSec=1m" };
+  for (
+    const [file, text, isFree] of [
+      ["system.conf", "RuntimeWatchdogSec=off", false],
+      ["system.conf.d/10-off.conf", "RuntimeWatchdogSec=off", false],
+      ["system.conf.d/40-rpi.conf", "", true],
+      ["system.conf.d/zz-pentad.conf", "RuntimeWatchdogSec=off", true],
+    ] as const
+  ) {
+    const tree = { ...FREE, ...vendor, [`etc/systemd/${file}`]: text };
+    assert.equal(await below(tree, softdogRefusal) === null, isFree, file);
+  }
+});
+
 Deno.test("softdog is loaded only if no other program holds or needs the watchdog", async () => {
   const refusal = (tree: Tree) => below({ ...FREE, ...tree }, softdogRefusal);
   assert.equal(await refusal({}), null);

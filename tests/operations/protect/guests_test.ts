@@ -147,7 +147,11 @@ const REFUSALS: readonly Row[] = [
     ({ outputs }) => outputs.nodeB += "/etc/pve/nodes/nodeB/qemu-server/7.conf\n",
   ],
   [DISK, /nodeA has none.*ZFS/, ({ outputs }) => outputs.nodeA = "proxmox\n"],
-  [DISK, /install drbd-utils.*plugin is missing/, ({ outputs }) => outputs.nodeA = POOL],
+  [
+    DISK,
+    /install --no-install-recommends drbd-utils.*plugin is missing/,
+    ({ outputs }) => outputs.nodeA = POOL,
+  ],
   [DISK, /pvesr delete 100-0/, ({ node }) => node.put("replication.cfg", "local: 100-0\n")],
   [DISK, /older version/, ({ node }) => setNode(node, "nodeB", { version: "0.2.0" })],
   [DISK, /nodeB is down/, ({ node }) => setNode(node, "nodeB", { state: "down" })],

@@ -63,8 +63,45 @@ const REFUSALS: readonly Refusal[] = [
   [
     "a missing tool",
     UNREADY,
-    /on nodeB, run apt-get install drbd-utils$/,
+    /on nodeB, run apt-get install --no-install-recommends drbd-utils$/,
     onStandby('command -v "$program"', "drbdadm\n"),
+  ],
+  [
+    "a missing agent on Ubuntu",
+    UNREADY,
+    /install resource-agents-base resource-agents-extra$/,
+    changeStandby({
+      outputs: {
+        "os-release": "ID=ubuntu",
+        'command -v "$program"': "/usr/lib/ocf/resource.d/heartbeat/Filesystem",
+      },
+    }),
+  ],
+  [
+    "a watchdog that systemd holds",
+    UNREADY,
+    /^nodeB: held; on nodeB, free it; or .* --waive watchdog$/,
+    (_, node) => {
+      setNode(node, "nodeB", { armed: false });
+      node.callMember = (_name, call) => {
+        const isAsked = call.kind === "try-host" && call.trial.watchdog;
+        const findings = isAsked ? [{ key: "watchdog", what: "held", remedy: "free it" }] : [];
+        return Promise.resolve({
+          outcome: "done",
+          text: JSON.stringify({ findings, states: [], firewall: null }),
+        });
+      };
+    },
+  ],
+  [
+    "a Quadlet's volume",
+    "ha.cannot-protect",
+    /can write to volume:db, which would not move/,
+    ({ hosts }) =>
+      Object.assign(hosts.nodeA?.outputs ?? {}, {
+        'systemctl show -- "$1"': "Id=nginx.service\nLoadState=loaded\nActiveState=active\n" +
+          "ExecStart={ argv[]=/usr/bin/podman run -v /var/www/a:/a -v /srv/b:/b:ro -v db:/db app ; }",
+      }),
   ],
   [
     "another version",

@@ -147,6 +147,7 @@ function answer(host: FakeHost, { script, args }: Script): string {
   const active = `ActiveState=${host.isActive ? "active" : "inactive"}`;
   const lines = (line: (arg: string) => string) => args.map((arg) => `${line(arg)}\n`).join("");
   const file = `UnitFileState=${host.isEnabled ? "enabled" : "disabled"}`;
+  if (script.includes("os-release")) return "ID=debian\n";
   if (script.startsWith("systemctl show")) return UNIT + active;
   if (script.includes("UnitFileState")) {
     return lines((unit) => `${unit} LoadState=loaded ${file} ${active}`);

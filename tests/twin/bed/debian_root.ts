@@ -37,12 +37,12 @@ rm /usr/sbin/policy-rc.d
 
 /**
  * Returns the root, which is made once and kept in the user's cache. Nobody may modify it. With `more`
- * packages, it is a second root.
+ * packages, it is a further root with this `name`.
  */
-export async function provideDebianRoot(more = ""): Promise<string> {
+export async function provideDebianRoot(more = "", name = "extended"): Promise<string> {
   const base = more === "" ? null : await provideDebianRoot();
   const cache = Deno.env.get("XDG_CACHE_HOME") || `${Deno.env.get("HOME")}/.cache`;
-  const folder = `${cache}/pentad-twin${base === null ? "" : "/extended"}`;
+  const folder = `${cache}/pentad-twin${base === null ? "" : `/${name}`}`;
   Deno.mkdirSync(folder, { recursive: true });
   using lock = Deno.openSync(`${folder}/lock`, { create: true, write: true });
   await lock.lock(true);

@@ -173,7 +173,7 @@ export function receiveScript(
     done
     read -r last
     [ "$last" = end ]
-    sync $device
+    sync -d $device
     lv lvchange -an ${group}/${part}
     lv lvchange -pr -ky ${group}/${part}`;
 }

@@ -41,7 +41,7 @@ exec setpriv --reuid "$user" --regid "$(id -g "$user")" --init-groups sh -ec "$@
 /** Only an orderly shutdown removes `ddl_recovery.log`. */
 const NOTE_CRASH = `[ -e ddl_recovery.log ] || exit 0
 find . -mindepth 2 -maxdepth 2 | grep -Ev '^\\./(mysql|sys)/' | grep -Eq '\\.(MYD|MAD|CSV|ARZ)$' || exit 0
-: >${CRASHED}; sync .`;
+: >${CRASHED}; sync -d .`;
 
 /** The server reads only one such file, so the administrator's own is appended. */
 const WRITE_INIT_FILE =

@@ -58,7 +58,7 @@ if [ -n "$2" ] && [ -e "$2.index" ]; then
 fi
 cd "$1/${STAGE}"
 find . -mindepth 1 -maxdepth 1 ! -name mysql -exec mv -t .. {} +
-sync -f .; mv mysql ..; cd ..; rmdir ${STAGE}; sync .`;
+sync -f .; mv mysql ..; cd ..; rmdir ${STAGE}; sync -d .`;
 
 /** Where the follower listens, and what both ends must agree on. */
 export interface Meeting {

@@ -50,7 +50,9 @@ export function inspectAgent(action: OcfAction, host: Inspection): void {
   const name = `ocf:${action.provider}:${action.type}`;
   const facts = factsAt(host, path);
   if (facts?.state === "missing") {
-    const remedy = `install ${action.provider === "heartbeat" ? "resource-agents" : path}`;
+    const remedy = `install ${
+      action.provider === "heartbeat" ? "resource-agents (on Ubuntu, resource-agents-extra)" : path
+    }`;
     return host.lacks({ cause: "agent-missing", what: `the agent ${name} is missing`, remedy });
   }
   needProgram(host, path, { path: places.path });

@@ -8,6 +8,7 @@ import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { listed, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { listAccounts, readTable } from "./accounts.ts";
+import { readDistribution } from "./distribution.ts";
 import { cacheByFile, readLink, statFile } from "./files.ts";
 import type { Packages } from "./packages.ts";
 import { isPortTaken, listListeners } from "./sockets.ts";
@@ -55,6 +56,7 @@ export async function viewHost(
   const listeners = has("port") && isDown ? await listListeners() : [];
   const mounts = readMounts();
   return {
+    distribution: await readDistribution(),
     exists: (path) => statFile(path) !== null,
     digestFile: (path, like) => conceal(hashFile(findOrigin(path)), key, like),
     digestPassword(user, like) {

@@ -39,7 +39,7 @@ export async function divertSendmail(root: string): Promise<void> {
 then exec -a "$0" ${ORIGINAL} "$@"; fi
 file=$(mktemp ${SPOOL}/XXXXXXXXXXXX) &&
   { printf '%s\\0' $(($# + 1)) "-f$(id -un)@$HOSTNAME" "$@" && cat; } > "$file" &&
-  sync "$file" && mv "$file" "$file.mail" || { rm -f "$file"; exit 75; }
+  sync -d "$file" && mv "$file" "$file.mail" || { rm -f "$file"; exit 75; }
 `;
   // The stand-in steps aside a day after it was last written, in case pentad has been removed.
   const ageMs = Date.now() - (statFile(SENDMAIL)?.mtime?.getTime() ?? 0);

@@ -5,13 +5,13 @@
  * @module
  */
 import type { ResourceId } from "../../../base/id.ts";
+import { readPageBytes } from "../../ffi/libc.ts";
 import type { ResourceUsage } from "../../ports.ts";
 import { ControlGroups } from "./cgroup.ts";
 import { readProcFile } from "./proc_file.ts";
 
 /** USER_HZ, the unit of processor times in /proc/PID/stat. */
 const TICKS_PER_SECOND = 100;
-const PAGE_BYTES = 4096;
 /**
  * Zero-based indexes of utime and stime in /proc/PID/stat, counted from the field after the
  * parenthesised name.
@@ -31,13 +31,17 @@ interface ProcessUsage {
 }
 
 /** Parses /proc/PID/stat and /proc/PID/statm; null if one of them cannot be read. */
-export function processUsage(stat: string, statm: string): ProcessUsage | null {
+export function processUsage(
+  stat: string,
+  statm: string,
+  pageBytes = readPageBytes(),
+): ProcessUsage | null {
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const ticks = TIMES.reduce((sum, at) => sum + Number(fields[at] ?? NaN), 0);
   const [, resident = NaN, shared = NaN] = statm.split(" ").map(Number);
-  const own = (resident - shared) * PAGE_BYTES;
+  const own = (resident - shared) * pageBytes;
   if (![ticks, own].every(Number.isFinite)) return null;
-  return { own: Math.max(0, own), shared: shared * PAGE_BYTES, seconds: ticks / TICKS_PER_SECOND };
+  return { own: Math.max(0, own), shared: shared * pageBytes, seconds: ticks / TICKS_PER_SECOND };
 }
 
 /** Periodically measures the usage of one node's resources. */

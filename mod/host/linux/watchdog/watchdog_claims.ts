@@ -1,11 +1,12 @@
 /**
  * Finds other programs that use this host's watchdog, or will use it after the next boot. Only one
  * program can use a device, and a program that keeps the watchdog alive would keep a dead node from
- * being reset. Only reads files. `root` is "" except in tests.
+ * being reset. Changes nothing. `root` is "" except in tests.
  *
  * @module
  */
-import { linkAt } from "../fs/files.ts";
+import { parseWatchdogTimeout, SHOW_WATCHDOG } from "../../../base/platform/systemd_watchdog.ts";
+import { infoAt, linkAt } from "../fs/files.ts";
 import { readableNames, readableText, readableValue } from "../fs/readable.ts";
 
 /** A program that uses the watchdog: its name in /proc/PID/comm, and the units that start it. */
@@ -53,18 +54,30 @@ export function watchdogClaim(root: string): string | null {
   return wanted === undefined ? null : `"${wanted.program}" starts at boot and uses the watchdog`;
 }
 
-/**
- * Returns systemd's watchdog timeout, from `RuntimeWatchdogSec=` or from the kernel command
- * line, which takes precedence; null if it is off.
- */
+/** Returns systemd's watchdog timeout, now or after the next boot; null if it is off. */
 export function systemdWatchdog(root: string): string | null {
-  const folders = ["/usr/lib", "/run", "/etc"].map((above) => `${above}/systemd/system.conf.d`);
-  const extra = folders.flatMap((folder) =>
-    readableNames(`${root}${folder}`).filter((name) => name.endsWith(".conf"))
-      .map((name) => `${folder}/${name}`)
+  return (root === "" ? askSystemd() : null) ?? readConfiguredTimeout(root);
+}
+
+function askSystemd(): string | null {
+  if (infoAt("/run/systemd/system") === null) return null;
+  const { stdout } = new Deno.Command("timeout", { args: ["3", ...SHOW_WATCHDOG] }).outputSync();
+  return parseWatchdogTimeout(new TextDecoder().decode(stdout));
+}
+
+/** Drop-ins apply in the order of their names, and the kernel command line last: systemd-system.conf(5). */
+function readConfiguredTimeout(root: string): string | null {
+  const folders = ["/usr/lib", "/usr/local/lib", "/run", "/etc"].map((top) => `${top}/systemd`);
+  const main = folders.map((folder) => `${folder}/system.conf`)
+    .filter((path) => infoAt(`${root}${path}`) !== null).slice(-1);
+  const dropIns = new Map(
+    folders.flatMap((folder) =>
+      readableNames(`${root}${folder}/system.conf.d`).filter((name) => name.endsWith(".conf"))
+        .map((name) => [name, `${folder}/system.conf.d/${name}`] as const)
+    ),
   );
-  let found: string | null = null;
-  for (const path of ["/etc/systemd/system.conf", ...extra]) {
+  let found = "";
+  for (const path of [...main, ...[...dropIns.keys()].sort().map((name) => dropIns.get(name))]) {
     const lines = (readableText(`${root}${path}`) ?? "").split("\n");
     for (const line of lines) {
       found = /^\s*RuntimeWatchdogSec\s*=\s*(.*?)\s*$/.exec(line)?.[1] ?? found;
@@ -73,8 +86,7 @@ export function systemdWatchdog(root: string): string | null {
   const booted = /(?:^|\s)systemd\.watchdog_sec=(\S*)/.exec(
     readableText(`${root}/proc/cmdline`) ?? "",
   );
-  found = booted?.[1] ?? found;
-  return found === null || /^(off|0|)$/.test(found) ? null : found;
+  return parseWatchdogTimeout(booted?.[1] ?? found);
 }
 
 /** Names of all running processes. */

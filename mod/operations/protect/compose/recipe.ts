@@ -1,4 +1,5 @@
 /** The recipe for a compose project. Pure. @module */
+import { adviseInstall, type Distribution } from "../../../base/platform/distribution.ts";
 import { isWithin } from "../../../base/requirements/places.ts";
 import { counted } from "../../../base/text/counted.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
@@ -14,7 +15,7 @@ import type { Lack } from "../host_calls.ts";
 import { listFiles, type Plan, type ProtectRequest, type Service } from "../plan.ts";
 import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
-import { lookForLines } from "../task.ts";
+import { lookAtDistribution, lookForLines } from "../task.ts";
 import { type Details, detailsOf, type Survey, surveyProject } from "./details.ts";
 import { isMachineFile } from "./host_paths.ts";
 import { locate, type Location, lookAtPaths, projectWords } from "./location.ts";
@@ -26,6 +27,12 @@ import { programOf } from "./survey.ts";
 import { containerOf, protectTasks, storeOf, unprotectTasks } from "./tasks.ts";
 
 const NAMED_MAX = 6;
+const PACKAGES = {
+  "compose": "docker-compose-v2",
+  "docker-compose-1": "docker-compose",
+  "podman-compose": "podman-compose",
+} as const;
+
 const PROGRAMS: Readonly<Record<Program, string>> = {
   "compose": "Docker Compose 2 or later",
   "docker-compose-1": "docker-compose 1",
@@ -125,8 +132,9 @@ function* inspectHost(plan: Plan<Details>, { status }: Cluster): Asking<readonly
   const external = layout.external.flatMap(({ type, name }) => [type, name]);
   const found = yield* lookForLines(LACKS, ...projectWords(location), ...external);
   const paths = yield* lookAtPaths(layout.hostFiles.filter((path) => !files.includes(path)));
+  const distribution = yield* lookAtDistribution();
   return [
-    ...found.flatMap((line) => lackIn(line, plan) ?? []),
+    ...found.flatMap((line) => lackIn(line, plan, distribution) ?? []),
     ...[...paths].flatMap(([path, { type, fileSystem }]) => {
       const wanted = remote[path] ?? fileSystem;
       if (type !== "missing" && wanted === fileSystem) return [];
@@ -140,19 +148,29 @@ function* inspectHost(plan: Plan<Details>, { status }: Cluster): Asking<readonly
 }
 
 /** Explains a line that the script `LACKS` has printed. */
-function lackIn(line: string, { source, service: { details } }: Plan<Details>): Lack | null {
+function lackIn(
+  line: string,
+  { source, service: { details } }: Plan<Details>,
+  distribution: Distribution,
+): Lack | null {
   const { location: { engine, name }, program } = details;
   const [word = "", rest = ""] = line.split(/ (.*)/);
-  const install = program === "compose"
-    ? `install ${PROGRAMS[program]}, as on ${source}`
-    : `run apt-get install ${program === "podman-compose" ? program : "docker-compose"}`;
+  const compose = PACKAGES[program];
+  // Docker's own repository has it under yet another name, and Debian 12 has only version 1.
+  const other = program === "compose" ? `, or install ${PROGRAMS[program]} as on ${source}` : "";
+  const install = adviseInstall(distribution, [compose]) + other;
   switch (word) {
     case "engine": {
-      const packages = engine === "docker" ? "docker.io docker-compose" : "podman podman-compose";
-      return { what: `${engine} is not installed`, remedy: `run apt-get install ${packages}` };
+      const packages = [engine === "docker" ? "docker.io" : engine, compose];
+      return { what: `${engine} is not installed`, remedy: adviseInstall(distribution, packages) };
     }
     case "daemon":
       return { what: `${engine} does not respond`, remedy: `run systemctl enable --now ${engine}` };
+    case "socket":
+      return {
+        what: "Docker Compose cannot reach podman",
+        remedy: "run systemctl enable --now podman.socket",
+      };
     case "compose":
       return { what: "no compose program is installed", remedy: install };
     case "version":

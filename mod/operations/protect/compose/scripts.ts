@@ -42,12 +42,12 @@ while [ $# -gt 0 ]; do
     rm -f partial.tar
     data_worker check-room "$PWD" "$3" "the image $1"
     "$engine" save "$1" >partial.tar
-    sync partial.tar
+    sync -d partial.tar
     mv partial.tar "images/$2.tar"
   fi
   shift 3
 done
-sync images`;
+sync -d images`;
 
 /**
  * Takes the root of the disk, whether to have the compose program check the result, and the files
@@ -264,5 +264,6 @@ export const LACKS = `command -v "$1" >/dev/null || { echo engine; exit; }
 ${IN_PROJECT}
 "$engine" info >/dev/null 2>&1 || { echo daemon; exit; }
 if version=$(compose version 2>/dev/null); then echo version $version; else echo compose; fi
+case $version in *"Docker Compose"*) ! is_podman || compose ls >/dev/null 2>&1 || echo socket ;; esac
 [ -z "$(members --filter status=running)" ] || echo running
 ${PRINT_MISSING}`;

@@ -33,7 +33,7 @@ export interface DatabaseEngine {
   /**
    * Defines the shell functions that the scripts in `scripts.ts` call:
    *
-   * - `check_host` and `check_standby` call `lack WHAT REMEDY`.
+   * - `check_host` and `check_standby` call `lack WHAT REMEDY` or `lack_package WHAT PACKAGE`.
    * - `check_start` fails, and prints why, if the running server would not start from its files.
    * - `holds_data` is true if this host's own server has data of a user.
    * - `set_up` prepares the running server, and calls `save_state` before it changes a file.

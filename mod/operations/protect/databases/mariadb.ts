@@ -22,7 +22,7 @@ const IS_LOCAL = "host in ('localhost', '127.0.0.1', '::1')";
 
 const INSPECT = `${SQL}
 flags opens
-command -v mariadbd >/dev/null || refuse "the package mariadb-server is not installed on this host"
+must_have mariadbd mariadb-server
 must_run mariadb
 socket=$(option socket); socket=\${socket:-/run/mysqld/mysqld.sock}
 sql -e 'do 0' || exit

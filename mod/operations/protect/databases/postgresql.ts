@@ -31,7 +31,7 @@ const UNLOGGED = `select format('%I.%s', current_database(), oid::regclass) from
 
 const INSPECT = `
 flags opens is_local
-command -v pg_lsclusters >/dev/null || refuse "the package postgresql is not installed on this host"
+must_have pg_lsclusters postgresql
 case $1 in *@*) wanted=\${1#*@} ;; *) wanted= ;; esac
 found=$(pg_lsclusters -h | awk -v wanted="$wanted" '
   wanted == "" ? $4 ~ /^online/ : $1 "-" $2 == wanted { print $1, $2, $3, $5 }')
@@ -126,7 +126,7 @@ setting() { runuser -u "$user" -- "$bin/postgres" -D "$config" -C "$1"; }
 has_account() { [ -n "$(sql -c "select 1 from pg_roles where rolname = '${ACCOUNT}'")" ]; }
 need_locale() {
   [ -z "$(LC_ALL=$1 locale 2>&1 >/dev/null)" ] ||
-    lack "the locale $1 is missing" "run apt-get install locales-all"
+    lack_package "the locale $1 is missing" locales-all
 }
 need_tablespace() {
   if [ ! -d "$1" ]; then lack "the tablespace $1 is missing" "run install -d -o $user -m 700 '$1'"

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { adviseInstall } from "../../../base/platform/distribution.ts";
 import { databaseResource } from "../../../base/cluster/replicated_database.ts";
 import { DEFERRED_FILE } from "../../../base/tree_paths.ts";
 import { ENGINES } from "../../../ha/mod.ts";
@@ -14,7 +15,7 @@ import type { Lack, Script } from "../host_calls.ts";
 import type { Plan, ProtectRequest, Service } from "../plan.ts";
 import type { Preflight } from "../preflight.ts";
 import { cannotProtect, nameFor, type Recipe, recipe } from "../recipe.ts";
-import { hostTask, lookForLines, type Task } from "../task.ts";
+import { hostTask, lookAtDistribution, lookForLines, type Task } from "../task.ts";
 import { parseDeferredJobs } from "./deferred.ts";
 import type { DatabaseEngine, Facts } from "./engine.ts";
 import { MARIADB } from "./mariadb.ts";
@@ -30,6 +31,7 @@ export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB
       recognizes: (service) => engine.names.test(unitName(service)),
       inspect: (request, cluster) => inspect(engine, request, cluster),
       inspectHost: (plan, cluster) => inspectHost(engine, plan, cluster),
+      listPorts: ({ service }) => [Number(service.details.port)],
       describe: (plan) => describe(engine, plan),
       protect: (plan) => protect(engine, plan),
       keeperOf: ({ service }, { files }) => databaseIn(files, service.name).writer,
@@ -109,9 +111,12 @@ function* findLacks(
   check: string,
 ): Asking<readonly Lack[]> {
   const { script, args } = scriptFor(engine, plan, check);
-  return (yield* lookForLines(script, ...args)).map((line) => {
-    const [what = "", remedy = ""] = line.split("\t");
-    return { what, remedy };
+  const lines = yield* lookForLines(script, ...args);
+  if (lines.length === 0) return [];
+  const distribution = yield* lookAtDistribution();
+  return lines.map((line) => {
+    const [what = "", remedy = "", absent = ""] = line.split("\t");
+    return { what, remedy: remedy || adviseInstall(distribution, [absent]) };
   });
 }
 

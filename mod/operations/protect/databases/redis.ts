@@ -43,7 +43,8 @@ info() { ask info | tr -d '\\r' | sed -n "s/^$1://p"; }`;
 
 const INSPECT = `${CLIENT}
 flags opens locks logs tuned
-[ -e ${FILE} ] || refuse "the package redis-server is not installed on this host"
+must_have redis-server redis-server
+[ -e ${FILE} ] || refuse_foreign redis-server
 must_run redis-server
 ask config get dir >/dev/null 2>&1 ||
   refuse "the server does not answer CONFIG GET on 127.0.0.1:" \\

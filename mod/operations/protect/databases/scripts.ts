@@ -23,6 +23,11 @@ fact() { printf '%s\\n' "$2" | sed "s/^/$1 /"; }
 installed() {
   dpkg-query -W -f '\${db:Status-Status} \${Package}\\n' "$@" 2>/dev/null | sed -n 's/^installed //p'
 }
+refuse_foreign() {
+  refuse "pentad replicates only the server of Debian's or Ubuntu's package $1, which this host lacks:" \\
+    "for any other, name its unit and add --disk, to keep it on a replicated disk"
+}
+must_have() { command -v dpkg-query >/dev/null && command -v "$1" >/dev/null || refuse_foreign "$2"; }
 must_run() {
   systemctl -q is-active "$1" || [ "$(systemctl is-enabled "$1")" != masked ] ||
     refuse "$1 is masked on this host: see whether pentad database list has it already"
@@ -45,22 +50,23 @@ saved=${CONFIG_BACKUPS}/$name/before-protect.$stamp
 aside=$(readlink -m "$data").before-pentad.$stamp
 fail() { printf '%s\\n' "$1" >&2; exit 1; }
 lack() { printf '%s\\t%s\\n' "$1" "$2"; }
-need_file() { [ -e "$1" ] || lack "$1 is missing" "run apt-get install --no-install-recommends $2"; }
+lack_package() { printf '%s\\t\\t%s\\n' "$1" "$2"; }
+need_file() { [ -e "$1" ] || lack_package "$1 is missing" "$2"; }
 each() { printf '%s\\n' "$1" | grep . | while IFS= read -r item; do "$2" "$item"; done; }
 need_copy_of() { [ -e "$1" ] || lack "$1 is missing" "copy it from $source, with its owner and mode"; }
 new_secret() { od -An -N 16 -tx1 /dev/urandom | tr -d ' \\n'; }
-mark() { touch "$saved/$1"; sync "$saved"; }
-unmark() { rm -f "$saved/$1"; sync "$saved"; }
+mark() { touch "$saved/$1"; sync -d "$saved"; }
+unmark() { rm -f "$saved/$1"; sync -d "$saved"; }
 put() {
   file=$1 mode=$2 in_config 'mkdir -p "$(dirname "$file")"; (umask 077; cat >${DRAFT}); chmod "$mode" ${DRAFT}
-    sync ${DRAFT}; mv ${DRAFT} "$file"; sync "$(dirname "$file")"'
+    sync -d ${DRAFT}; mv ${DRAFT} "$file"; sync -d "$(dirname "$file")"'
 }
 save_state() {
   [ ! -e "$saved/config.tar.gz" ] || return 0
   install -d -m 700 "\${saved%/*}" "$saved"
   systemctl is-enabled "$unit" >"$saved/boot" 2>/dev/null || :
   ! systemctl -q is-active "$unit" || touch "$saved/active"
-  pack_config >"$saved/new"; sync -f "$saved"; mv "$saved/new" "$saved/config.tar.gz"; sync "$saved"
+  pack_config >"$saved/new"; sync -f "$saved"; mv "$saved/new" "$saved/config.tar.gz"; sync -d "$saved"
 }
 stop_server() {
   systemctl stop "$unit"

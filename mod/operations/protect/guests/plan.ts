@@ -1,4 +1,5 @@
 /** Decides how each of a guest's volumes moves, and whether there is room for it. Pure. @module */
+import { adviseInstall, DEBIAN } from "../../../base/platform/distribution.ts";
 import { adviseExtension } from "../../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { CLOUD_INIT, type Drive, isUnused, takesCacheMode } from "../../../base/proxmox/drives.ts";
@@ -105,8 +106,9 @@ function needsStop(
 }
 
 function mustBeEquipped({ hosts }: Survey): void {
+  const install = adviseInstall(DEBIAN, ["drbd-utils"]);
   const lacks = Object.entries(hosts).flatMap(([node, { hasDrbd, hasPlugin }]) => [
-    ...hasDrbd ? [] : [`${node}: drbdadm is missing; on ${node}, run apt-get install drbd-utils`],
+    ...hasDrbd ? [] : [`${node}: drbdadm is missing; on ${node}, ${install}`],
     ...hasPlugin
       ? []
       : [`${node}: pentad's storage plugin is missing; on ${node}, run pentad check`],

@@ -4,6 +4,7 @@ import { ProblemError } from "../../../base/problem/problem.ts";
 import { listDrives } from "../../../base/proxmox/drives.ts";
 import { THIN_POOL } from "../../../base/proxmox/storages.ts";
 import { isThere } from "../../../node/votes.ts";
+import { formatFinding, runTrials } from "../../abilities/trials.ts";
 import type { Asking } from "../../calls.ts";
 import { mustBeArmed } from "../../cluster/ha_mode.ts";
 import {
@@ -108,7 +109,10 @@ export function* advanceGuest(
     throw buildRefusal(guest, `${guest.id} has just moved to another node`);
   }
   const node = listHosts(state, cluster).find((each) => !Object.hasOwn(hosts, each));
-  if (node === undefined) return yield* beginTasks(state, cluster);
+  if (node === undefined) {
+    yield* mustSupportModule(listHosts(state, cluster), cluster);
+    return yield* beginTasks(state, cluster);
+  }
   const [away, progress] = [handOver(node, cluster), `inspecting ${node}`];
   if (away !== null) {
     return "node" in away ? { state, progress, ...away } : waitOrFail(cluster, away.wait);
@@ -152,6 +156,18 @@ function listHosts(survey: Survey, cluster: Cluster): readonly string[] {
   const isReplicating = listMovingDrives(guest, cluster).length > 0 &&
     guest.direction === "protect";
   return isReplicating ? [chooseStandby(survey, cluster), guest.node] : [guest.node];
+}
+
+/** Every kernel of Proxmox VE has the module, but LINSTOR replaces it. A single host replicates nothing. */
+function* mustSupportModule(hosts: readonly string[], { status }: Cluster): Asking<void> {
+  if (hosts.length < 2) return;
+  const { findings } = yield* runTrials(
+    new Map(hosts.map((node) => [node, { module: true }])),
+    [],
+    status,
+  );
+  const lacks = findings.filter(({ key }) => key === "module-version").map(formatFinding);
+  if (lacks.length > 0) throw new ProblemError("ha.hosts-unready", lacks.join("\n"));
 }
 
 function mustTakePart(guest: Guest, hosts: readonly string[], { status }: Cluster): void {

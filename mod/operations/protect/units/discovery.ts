@@ -22,7 +22,7 @@ import {
 import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor } from "../recipe.ts";
 import { preflightUnit } from "./preflight.ts";
-import { mustBeFree, mustKeepDefinition, unitOf } from "./refusals.ts";
+import { mustBeFree, mustCoverVolumes, mustKeepDefinition, unitOf } from "./refusals.ts";
 import { existingDirectories, linkedElsewhere, showUnit } from "./unit_facts.ts";
 
 export interface Details {
@@ -72,6 +72,7 @@ export function* discover(
   );
   const directories = whole.directories.slice(moving.length);
   for (const shown of units.values()) yield* mustKeepDefinition(shown, directories);
+  for (const shown of added.values()) mustCoverVolumes(shown, whole.directories, request);
   const preflight = yield* preflightUnit(
     { service: { ...whole, directories }, address: null },
     "protect",

@@ -3,7 +3,7 @@ import { isWithin } from "../../../base/requirements/places.ts";
 import { listed, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { readUnitName } from "../../../ha/agents/systemd/unit_name.ts";
 import type { Asking } from "../../calls.ts";
-import type { Directory } from "../plan.ts";
+import { type Directory, isWaived, type ProtectRequest } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
 import { lookForLines } from "../task.ts";
 import { mustRun } from "./unit_facts.ts";
@@ -11,6 +11,8 @@ import { mustRun } from "./unit_facts.ts";
 /** Without these, a standby could not be reached, or could not take over. */
 const HOST_OWN = /^(pentad(-witness)?|sshd?|dbus|networking|NetworkManager|systemd-.*)\.service$/;
 const BOOT_TARGET = /^(default|graphical|multi-user)\.target$/;
+const RUNS_CONTAINER = /\/(podman|docker) (\S+ )*?run /;
+const VOLUME = / (?:-v|--volume)[ =]([\w/][^\s:]*)(\S*)/g;
 const ENABLED =
   `for unit; do [ "$(systemctl is-enabled -- "$unit")" != enabled ] || echo "$unit"; done`;
 
@@ -24,6 +26,31 @@ export function* mustKeepDefinition(shown: Shown, directories: readonly Director
     `${moving} would move with the service, but each host needs it; replace its link in ` +
       "/etc/systemd/system with a copy, and run systemctl daemon-reload",
   );
+}
+
+/** A container has a mount namespace of its own, so nobody would notice that its data stays behind. */
+export function mustCoverVolumes(
+  shown: Shown,
+  directories: readonly Directory[],
+  request: ProtectRequest,
+): void {
+  const command = shown("ExecStart").find((each) => RUNS_CONTAINER.test(each)) ?? "";
+  for (const [, source = "", rest = ""] of command.matchAll(VOLUME)) {
+    const isPath = source.startsWith("/") && rest !== "";
+    const key = isPath ? source : `volume:${source}`;
+    const isCovered = directories.some(({ path }) =>
+      isPath ? isWithin(source, path) : `${path}/`.includes(`/volumes/${source}/`)
+    );
+    const isData = !/[:,]ro(,|$)/.test(rest) && !/^\/(dev|proc|sys|(var\/)?run)(\/|$)/.test(key);
+    if (isCovered || !isData || isWaived(key, request)) continue;
+    const way = isPath
+      ? `add --data ${source}`
+      : "mount a directory instead, and name it with --data";
+    throw cannotProtect(
+      `the container of ${shown("Id")[0]} can write to ${key}, which would not move; ` +
+        `${way}, or accept that with --waive ${key}`,
+    );
+  }
 }
 
 export function unitOf(service: string): string {
