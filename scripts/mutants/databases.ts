@@ -17,8 +17,10 @@ const SIMULATED = { simulator: "sim/databases.ts", shape: [], seeds: 200 } as co
 
 export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
-    ...SIMULATED,
     name: "leaving: the writer releases a follower that the record still calls current",
+    shape: "tests/sim/padding/standby_test.ts",
+    only: "during the release",
+    seeds: 1,
     file: WRITER,
     find: "  if (lost.length > 0) {\n",
     put: "  if (lost.some((node) => notesOf(database, node).isLeaving)) {\n" +

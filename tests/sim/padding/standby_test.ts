@@ -31,10 +31,10 @@ for (const engine of ["postgresql", "mariadb"] as const) {
     for (let seed = 1; seed <= 4; seed++) {
       const { longestWaitMs, log } = playReboots([1, 0, 0], { engine, seed });
       assert.ok(longestWaitMs < USUAL_WAIT_MS, `seed ${seed}: ${longestWaitMs} ms\n${log}`);
-      assert.match(
-        log,
-        /is shutting down; current[^]* stopped following [^]* no longer waits for /,
-      );
+      const [before = ""] = log.split("nodeB ha nodeB is shutting down");
+      assert.notEqual(before, log);
+      assert.match(before, /nodeB is shutting down; current[^]* nodeB stopped following /);
+      assert.match(log, /no longer waits for nodeB/);
     }
   });
 }
@@ -42,5 +42,16 @@ for (const engine of ["postgresql", "mariadb"] as const) {
 Deno.test("with an older version in either role, a reboot makes commits wait, and loses none", () => {
   for (const older of [0, 1]) {
     assert.ok(playReboots([1], { released: [older] }).longestWaitMs > USUAL_WAIT_MS);
+  }
+});
+
+Deno.test("nothing confirmed is lost if the writer dies during the release, or while the standby is away", () => {
+  for (const afterMs of [6000, 100, 200, 300]) {
+    playReboots([], {
+      shape: { nodes: 3, witness: false, profile: "fast" },
+      reboots: [{ node: 1, at: 5000, ms: 7000 }],
+      faults: [{ fault: "power", node: 0, at: 5000 + afterMs, ms: 20_000 }],
+      safetyMs: 25_000,
+    });
   }
 });
