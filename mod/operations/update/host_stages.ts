@@ -1,7 +1,8 @@
 /** The stages of an update that work on a host. Pure. @module */
 import { databaseResource } from "../../base/cluster/replicated_database.ts";
 import { firstOf } from "../../base/text/first_of.ts";
-import { whyNeeded } from "../../explain/stopping.ts";
+import { nodeNamed, whyNeeded } from "../../explain/stopping.ts";
+import { isThere } from "../../node/votes.ts";
 import { ask, type Asking } from "../calls.ts";
 import { continueReboots, planReboots } from "../cluster/reboot.ts";
 import { restartFollower } from "../control/restart.ts";
@@ -97,9 +98,13 @@ export function mustBeBootable({ node, kernelFlaws }: Host): void {
 
 export function* reboot(round: Round, cluster: Cluster): Asking<RoundStep> {
   const { node } = findHost(round);
-  // A daemon that has just been replaced needs a moment to reach the witness.
-  const why = round.rolling === null ? whyNeeded(cluster.status, node) : null;
-  if (why !== null) return waitOrStop(cluster, `${node} cannot reboot: ${why}`, false);
+  if (round.rolling === null) {
+    const { state } = nodeNamed(cluster.status, node);
+    if (!isThere(state)) return waitOrStop(cluster, `waiting for ${node}, which is ${state}`, true);
+    // A daemon that has just been replaced needs a moment to reach the witness.
+    const why = whyNeeded(cluster.status, node);
+    if (why !== null) return waitOrStop(cluster, `${node} cannot reboot: ${why}`, false);
+  }
   const step = yield* continueReboots(round.rolling ?? planReboots([node], false), cluster);
   if ("wait" in step) return step;
   if ("problem" in step) stop(`${node} has not come back from its reboot: ${step.problem.why}`);

@@ -28,7 +28,7 @@ export const STAGES = {
   "catch-up": "waiting for the copies on %",
   spread: "spreading the services as before",
   finish: "checking the services",
-  return: "returning the services to %",
+  return: "moving the services back",
 } as const;
 export type Stage = keyof typeof STAGES;
 

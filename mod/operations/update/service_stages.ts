@@ -110,6 +110,7 @@ export function awaitCopies(round: Round, cluster: Cluster): RoundStep {
   return enter(round, queue.length > 0 ? "ready" : "spread", {
     queue,
     ownsMaintenance: false,
+    beforeMove: recordPlacement(cluster.status),
     outcome: { ...outcome, updated: [...outcome.updated, node] },
   });
 }
@@ -148,9 +149,11 @@ export function restorePlacement(
 
 /** Begins the way back, without the services whose data a newer major version may have converted. */
 export function beginReturn(round: Round, cluster: Cluster): RoundStep {
-  const { node, versions } = findHost(round);
+  const { hosts, queue: [node] } = round;
   // PostgreSQL never converts by itself: each major version is a server of its own.
-  const engines = round.hosts.flatMap((other) => listMajorChanges(versions, other.versions))
+  const engines = hosts.flatMap((one) =>
+    hosts.flatMap((other) => listMajorChanges(one.versions, other.versions))
+  )
     .flatMap((name) => /^(.*)-server$/.exec(name)?.[1] ?? []);
   const { resources } = cluster.status;
   const findService = (id: string) =>
@@ -159,9 +162,11 @@ export function beginReturn(round: Round, cluster: Cluster): RoundStep {
     .filter(([, names]) => names.some((name) => engines.some((each) => name.startsWith(each))))
     .map(([id]) => findService(id));
   for (const id of converted) {
-    cluster.note(`${id} does not return to ${node}, which has another major version`);
+    cluster.note(`${id} is not moved back, because the hosts have different major versions`);
   }
   const returning = Object.entries(round.beforeMove)
-    .filter(([id, { nodes }]) => nodes.includes(node) && !converted.includes(findService(id)));
+    .filter(([id, { nodes }]) =>
+      (node === undefined || nodes.includes(node)) && !converted.includes(findService(id))
+    );
   return enter(round, "return", { beforeMove: Object.fromEntries(returning) });
 }

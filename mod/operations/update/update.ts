@@ -92,6 +92,8 @@ export const ROLLING_UPDATE = operation({
       const why = reboot === "always" ? findRebootObstacle(status, name) : null;
       if (why !== null) stop(`${name} cannot reboot: ${why}`);
     }
+    const unmanaged = status.resources.find(({ protection }) => protection?.cause === "unmanaged");
+    if (unmanaged !== undefined) stop(`${unmanaged.id}: ${unmanaged.protection?.reason}`);
     const round: Round = {
       ...{ command, reboot, isPlanOnly, key: String(cluster.now), origin: status.node?.name ?? "" },
       stage: command === null ? "refresh" : "survey",
@@ -184,11 +186,11 @@ function finish({ hosts, outcome }: Round, cluster: Cluster): RoundStep {
 /** Packages stay as they are. The services return to a host as long as that is untouched. */
 function undo(round: Round, cluster: Cluster): RoundStep | typeof UNDONE {
   const { stage, queue, queue: [node], beforeMove, outcome } = round;
-  if (stage === "move" || stage === "check") return beginReturn(round, cluster);
+  if (["move", "check", "spread", "finish"].includes(stage)) return beginReturn(round, cluster);
   const step = endMaintenance(round, cluster) ??
     (stage === "return" ? restorePlacement(round, cluster, beforeMove) : null);
   if (step !== null) return step;
-  if (stage === "return" && round.tries > 0) {
+  if (stage === "return" && round.tries > 0 && node !== undefined) {
     const isBack = listDisplaced(cluster.status, beforeMove).length === 0;
     if (isBack) cluster.note(`the services are back on ${node}, which is unchanged`);
   }

@@ -4,9 +4,28 @@ import type { Mutant } from "../mutant.ts";
 const PROFILE = "tests/operations/cluster/profile_test.ts";
 const OUTAGE = "tests/operations/cluster/outage_test.ts";
 const RESOURCES = "tests/operations/cluster/resources_test.ts";
+const UPDATE = "tests/operations/update/update_test.ts";
 const SIMULATE = "tests/cli/simulate/simulate_test.ts";
 
 export const CLUSTER_OPERATION_MUTANTS: readonly Mutant[] = [
+  {
+    name: "operation: an update reboots into an unfit kernel",
+    file: "operations/update/host_stages.ts",
+    find: "if (kernelFlaws.length === 0) return;",
+    put: "if (kernelFlaws.length >= 0) return;",
+    shape: UPDATE,
+    only: "an unfit kernel",
+    seeds: 1,
+  },
+  {
+    name: "operation: an update moves converted data back",
+    file: "operations/update/service_stages.ts",
+    find: "!converted.includes(findService(id))",
+    put: 'id !== ""',
+    shape: UPDATE,
+    only: "converted data",
+    seeds: 1,
+  },
   {
     name: "operation: an unproven profile is accepted",
     file: "operations/cluster/profile.ts",

@@ -75,6 +75,29 @@ Deno.test("update returns a failing service to the untouched host, and continues
   assert.deepEqual(hosts.history, ONE_MOVE.slice(1));
 });
 
+Deno.test("update takes a service away again that fails when it is spread as before", async () => {
+  using pair = new Pair();
+  const hosts = play(pair, { "exec:a": "nodeA", "exec:b": "nodeB" });
+  const look = pair.node.lookAtHost;
+  pair.node.lookAtHost = async (script) => ({
+    ...await look(script),
+    ...script.env?.HOSTNAME === "nodeA" && { out: "" },
+  });
+  hosts.isBroken = true;
+  assert.match((await update(pair)).why, /exec:b fails/);
+  assert.deepEqual(hosts.history.slice(1), ["install nodeB", "exec:b to nodeB", "exec:b to nodeA"]);
+});
+
+Deno.test("update releases the host that installs as soon as the other one is down", async () => {
+  using pair = new Pair();
+  play(pair);
+  pair.node.runOnHost = () => {
+    pair.kill("nodeA");
+    return Promise.resolve({ progress: "Unpacking" });
+  };
+  assert.match((await update(pair, { command: "up", timeout_s: 20 })).why, /nodeA has gone down/);
+});
+
 Deno.test("update stops at a new major version, and never returns converted data", async () => {
   using pair = new Pair();
   const { node } = pair;
@@ -88,7 +111,7 @@ Deno.test("update stops at a new major version, and never returns converted data
   assert.match((await update(pair, { command: "up" })).why, /nodeB has got .* a new major version/);
   assert.deepEqual(hosts.history.splice(0), ["install nodeB"]);
   hosts.isBroken = true;
-  assert.match((await update(pair, { command: "up" })).notes, /exec:a does not return to nodeA/);
+  assert.match((await update(pair, { command: "up" })).notes, /exec:a is not moved back/);
   assert.deepEqual(hosts.history, ONE_MOVE.slice(0, 2));
 });
 

@@ -50,7 +50,9 @@ async function rebootBoth(site: Site): Promise<void> {
 
 async function updateSpread(site: Site): Promise<void> {
   await site.moveNginx(site.standby);
-  await site.publish(LIBRARY);
+  // A new kernel comes in this way too.
+  await site.publish("wireguard-tools");
+  await site.publish(LIBRARY, "sed -i '/^Depends/s/$/, wireguard-tools/' DEBIAN/control");
   await site.update();
   assert.equal(await site.bed.findActive("nginx"), site.standby);
   assert.equal(await site.bed.findActive("postgresql"), site.active);

@@ -6,6 +6,8 @@ import type { StatusDocument } from "../../../node/view.ts";
 import type { Cli } from "../../cli.ts";
 import {
   DRY_RUN_HELP,
+  followOperation,
+  mustSucceed,
   type OperationDocument,
   runUnlessInterrupted,
 } from "../../client/operation.ts";
@@ -16,8 +18,9 @@ import { safeText } from "../../output/print.ts";
 const CHECK_MS = 30_000;
 /** Time for the daemon to come back after an update of pentad's own package. */
 const RESTART_MS = 300_000;
+const CALL = { method: "POST", path: "/v1/rolling-updates", checkMs: CHECK_MS } as const;
 
-type Outcome = Readonly<Record<"plan" | "updated" | "rebooted" | "needs_reboot", string[]>>;
+type Update = OperationDocument<Record<"plan" | "rebooted" | "needs_reboot", string[]>>;
 
 export function updateCommand(cli: Cli): CommandUnknownOpts {
   return new Command("update")
@@ -31,10 +34,16 @@ export function updateCommand(cli: Cli): CommandUnknownOpts {
     .option("--dry-run", DRY_RUN_HELP)
     .action(async ({ yes, dryRun, ...input }) => {
       const { node, operations = [] } = await cli.client.get<StatusDocument>("/v1/status");
-      const run = (more = {}) => runUpdate(cli, { ...input, ...more }, node?.name ?? "");
-      // The same request follows an update that is running.
-      const isAgreed = yes || operations.some(({ title }) => title === "update");
-      if (isAgreed && !dryRun) return report(cli, await run());
+      const following = describeFollowing(cli, node?.name ?? "");
+      const run = (more = {}) =>
+        runUnlessInterrupted(cli, { ...CALL, input: { ...input, ...more } }, following);
+      if (yes && !dryRun) return report(cli, await run());
+      const open = operations.find(({ title }) => title === "update");
+      if (open !== undefined && !dryRun) {
+        cli.print.note("an update is running already");
+        const first = await cli.client.get<Update>(`/v1/operations/${open.id}`);
+        return report(cli, mustSucceed(await followOperation(cli, first, following)));
+      }
       const planned = await run({ plan_only: true });
       const { plan = [] } = planned.result ?? {};
       for (const line of plan) cli.print.note(safeText(line));
@@ -45,21 +54,21 @@ export function updateCommand(cli: Cli): CommandUnknownOpts {
     });
 }
 
-function runUpdate(cli: Cli, input: Record<string, unknown>, here: string) {
-  const call = { method: "POST", path: "/v1/rolling-updates", input, checkMs: CHECK_MS } as const;
+/** The command ends when the node `here` is told to reboot. */
+function describeFollowing(cli: Cli, here: string) {
   let hadRebooted: boolean | undefined;
-  return runUnlessInterrupted<Outcome>(cli, call, {
+  return {
     noQuorumMs: cli.waits ? cli.waitMs : REBOOT_MS,
     noDaemonMs: RESTART_MS,
-    isEnough({ result }) {
+    isEnough({ result }: Update) {
       const isRebooted = result?.rebooted.includes(here) === true;
       hadRebooted ??= isRebooted;
       return isRebooted && !hadRebooted;
     },
-  });
+  };
 }
 
-function report(cli: Cli, ended: OperationDocument<Outcome>): void {
+function report(cli: Cli, ended: Update): void {
   if (ended.ended_at === null) {
     cli.print.note(`this host reboots, and the cluster goes on: pentad operation show ${ended.id}`);
   }
