@@ -298,6 +298,9 @@ function troubleFields() {
     console_fault: z.string().optional().meta({
       description: "Why this node does not serve the web console; absent unless it should",
     }),
+    health_url_fault: z.string().optional().meta({
+      description: "Why this node does not answer the health URLs; absent unless it should",
+    }),
     proxmox_ipc_fault: z.string().optional().meta({
       description: "Why the IPC server for Proxmox VE is not listening; absent unless it should be",
     }),

@@ -41,7 +41,7 @@ import {
 import type { ShutdownHow } from "../base/cluster/shutdown.ts";
 import type { NewContainer } from "../operations/files/new_container.ts";
 import { prepareContainer } from "./prepare_container.ts";
-import { checkAddress } from "./protect/check_address.ts";
+import { checkAddressRequest } from "./protect/check_address.ts";
 import { HostJobs, lookAtHost } from "./protect/host_jobs.ts";
 import type { Job } from "../operations/protect/host_calls.ts";
 import type { Description } from "../join/mod.ts";
@@ -102,6 +102,8 @@ import { retireIdentity, withDatabase, writeIdentity } from "./lifecycle/identit
 import { ThreadWatch, waitedForProcessor } from "./lifecycle/thread_watch.ts";
 import { withoutLease } from "../host/linux/fs/lease_thread.ts";
 import { printLine, settledIn } from "../host/linux/fs/off_thread.ts";
+import { HEALTH_PORT_FILE, parseHealthPort } from "../base/health_url.ts";
+import { HealthServer } from "./network/health_server.ts";
 
 /** Number of files or log entries that are defragmented at a time, in a few milliseconds. */
 const DEFRAGMENT_SLICE = 2048;
@@ -140,6 +142,7 @@ export class Daemon implements RunningNode {
   readonly #rehearsals: Rehearsals;
   readonly #bootTests: BootTests;
   readonly #console: ConsoleService;
+  readonly #health = new HealthServer((name) => this.#running?.runtime.serves(name) === true);
   readonly #onEnd: (code: number, why: string) => void;
   readonly #going = new Going();
   /**
@@ -300,6 +303,7 @@ export class Daemon implements RunningNode {
       proxmoxIpcFault: this.#running?.proxmox?.ipcFault ?? null,
       proxmox: this.#running?.proxmox?.status() ?? {},
       consoleFault: this.#console.fault,
+      healthUrlFault: this.#health.fault,
     };
     return overviewOf(this.#running?.runtime ?? null, head);
   }
@@ -363,7 +367,8 @@ export class Daemon implements RunningNode {
     this.#member().services.expect(watch);
   readonly callVolume: RunningNode["callVolume"] = (name, call) =>
     this.#member().volumes.call(name, call);
-  readonly checkAddress = (address: string) => checkAddress(this.#reader().ports.address, address);
+  readonly checkAddress: RunningNode["checkAddress"] = (request) =>
+    checkAddressRequest(this.#reader().ports, request);
   simulate(request: string, limitMs?: number): Promise<string> {
     this.#simulations ??= new Simulations([
       ...this.#selfCommand,
@@ -495,10 +500,16 @@ export class Daemon implements RunningNode {
     this.#rehearsals.look();
     this.#bootTests.look();
     this.#console.look();
+    this.#followHealthPort();
     if (this.isRunning) this.#running?.addresses.look();
     this.#directories.look();
     if (this.#directories.stateDiskWaitMs !== null) this.#onHungDisk();
     this.#carriers.look(this.#interfaces.now);
+  }
+
+  #followHealthPort(): void {
+    const setting = this.#running?.runtime.node.config.read(HEALTH_PORT_FILE) ?? null;
+    this.#health.setPort(parseHealthPort(setting));
   }
 
   #onHungDisk(): void {
@@ -715,6 +726,7 @@ export class Daemon implements RunningNode {
       onMounted: (isMounted) => running.proxmox?.inspector.onServed("mount", isMounted),
     });
     this.#incarnation.begin(running.runtime, formerRun);
+    this.#followHealthPort();
     const text = `${name} is running, boot=${running.runtime.boot.slice(0, 8)}`;
     this.#recorder.write({ stream: "node", text, routine: false, code: null });
   }
@@ -814,6 +826,7 @@ export class Daemon implements RunningNode {
     await running?.desk.flushed().catch(() => {});
     this.#running = null;
     if (running === null) return;
+    this.#followHealthPort();
     running.desk.wake();
     this.#incarnation.end();
     this.#belonging.stops(running.runtime.spec);

@@ -39,6 +39,8 @@ const OTHERS: Readonly<Record<string, string>> = {
   "ha.instance-failed": "a resource that runs on several nodes has failed on one of them",
   "ha.restarts": "a resource failed and is being restarted",
   "ha.similar-names": "two resources have names that differ only in letter case",
+  "ha.health-url": "the health URLs are on, but this node does not answer them",
+  "ha.provider": "the step that tells the provider where an address is has failed",
   "ha.late-check": "the check of a resource needs a resource that starts later, and delays it",
   "ha.starting": "a resource has been started, and has not passed its first check yet",
   "ha.cache-mode": "a guest's drive has a cache mode that does not suit a replicated disk",

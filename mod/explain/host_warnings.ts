@@ -17,6 +17,7 @@ export function warningsOfHost(status: StatusDocument): Warning[] {
     warningsOfProxmoxIpc,
     warnOfProxmoxHost,
     warningsOfConsole,
+    warnOfHealthUrl,
   ].flatMap((of) => of(status));
 }
 
@@ -97,4 +98,14 @@ function warningsOfConsole({ console_fault }: StatusDocument): Warning[] {
 /** Describes an IPC server that does not listen, for the warning and for the event. */
 export function ipcFaultText(why: string): string {
   return `the IPC server for Proxmox VE is not listening: ${why}`;
+}
+
+function warnOfHealthUrl({ health_url_fault }: StatusDocument): Warning[] {
+  if (health_url_fault === undefined) return [];
+  return [{
+    grade: "warn",
+    code: "ha.health-url",
+    what: `this node does not answer the health URLs: ${health_url_fault}`,
+    fix: "it keeps trying; free the port, or run pentad ha health-url on --port PORT",
+  }];
 }

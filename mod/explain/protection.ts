@@ -47,6 +47,7 @@ const SAID_BY: Readonly<Record<string, readonly string[]>> = {
   "local-data": ["ha.local-data"],
   "proxmox-guest": ["ha.proxmox-guest"],
   "boot-test": ["ha.boot-test"],
+  unrouted: ["ha.provider"],
   "no-view": ["config.no-quorum"],
 };
 

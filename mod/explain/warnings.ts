@@ -14,9 +14,11 @@ import {
   NO_DISK_FOLLOWS,
   OUTDATED,
   PARTIAL,
+  ROUTE_UNKNOWN,
   UNANSWERING,
   UNCHECKED,
   UNREADY,
+  UNROUTED,
   UNSTARTABLE,
 } from "../base/problem/running_faults.ts";
 import { formatMillis } from "../base/time.ts";
@@ -583,12 +585,18 @@ function ofResource(
   return isDown ? ofDown(resource, { ha, nodes }) : [];
 }
 
-/** Warns about a protected unit that pentad leaves alone, although it serves nobody. */
+/** Warns about a resource that pentad leaves running, although it may serve nobody. */
 function warnOfSilence({ id, state, node, detail }: ResourceStatus): Warning[] {
   if (state !== "started") return [];
   if (detail.includes(HELD)) {
     const fix = `start it again with systemctl on ${node}, or run pentad ha restart ${id}`;
     return [{ grade: "warn", code: "ha.held", what: `${id} is held on ${node}: ${detail}`, fix }];
+  }
+  if (detail.includes(UNROUTED) || detail.includes(ROUTE_UNKNOWN)) {
+    const grade = detail.includes(UNROUTED) ? "bad" : "warn";
+    const fix =
+      `check the provider's API, and the credentials on ${node}; pentad keeps trying while HA is armed`;
+    return [{ grade, code: "ha.provider", what: `${id}: ${detail}`, fix }];
   }
   if (!detail.includes(UNANSWERING) && !detail.includes(PARTIAL)) return [];
   const fix = `see pentad ha logs ${id}; to start it afresh, run pentad ha restart ${id}`;

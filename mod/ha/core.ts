@@ -300,6 +300,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       return this.#agent.monitors.confirms(event.tag, event.health, now) && !this.#checks.hasDoubts;
     }
     if (event.kind === "done") return this.#agent.confirms(event);
+    if (event.kind === "reached") return this.#readiness.reach.confirms(event.tag, event.isReached);
     if (event.kind === "guests-recorded") return this.#standing.confirms(event);
     if (event.kind !== "fact") return false;
     const { fact } = event;
@@ -369,6 +370,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#restarts.tend(this.#files.definitions);
     this.#agent.tend(this.#permit());
     this.#checks.followStarts(this.#agent);
+    this.#readiness.followAddresses(this.#recent);
     this.#agentAt = this.#agent.deadline();
     if (restMs > 0 && !this.#rest.isDue(now, this.#context.timing.haRoundMs)) {
       return this.#reports.report(false);
@@ -465,6 +467,25 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       [];
   }
 
+  /**
+   * True if a service, group or resource runs here under a lease that is valid at `now`, which may be
+   * long after the last step. While the lease is suspended, no other node starts anything.
+   */
+  serves(name: string, now: Instant): boolean {
+    const { held, until, suspended, provenAt } = this.#lease;
+    if (!suspended && !(held && now < until)) return false;
+    const named = [name, groupId(name), `ocf:${name}`, `systemd:${name}`]
+      .map((id) => this.listMembers(id)).filter((members) => members.length > 0);
+    const isProtected = (id: ResourceId) => this.#files.protectedResources.has(id);
+    const members = named.find((each) => each.some(isProtected)) ?? named[0];
+    // A takeover that only locks this node out of the storage does not wait for its lease.
+    const mayBeLockedOut = !suspended && now - provenAt >= this.#context.timing.deadMs;
+    return members?.every((id) =>
+      this.#agent.serves(id, this.#isCurrent) &&
+      !(mayBeLockedOut && this.definitionOf(id)?.recoverOn === "storage")
+    ) ?? false;
+  }
+
   /** The node on which the manager has a resource started; null if none, or if HA is disarmed. */
   findHost(id: ResourceId): NodeId | null {
     const entry = this.#files.status.services.get(id);
@@ -533,6 +554,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         return this.#checks.onProbed(event.tag, event.outcome, this.#agent);
       case "links-changed":
         return this.#checks.onLinksChanged();
+      case "reached":
+        return this.#readiness.reach.onProbed(event.tag, event.isReached);
       case "inspected":
         return this.#readiness.onInspected(event);
       case "fence-device":

@@ -12,6 +12,7 @@ import type {
   ProbeCall,
   ProbeOutcome,
   ProcessHealth,
+  ReachTarget,
   Stage,
 } from "../host/ports.ts";
 import type { Action } from "./agents/action.ts";
@@ -87,7 +88,10 @@ export type HaEvent =
     readonly kind: "inspected";
     readonly version: number;
     readonly findings: readonly (readonly [ResourceId, Finding])[];
+    /** Present if the host carries out `reach`. */
+    readonly canReach?: true;
   }
+  | { readonly kind: "reached"; readonly tag: number; readonly isReached: boolean }
   /** A fence agent has exited. */
   | { readonly kind: "fence-device"; readonly tag: number; readonly result: OperationResult };
 
@@ -178,6 +182,8 @@ export type HaEffect =
     readonly changed: readonly Subject[];
     readonly removed: readonly ResourceId[];
   }
+  /** Tests whether an address on another node answers. */
+  | { readonly kind: "reach"; readonly tag: number; readonly target: ReachTarget }
   /** Checks those needs again. */
   | { readonly kind: "reinspect"; readonly scope: "all" | "unready" }
   | { readonly kind: "record-stage"; readonly id: ResourceId; readonly stage: Stage | null }

@@ -25,6 +25,17 @@ export interface DeadEnd {
   readonly isInEmptyFolder: boolean;
 }
 
+/** An address that another host holds. */
+export interface ReachTarget {
+  readonly address: string;
+  readonly prefix: number | null;
+  readonly interface: string | null;
+  /** True if a provider routes it. */
+  readonly isRouted: boolean;
+  /** The TCP port to try if nothing else answers. */
+  readonly port: number;
+}
+
 /** Every call ends within seconds, whatever the file systems do, and none changes anything. */
 export interface InspectionPort {
   /** The PATH in which the commands of resources are searched. */
@@ -37,6 +48,8 @@ export interface InspectionPort {
    * otherwise null. A simulated host has no such directory.
    */
   checkRoom?(done: (fullFolder: string | null) => void): void;
+  /** Tests whether an address answers. A simulated network carries no such traffic. */
+  reach?(target: ReachTarget, done: (isReached: boolean) => void): void;
   /** Only a simulated host has this: what it was told to lack, for example like a real host. */
   imposed?(id: ResourceId): { cause: string; what: string; remedy: string } | null;
 }

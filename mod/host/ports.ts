@@ -82,7 +82,7 @@ export type {
   FuseSession,
 } from "./fuse_port.ts";
 export type { GuestPort } from "./guest_port.ts";
-export type { DeadEnd, FileFacts, InspectionPort } from "./inspection_port.ts";
+export type { DeadEnd, FileFacts, InspectionPort, ReachTarget } from "./inspection_port.ts";
 export type {
   AgentPlaces,
   FailureScope,

@@ -73,6 +73,7 @@ export interface StatusHead {
   readonly proxmoxIpcFault?: string | null;
   readonly proxmox?: ProxmoxStatus;
   readonly consoleFault?: string | null;
+  readonly healthUrlFault?: string | null;
   readonly death?: DeathStatus | null;
   readonly incident?: IncidentStatus | null;
   readonly narrowPaths?: readonly NarrowPathStatus[];
@@ -114,6 +115,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     logFlood = null,
     proxmoxIpcFault = null,
     consoleFault = null,
+    healthUrlFault = null,
     death = null,
     incident = null,
     narrowPaths = [],
@@ -138,6 +140,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(proxmoxIpcFault !== null && { proxmox_ipc_fault: proxmoxIpcFault }),
     ...head.proxmox,
     ...(consoleFault !== null && { console_fault: consoleFault }),
+    ...(healthUrlFault !== null && { health_url_fault: healthUrlFault }),
     ...(death && { death }),
     ...(incident && { incident }),
     ...(narrowPaths.length > 0 && { narrow_paths: narrowPaths }),

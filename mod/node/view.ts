@@ -99,6 +99,8 @@ export interface StatusDocument {
   readonly guests_outside_ha?: readonly string[] | undefined;
   /** Why this node does not serve the web console; absent unless it should. */
   readonly console_fault?: string | undefined;
+  /** Why this node does not answer the health URLs, although they are on. */
+  readonly health_url_fault?: string | undefined;
   /** The last time that this node's daemon stopped unexpectedly. */
   readonly death?: DeathStatus | undefined;
   /** The most recent incident since this node's daemon started; absent if there was none. */

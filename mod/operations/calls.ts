@@ -11,7 +11,15 @@ import type { Answer, Expectation } from "../streams.ts";
 import type { Imported } from "./cluster/imported.ts";
 import type { MemberCall, MemberQuestion } from "./control/calls.ts";
 import type { NewContainer, Prepared } from "./files/new_container.ts";
-import type { Job, JobState, Lack, Script, ScriptResult, Watch } from "./protect/host_calls.ts";
+import type {
+  AddressRequest,
+  Job,
+  JobState,
+  Lack,
+  Script,
+  ScriptResult,
+  Watch,
+} from "./protect/host_calls.ts";
 import type { PastEvent, StatusDocument } from "../node/view.ts";
 
 /** A shared disk, and the verdict of its latest self-test. */
@@ -68,7 +76,7 @@ export interface NodeQuestions {
   /** `protect/outline.ts` has the typed form. */
   askInspector(question: InspectorQuestion): unknown;
   /** Says why this node could not take an address; null if it could. */
-  checkAddress(address: string): Lack | null;
+  checkAddress(request: AddressRequest): Lack | null;
 }
 
 /**

@@ -166,6 +166,11 @@ export class NodeRuntime {
     this.#drivers?.udp.redirect(movedLinks(this.#spec, this.#pending));
   }
 
+  /** The answer of a health URL. A node that has stopped no longer knows what runs here. */
+  serves(name: string): boolean {
+    return !this.#stopped && this.#core?.ha.serves(name, this.now()) === true;
+  }
+
   /** The time on the node's monotonic clock. */
   now(): Instant {
     return this.#ports.clock.now();

@@ -16,6 +16,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
         "san",
         "thin_copies",
       ),
+      ...nameTests("twin", "routed/provider"),
       ...nameTests("daemon", "members/ssh_cut", "proxmox/moves", "demo"),
     ],
     [
@@ -27,6 +28,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
     ],
     [
       ...nameTests("lab", "protect/compose", "protect/reboot"),
+      ...nameTests("twin", "routed/balancer"),
       ...nameTests("daemon", "databases/accidents", "readiness/truth"),
     ],
     [

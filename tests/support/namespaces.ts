@@ -40,13 +40,18 @@ export class Namespaces {
   readonly #mark = `pt${Math.floor(Math.random() * 0xffffff).toString(16)}`;
   readonly #net = `10.${Math.floor(Math.random() * 200) + 20}.${Math.floor(Math.random() * 255)}`;
   readonly #count: number;
+  readonly #isRouted: boolean;
+  /** The gateway of a routed network. */
+  readonly router = `${this.#net}.254`;
 
-  private constructor(count: number) {
+  private constructor(count: number, isRouted: boolean) {
+    this.#isRouted = isRouted;
     this.#count = count;
   }
 
-  static async make(count: number): Promise<Namespaces> {
-    const network = new Namespaces(count);
+  /** If `isRouted`, the nodes have /32 addresses, and reach each other only through a router. */
+  static async make(count: number, isRouted = false): Promise<Namespaces> {
+    const network = new Namespaces(count, isRouted);
     try {
       await network.#build();
     } catch (error) {
@@ -66,8 +71,8 @@ export class Namespaces {
     return `${this.#net}.${at + 101}`;
   }
 
-  /** Command prefix that runs a command on that node. */
-  prefix(at: number): readonly string[] {
+  /** Command prefix that runs a command on that node, or on the switch. */
+  prefix(at: number | "sw"): readonly string[] {
     return ["nsenter", `--net=/run/netns/${this.#name(at)}`];
   }
 
@@ -79,6 +84,11 @@ export class Namespaces {
   /** Drops all packets from node `from` to node `at` on the second link. */
   async deafenSecond(at: number, from: number): Promise<void> {
     await this.#nft(at, `add rule inet pentad in ip saddr ${this.second(from)} drop`);
+  }
+
+  /** Drops the packets to that node that an expression of nftables matches. */
+  async dropIncoming(at: number, match: string): Promise<void> {
+    await this.#nft(at, `add rule inet pentad in ${match} drop`);
   }
 
   /** Cuts that node off from all others. */
@@ -149,6 +159,14 @@ export class Namespaces {
     const inHub = (...args: string[]) => must("ip", "-n", hub, ...args);
     await inHub("link", "add", "br0", "type", "bridge");
     await inHub("link", "set", "br0", "up");
+    if (this.#isRouted) {
+      await inHub("addr", "add", `${this.router}/24`, "dev", "br0");
+      // A bridge otherwise takes the address of one of its ports, which come and go.
+      await inHub("link", "set", "br0", "address", "02:00:00:00:00:fe");
+      const script = `cd /proc/sys/net/ipv4; echo 1 > ip_forward
+        for each in conf/*/send_redirects; do echo 0 > $each; done`;
+      await must("ip", "netns", "exec", hub, "sh", "-ec", script);
+    }
     for (let at = 0; at < this.#count; at++) await this.#addNode(at);
   }
 
@@ -161,9 +179,45 @@ export class Namespaces {
     await must("ip", "link", "add", "eth0", "address", mac, "netns", own, ...pair);
     await must("ip", "-n", hub, "link", "set", `p${at}`, "master", "br0", "up");
     for (const address of [this.address(at), this.second(at)]) {
-      await must("ip", "-n", own, "addr", "add", `${address}/24`, "dev", "eth0");
+      await must(
+        "ip",
+        "-n",
+        own,
+        "addr",
+        "add",
+        `${address}/${this.#isRouted ? 32 : 24}`,
+        "dev",
+        "eth0",
+      );
     }
     for (const link of ["eth0", "lo"]) await must("ip", "-n", own, "link", "set", link, "up");
+    if (this.#isRouted) {
+      await must(
+        "ip",
+        "-n",
+        hub,
+        "link",
+        "set",
+        `p${at}`,
+        "type",
+        "bridge_slave",
+        "isolated",
+        "on",
+      );
+      await must(
+        "ip",
+        "-n",
+        own,
+        "route",
+        "add",
+        "default",
+        "via",
+        this.router,
+        "dev",
+        "eth0",
+        "onlink",
+      );
+    }
     await this.#nft(at, "add table inet pentad");
     for (const [chain, hook] of [["in", "input"], ["out", "output"]]) {
       const type = `{ type filter hook ${hook} priority 0; }`;

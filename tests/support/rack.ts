@@ -11,6 +11,7 @@ export interface RackOptions {
   readonly names: readonly string[];
   /** The hosts' files; by default those of this machine. */
   readonly root?: string;
+  readonly isRouted?: boolean;
 }
 
 /** The caller must close it. */
@@ -30,7 +31,7 @@ export class Rack {
   }
 
   static async make(options: RackOptions): Promise<Rack> {
-    const rack = new Rack(options, await Namespaces.make(options.names.length));
+    const rack = new Rack(options, await Namespaces.make(options.names.length, options.isRouted));
     for (const name of options.names) await rack.wipe(name);
     return rack;
   }

@@ -15,6 +15,7 @@ import type { DeviceAnswer, FenceAction, FenceDevice, StoryLine } from "../../ha
 import type { MemberCall } from "../../operations/control/calls.ts";
 import type { NewContainer, Prepared } from "../../operations/files/new_container.ts";
 import type {
+  AddressRequest,
   Job,
   JobState,
   Lack,
@@ -355,7 +356,7 @@ export interface RunningNode {
   /** Acts on a volume of a Proxmox VE storage. A rollback may take minutes. */
   callVolume(name: string, call: VolumeCall): Promise<void>;
   /** Says why this node could not take an address; null if it could. */
-  checkAddress(address: string): Promise<Lack | null>;
+  checkAddress(request: AddressRequest): Promise<Lack | null>;
   /**
    * Runs a simulation in a child process. The request and the resulting document are JSON texts, so
    * that the node's thread need not look into them. `limitMs` includes the wait for its turn.

@@ -48,7 +48,7 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
   lookAtHost: (node, script) => node.lookAtHost(script),
   probePorts: (_node, address, ports) => collectAnswers(address, ports),
   askInspector: (node, question) => node.askInspector(question),
-  checkAddress: (node, address) => node.checkAddress(address),
+  checkAddress: (node, request) => node.checkAddress(request),
 };
 
 export const ACTIONS: OnNode<NodeActions> = {

@@ -165,6 +165,7 @@ export const haRoutes: readonly Route[] = [
       "ha.database-unready",
       ...INSTANCE_PROBLEMS,
       "ha.hooks-unsupported",
+      "ha.routing-unsupported",
       ...RESOURCE_PROBLEMS,
     ],
     async handle(call) {
@@ -230,6 +231,7 @@ export const haRoutes: readonly Route[] = [
       "ha.database-folder",
       ...INSTANCE_PROBLEMS,
       "ha.hooks-unsupported",
+      "ha.routing-unsupported",
       "config.version-mismatch",
       ...RESOURCE_PROBLEMS,
     ],

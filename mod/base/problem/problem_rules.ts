@@ -25,6 +25,12 @@ export const RULE_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.routing-unsupported": {
+    title: "Cannot use health URLs or a provider while a node runs a version without them",
+    remedy: "upgrade that node with pentad upgrade, then try again",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.hooks-unsupported": {
     title: "Cannot add hooks while a node runs a version without them",
     remedy: "upgrade that node with pentad upgrade, then try again",

@@ -34,3 +34,7 @@ export const HELD = "it has been down since a systemctl stop or restart";
 export const UNANSWERING = "it has stopped accepting connections on port";
 /** Prefix of a report that one of the units behind a wrapper is down. */
 export const PARTIAL = "only a part of it runs";
+/** Prefix of a report that an address is on its interface, but clients may be sent elsewhere. */
+export const UNROUTED = "its provider has failed to route it here";
+/** Prefix of a report that nothing is known against the route, but the provider gives no answer. */
+export const ROUTE_UNKNOWN = "it runs, but asking its provider has failed";

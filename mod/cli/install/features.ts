@@ -9,6 +9,7 @@
  * @module
  */
 import { type Release, RELEASES, SECOND_RELEASE } from "../../base/build/build.ts";
+import { HEALTH_PORT_FILE } from "../../base/health_url.ts";
 import { DATABASES_FOLDER } from "../../base/cluster/replicated_database.ts";
 import { DISKS_FOLDER } from "../../base/cluster/replicated_disk.ts";
 import { SCHEDULED_FOLDER } from "../../base/cluster/scheduled_copy.ts";
@@ -256,6 +257,18 @@ export const FEATURES: readonly Feature[] = [
       RESOURCES_FILE,
       ({ properties }) => properties.has("on_start") || properties.has("on_stop"),
     ),
+  },
+  {
+    name: "health-url",
+    what: "health URLs for load balancers",
+    remedy: "pentad ha health-url off",
+    uses: async (cluster) => await cluster.text(HEALTH_PORT_FILE) === "" ? [] : [HEALTH_PORT_FILE],
+  },
+  {
+    name: "address-providers",
+    what: "addresses that a provider routes",
+    remedy: 'pentad ha set RESOURCE --provider ""',
+    uses: sectionsIn(RESOURCES_FILE, ({ properties }) => properties.has("provider")),
   },
   {
     name: "instances",

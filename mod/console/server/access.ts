@@ -50,6 +50,7 @@ const CHANGE = `
   GET /v1/ha
   POST /v1/ha/arm
   POST /v1/ha/disarm
+  PUT /v1/ha/health-url
   GET POST /v1/ha/resources
   GET PATCH DELETE /v1/ha/resources/{id}
   GET /v1/ha/resources/{id}/output

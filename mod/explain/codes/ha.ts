@@ -579,6 +579,16 @@ export const HA: Explanations = {
     "a slow start, such as the crash recovery of a database; or a check that can never pass",
     "wait; if it needs longer, run pentad ha set RESOURCE --start-timeout SECONDS",
   ],
+  "ha.health-url": [
+    "a load balancer sends no clients to this node",
+    "another program that listens on the port",
+    "free the port, or run pentad ha health-url on --port PORT",
+  ],
+  "ha.provider": [
+    "the service keeps running, but clients arrive only if the provider routes its address there",
+    "an API that is down or limits the rate, or a token that has expired",
+    "repair what the warning quotes; pentad keeps trying",
+  ],
   "ha.late-check": [
     "each start and takeover takes start_timeout, or 120 s without one",
     "a monitor that asks through a later member of its group, such as the address by its name",

@@ -41,6 +41,10 @@ export const HA_ERRORS: Explanations = {
     "nothing was saved: as the manager, that node would run the resource once and ignore the rule",
     "an upgrade that has not reached every node yet",
   ],
+  "ha.routing-unsupported": [
+    "nothing was saved: clients would not find a service on that node",
+    "an upgrade that has not reached every node yet",
+  ],
   "ha.hooks-unsupported": [
     "nothing was saved: that node would start and stop the resource without running its hooks",
     "an upgrade that has not reached every node yet",

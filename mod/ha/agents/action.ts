@@ -59,7 +59,16 @@ export interface IpAction {
   readonly interface: string | null;
   /** Whether to check, before this node takes the address, that no other host uses it. */
   readonly probe: boolean;
+  readonly provider?: Provider;
+  /** The TCP port at which other nodes try the address if nothing else answers; 0: they do not try. */
+  readonly reachPort?: number;
 }
+
+/** What makes a provider route an address to this host. */
+export type Provider = OcfAction | {
+  readonly kind: "command";
+  readonly command: readonly string[];
+};
 
 /** An agent of the Open Cluster Framework: `OCF_ROOT/resource.d/PROVIDER/TYPE`. */
 export interface OcfAction {

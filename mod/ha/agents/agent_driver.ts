@@ -43,6 +43,8 @@ export interface StartSpec<Of extends Action = Action> {
   readonly former?: FormerManager;
   /** The checksum of the definition that the resource is started with; see `startSum`. */
   readonly sum?: string;
+  /** Set for an address with a provider if a failed start sends it back to a node where it worked. */
+  readonly isMove?: true;
   /** Present if the resource belongs to a service that `pentad protect` has set up. */
   readonly service?: MonitoredService;
 }

@@ -36,7 +36,7 @@ import { InspectorDriver } from "../readiness/inspector_driver.ts";
 type Kind =
   | ("sample" | "start" | "stop" | "monitor" | "look" | "list" | "kill-all" | "guard-until")
   | ("hook" | "record-stage" | "record-guests" | "reload")
-  | ("inspect" | "reinspect" | "prepare" | "unprepare" | "prepare-stop")
+  | ("inspect" | "reinspect" | "reach" | "prepare" | "unprepare" | "prepare-stop")
   | ("receive" | "hand-over" | "transfer" | "call-off" | "resume");
 export type ActionEffect = Extract<HaEffect, { readonly kind: Kind }>;
 type Stop = Extract<HaEffect, { readonly kind: "stop" }>;
@@ -173,6 +173,8 @@ export class ActionDriver {
         return this.#inspector.define(effect);
       case "reinspect":
         return this.#inspector.sweep(effect.scope);
+      case "reach":
+        return this.#inspector.reach(effect);
       case "list":
         return this.#list();
       case "hook":

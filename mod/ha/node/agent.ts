@@ -243,6 +243,18 @@ export class Agent {
     return local !== undefined && isServing(local) && this.#context.now - local.since >= STEADY_MS;
   }
 
+  /**
+   * True if clients should be sent to the resource here, given a lease. `isCurrent`: this node knows
+   * the manager's newest decisions.
+   */
+  serves(id: ResourceId, isCurrent: boolean): boolean {
+    const local = this.#locals.get(id);
+    if (local === undefined || local.held !== null || local.isLeftDown) return false;
+    if (local.state === "moving") return true;
+    const isOurs = this.#view?.entry(id)?.node === this.#context.self;
+    return isServing(local) && isOurs && (local.ranHere || isCurrent);
+  }
+
   onListed(listed: Extract<HaEvent, { readonly kind: "listed" }>): void {
     const { running, sums, pinsGuests } = listed;
     // The answer to a repeated request may be older than what this daemon has recorded since.
@@ -359,6 +371,7 @@ export class Agent {
   #onUp(local: Local, resource: Resource | undefined): void {
     const { id } = local;
     local.isUp = true;
+    local.isLeftDown = false;
     local.since = this.#context.now;
     local.monitorAt = this.#nextMonitor(resource);
     this.#noteHook(local, resource);
@@ -430,6 +443,8 @@ export class Agent {
       this.#context.say(`${spoken(local.id)}: ${found.repair}`, null);
     }
     const health = this.#checks.healthOf(local, found);
+    local.isLeftDown = health.state === "stopped" ||
+      (health.state === "failed" && this.#isLeft(local.id, definitions));
     if (health.state === "running") {
       if (!local.isUp) {
         this.#early.onPassed(local, resource);
@@ -531,6 +546,7 @@ export class Agent {
   onLost(id: ResourceId, why: string, definitions: Definitions): void {
     const local = this.#locals.get(id);
     if (local === undefined || local.state !== "running" || local.op !== null) return;
+    local.isLeftDown = true;
     if (this.#isLeft(id, definitions)) return this.#leave(local, why);
     this.#sayFailed(id, why);
     this.#onFailure(local, { why }, definitions.resources.get(id));
@@ -760,7 +776,9 @@ export class Agent {
     local.sum = sumIn(resource);
     local.graceMs = resource.stopTimeoutMs;
     local.op = local.started = this.#context.tag();
-    this.#context.do({ kind: "start", tag: local.op, spec: this.#specOf(resource, machines) });
+    const isMove = this.#preparations.takeMove(resource.id);
+    const spec = { ...this.#specOf(resource, machines), ...(isMove && { isMove }) };
+    this.#context.do({ kind: "start", tag: local.op, spec });
   }
 
   #specOf(

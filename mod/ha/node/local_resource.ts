@@ -96,6 +96,8 @@ export interface Local {
    * `running`, it is false while the resource has yet to pass its first check.
    */
   isUp: boolean;
+  /** True if it was last seen down, but is left as it is, for example while HA is disarmed. */
+  isLeftDown?: boolean;
   /** Says that the resource has not passed its first check yet; empty if no check has failed. */
   unready: string;
   /**

@@ -47,6 +47,8 @@ export class Preparations {
   #silent: Silences = new Map();
   /** For each resource that is leaving, when its target should be prepared. */
   #leaving: ReadonlyMap<ResourceId, Instant> = new Map();
+  /** The addresses with a provider that are coming from a node on which nothing has failed. */
+  #moves = new Set<ResourceId>();
   /** The tag of each `prepare-stop` in progress. */
   readonly #stopTags = new Map<ResourceId, number>();
 
@@ -93,14 +95,20 @@ export class Preparations {
     this.#context.do({ kind: "prepare-stop", tag, id: local.id });
   }
 
+  /** True once for a start that ends such a move. */
+  takeMove(id: ResourceId): boolean {
+    return this.#moves.delete(id);
+  }
+
   /** Begins and ends the preparations for the resources that may come to this node. */
   tend(
-    { status, definitions, stop, protectedResources }: Permit,
+    { status, definitions, rules, stop, protectedResources }: Permit,
     specOf: (each: Resource) => StartSpec,
   ): void {
     const { now } = this.#context;
     const expected = new Map<ResourceId, Instant>();
     const due: Resource[] = [];
+    const moves = new Set<ResourceId>();
     const silent = new Map<NodeId, ReadonlySet<Millis>>();
     for (const [id, entry] of pausing(stop ? status.services : NONE)) {
       const resource = this.#mayCome(id, entry) ? definitions.resources.get(id) : undefined;
@@ -108,6 +116,14 @@ export class Preparations {
       if (entry.state === "fence" && entry.node !== null) {
         const lengths = this.#listSilences(resource, protectedResources?.has(id) === true);
         silent.set(entry.node, new Set([...silent.get(entry.node) ?? [], ...lengths]));
+      }
+      if (resource.action.kind === "ip" && resource.action.provider !== undefined) {
+        const hasFailed = rules.together(id).some((each) =>
+          status.services.get(each)?.tried.length
+        );
+        const isMove = entry.state === "relocate" ||
+          (entry.state !== "fence" && this.#moves.has(id));
+        if (isMove && !hasFailed) moves.add(id);
       }
       if (prepareMsOf(resource) === 0) continue;
       const since = this.#expected.get(id) ?? now;
@@ -122,6 +138,7 @@ export class Preparations {
       if (!this.#prepared.has(each.id)) this.#context.do({ kind: "prepare", spec: specOf(each) });
     }
     this.#expected = expected;
+    this.#moves = moves;
     this.#prepared = prepared;
     this.#awaitSilence(silent);
   }

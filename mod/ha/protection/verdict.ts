@@ -15,6 +15,7 @@ import { inOrder } from "../ordering/plan_order.ts";
 import { isUncovered } from "../ownership/coverage.ts";
 import { groupId, isGroupOrder } from "../rules/resource_groups.ts";
 import type { Gathering, RuleBook } from "../rules/lookup.ts";
+import { findAddressGap } from "./addresses.ts";
 import { exposedByOthers } from "./dependents.ts";
 import type { Gap, Grounds, Service, Verdict } from "./gap.ts";
 import { type Fate, fatesOf } from "./host_loss.ts";
@@ -161,6 +162,8 @@ function findingOf(
   if (idle !== undefined) return ["ha.not-running", idleGap(grounds, idle)];
   const doubt = own ?? ofHost ?? coverageGap(grounds, service);
   if (doubt !== null) return ["ha.protection-unknown", doubt];
+  const astray = standby && findAddressGap(grounds, service, standby);
+  if (astray) return [astray.isUnknown ? "ha.protection-unknown" : "ha.unprotected", astray];
   const reason = `${standby?.name} is ready to take over`;
   return ["ha.protected", { cause: "ready", reason, remedy: "" }];
 }

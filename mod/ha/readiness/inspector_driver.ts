@@ -84,6 +84,12 @@ export class InspectorDriver {
     this.#work(() => this.#repeat(scope), true);
   }
 
+  reach({ tag, target }: Extract<HaEffect, { readonly kind: "reach" }>): void {
+    this.#ports.inspection.reach?.(target, (isReached) => {
+      this.#feed({ kind: "reached", tag, isReached });
+    });
+  }
+
   #repeat(scope: "all" | "unready"): void {
     for (const each of this.#observations.values()) {
       const { repeat } = each.probe;
@@ -118,7 +124,12 @@ export class InspectorDriver {
     const isSettled = this.#running === 0 || this.#findings.size <= PROMPT_MAX;
     if (!this.#isNews || !(isSettled || isUrgent)) return;
     this.#isNews = false;
-    this.#feed({ kind: "inspected", version: this.#version, findings: [...this.#findings] });
+    this.#feed({
+      kind: "inspected",
+      version: this.#version,
+      findings: [...this.#findings],
+      ...(this.#ports.inspection.reach && { canReach: true }),
+    });
   }
 
   #judge(entry: Entry): void {

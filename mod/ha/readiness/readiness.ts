@@ -14,11 +14,13 @@ import type { HaFiles } from "../files/ha_files.ts";
 import { spoken } from "../files/resources.ts";
 import { isSectionPath } from "../files/section_files.ts";
 import { isMachinePath } from "../files/vm_definitions.ts";
+import { type Report, stateIn } from "../wire.ts";
 import { isDataRecordPath } from "./data_records.ts";
 import { type Survey, SurveyExchange } from "./exchange.ts";
 import type { Finding } from "./inspection.ts";
 import { NO_OBSTACLES, NO_PROXMOX, NOT_CHECKED, NOT_REPORTED } from "./obstacle.ts";
 import type { Obstacle, ReadinessFacts } from "./obstacle.ts";
+import { NOT_YET_REACHED, Reachability, UNREACHABLE } from "./reachability.ts";
 import { Subjects } from "./subjects.ts";
 
 /** Interval between two probes of a fact. A change is then known well within a minute. */
@@ -41,6 +43,8 @@ export class ClusterReadiness implements ReadinessFacts {
   readonly #parts: ReadinessParts;
   readonly #subjects: Subjects;
   readonly #exchange: SurveyExchange;
+  readonly reach: Reachability;
+  #inspected: Extract<HaEvent, { kind: "inspected" }> | null = null;
   /** The version of `ha/resources.cfg`, and the one that the inspector has been given. */
   #version = 0;
   #givenVersion = 0;
@@ -52,6 +56,7 @@ export class ClusterReadiness implements ReadinessFacts {
   constructor(context: HaContext, parts: ReadinessParts) {
     this.#context = context;
     this.#parts = parts;
+    this.reach = new Reachability(context);
     this.#subjects = new Subjects(parts.files);
     this.#exchange = new SurveyExchange(context, parts.health);
   }
@@ -79,7 +84,25 @@ export class ClusterReadiness implements ReadinessFacts {
   doubt(id: ResourceId, node: NodeId): string | null {
     const survey = this.#exchange.of(node);
     if (survey === null) return NOT_REPORTED;
-    return this.#covers(id, node) ? survey.findings.get(id)?.doubt ?? null : NOT_CHECKED;
+    if (!this.#covers(id, node)) return NOT_CHECKED;
+    return this.reachDoubt(id, node) === null ? survey.findings.get(id)?.doubt ?? null : null;
+  }
+
+  reachDoubt(id: ResourceId, node: NodeId): string | null {
+    const doubt = this.#exchange.of(node)?.findings.get(id)?.doubt;
+    return doubt === NOT_YET_REACHED || doubt === UNREACHABLE ? doubt : null;
+  }
+
+  /** Tests the addresses that other nodes report as running. */
+  followAddresses(recent: (node: NodeId) => Report | null): void {
+    if (!this.#inspected?.canReach) return;
+    const { definitions, status } = this.#parts.files;
+    const isNews = this.reach.tend(definitions.resources, (id) => {
+      const node = status.services.get(id)?.node ?? null;
+      const report = node === null ? null : recent(node);
+      return report !== null && stateIn(report, id).state === "running" ? node : null;
+    });
+    if (isNews) this.#publish(this.#inspected);
   }
 
   /** The newest survey of the incarnation that was heard last; a released version sends none. */
@@ -135,23 +158,30 @@ export class ClusterReadiness implements ReadinessFacts {
   }
 
   round(): void {
-    const { now, self } = this.#context;
+    const { now } = this.#context;
     this.#exchange.send();
     if (this.#parts.files.definitions.resources.size === 0) return;
     const isRepairing = now < this.#repairEnds && now >= this.#recheckAt &&
-      (this.#exchange.of(self)?.findings.size ?? 0) > 0;
+      (this.#inspected?.findings.length ?? 0) > 0;
     if (now < this.#sweepAt && !isRepairing) return;
     this.#context.do({ kind: "reinspect", scope: now < this.#sweepAt ? "unready" : "all" });
     if (now >= this.#sweepAt) this.#sweepAt = after(now, SWEEP_MS);
     this.#recheckAt = after(now, RECHECK_MS);
   }
 
-  onInspected({ version, findings }: Extract<HaEvent, { kind: "inspected" }>): void {
-    const { self, now } = this.#context;
+  onInspected(event: Extract<HaEvent, { kind: "inspected" }>): void {
+    this.#sayChanges(new Map(this.#inspected?.findings), new Map(event.findings));
+    this.#repairEnds = after(this.#context.now, REPAIR_MS);
+    this.#inspected = event;
+    this.#publish(event);
+  }
+
+  #publish({ version, findings, canReach }: Extract<HaEvent, { kind: "inspected" }>): void {
+    const { hasSharedDisks, files } = this.#parts;
     const current = new Map(findings);
-    this.#sayChanges(this.#exchange.of(self)?.findings ?? new Map(), current);
-    this.#repairEnds = after(now, REPAIR_MS);
-    const { hasSharedDisks } = this.#parts;
+    for (const [id, doubt] of canReach ? this.reach.listDoubts(files.definitions.resources) : []) {
+      if (!current.has(id)) current.set(id, { obstacles: NO_OBSTACLES, doubt });
+    }
     this.#exchange.publish({ definitions: version, findings: current, hasSharedDisks });
   }
 

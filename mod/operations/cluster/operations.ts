@@ -3,6 +3,7 @@ import type { AnyOperation } from "../operation.ts";
 import { NODE_DRAIN } from "./drain.ts";
 import { FENCE_TEST } from "./fence_devices.ts";
 import { GROUP_REMOVE } from "./group_remove.ts";
+import { HEALTH_URL } from "./health_url.ts";
 import { IMPORT } from "./import.ts";
 import { HEARTBEAT_PADDING } from "./padding.ts";
 import { HEARTBEAT_PROFILE } from "./profile.ts";
@@ -17,5 +18,6 @@ export const CLUSTER_OPERATIONS: readonly AnyOperation[] = [
   FENCE_TEST,
   SWITCHOVER,
   GROUP_REMOVE,
+  HEALTH_URL,
   IMPORT,
 ];

@@ -1,4 +1,5 @@
 /** Describes a cluster as a file: what an administrator decided, without state or secrets. Pure. @module */
+import { HEALTH_PORT_FILE } from "../../base/health_url.ts";
 import { inSlices, type Sliced } from "../../base/slices.ts";
 import { DATACENTER_FILE, GROUPS_FILE } from "../../ha/mod.ts";
 import { listServiceEntries } from "../protect/cluster_file.ts";
@@ -32,7 +33,12 @@ export function* exportCluster(ground: Ground): Sliced<Exported> {
     sections.get(section)?.set(name, entry && secrets.conceal({ section, name }, entry));
   };
   const warnings = warningsOf(ground, current);
-  for (const [name, entry] of listServiceEntries(files)) put("services", name, entry);
+  for (const [name, entry] of listServiceEntries(files)) {
+    // This section takes no references; the entry of the address has one instead.
+    const { provider, ...rest } = entry;
+    const address = { section: "resources", name: `ip:${name}` } as const;
+    put("services", name, secrets.isSecret(address, ["provider"], provider) ? rest : entry);
+  }
   for (const kind of STORAGE_KINDS) {
     for (const [name, entry] of storedIn(ground, kind)) {
       if (typeof entry !== "string") put(kind.section, name, entry);
@@ -99,6 +105,9 @@ function warningsOf({ files }: Ground, { resources, rules }: Current): string[] 
     const gone = [...listAt(rule, "resources"), ...leaders].find((id) => !resources.has(id));
     return gone === undefined ? [] : [`the rule ${name} names ${gone}, which does not exist`];
   });
+  if (files.text(HEALTH_PORT_FILE) !== "") {
+    warnings.push("the health URLs are left out; turn them on with pentad ha health-url on");
+  }
   if (files.text(GROUPS_FILE).trim() !== "") {
     warnings.push(`the groups of nodes in ${GROUPS_FILE} are left out`);
   }

@@ -251,6 +251,8 @@ function services(): SectionSchema {
     }),
     with: names("Further units").optional(),
     address: LINE.optional(),
+    interface: LINE.optional(),
+    provider: LINE.optional(),
     data: paths,
     config: paths,
     jobs: z.array(LINE).optional().meta({ description: "Timers, and files of cron" }),

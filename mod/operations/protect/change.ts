@@ -15,6 +15,7 @@ import { listLivePlans, readRequirements } from "./outline.ts";
 import {
   type DiskPlan,
   isWaived,
+  pickRouting,
   type Plan,
   type ProtectRequest,
   type Service,
@@ -24,6 +25,7 @@ import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
 import { lookForLines } from "./task.ts";
 import { existingDirectories } from "./units/unit_facts.ts";
+import { resourceIn } from "../files/definitions.ts";
 
 /** A name alone may also be that of a unit, which is then protected under another `--name`. */
 export function findPlan(
@@ -46,6 +48,17 @@ export function hasUnit({ service, request }: Plan, unit: string): boolean {
 /** Asks no host, so that a script may repeat its command at any time. Throws if it cannot be done. */
 export function wantsChange(plan: Plan, request: ProtectRequest, cluster: Cluster): boolean {
   const { name, resource } = plan.service;
+  const defined = resourceIn(cluster, `ip:${name}`);
+  for (const [key, value] of Object.entries(pickRouting(request))) {
+    if (defined?.get(key) === value) continue;
+    const remedy = defined
+      ? `pentad ha set ip:${name} --${key} …`
+      : `pentad unprotect ${name} first`;
+    throw new ProblemError(
+      "ha.exists",
+      `${name} is protected without this --${key}; run ${remedy}`,
+    );
+  }
   const isSame = (request.name ?? name) === name &&
     [undefined, plan.request.address, plan.address].includes(request.address) &&
     !(request.disk && plan.disk === null && plan.recipe !== "unit");

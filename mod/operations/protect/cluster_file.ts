@@ -10,6 +10,7 @@ import { type Entries, type Entry, entryOf, keyOf, listAt } from "../cluster_fil
 import type { GivenFile } from "../cluster_file/given.ts";
 import type { Plan as Comparison } from "../cluster_file/plan.ts";
 import type { Draft } from "../draft.ts";
+import { resourceIn } from "../files/definitions.ts";
 import { hasPath, hasUnit } from "./change.ts";
 import { partsOfService } from "./group/members.ts";
 import { readRecovery } from "./group/recovery.ts";
@@ -27,6 +28,7 @@ export function listServiceEntries(files: Draft): Entries {
 /** It names what was found later too, which a new cluster would not have seen yet. */
 function describeService(plan: Plan, files: Draft): Entry {
   const { recipe, request, service, address, disk } = plan;
+  const defined = address === null ? null : resourceIn({ files }, `ip:${service.name}`);
   const listPaths = (role: string) =>
     service.directories.filter((each) => each.role === role).map(({ path }) => path);
   const [unit, bytes] = UNITS.find(([, each]) => (disk?.size ?? 0) % each === 0) ?? ["", 1];
@@ -34,6 +36,8 @@ function describeService(plan: Plan, files: Draft): Entry {
     service: request.service === service.name ? undefined : request.service,
     with: readUnitLayout(plan).members.filter((each) => each !== service.units[0]).reverse(),
     address: address ?? undefined,
+    interface: defined?.get("interface"),
+    provider: defined?.get("provider"),
     data: recipe === "unit" ? listPaths("data") : request.data,
     config: recipe === "unit" ? listPaths("configuration") : request.config,
     jobs: request.jobs,
@@ -114,6 +118,8 @@ function extend(plan: Plan, before: Entry, wanted: Entry): Entry {
     waive: unite("waive", (key) => listAt(before, "waive").includes(key)),
     recover_on: (wanted.recover_on ?? before.recover_on) === "storage" ? "storage" : undefined,
     ...(isLarger && { size: wanted.size }),
+    interface: wanted.interface ?? before.interface,
+    provider: wanted.provider ?? before.provider,
     ...(!isSameAddress && { address: wanted.address }),
   });
 }

@@ -6,6 +6,7 @@ import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { membersOf, mustBeMembers, usage } from "../disks/stored.ts";
+import { mustKnowRouting } from "../files/hook_checks.ts";
 import type { Cluster } from "../operation.ts";
 import {
   describeVolumes,
@@ -17,7 +18,7 @@ import {
 import { addLink } from "./link.ts";
 import { describeRecovery } from "./group/recovery.ts";
 import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
-import { applyChange, type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
+import { applyChange, pickRouting, type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeFor } from "./recipes.ts";
 import { look } from "./task.ts";
@@ -31,6 +32,11 @@ export function* firstLook(
 ): Asking<{ readonly plan: Plan; readonly needs: Needs }> {
   const source = cluster.status.node?.name ?? "";
   if (request.address !== undefined) checkAddress(request.address);
+  const [routing] = Object.keys(pickRouting(request));
+  if (routing !== undefined) {
+    if (request.address === undefined) throw usage(`--${routing} needs --address`);
+    mustKnowRouting(cluster.status.nodes, `ignore --${routing}`);
+  }
   const standby = standbyOf(request, source, cluster);
   mustBeArmed(cluster);
   mustAllTakePart(cluster, request.with?.length ? SEVERAL_UNITS : THIRD_RELEASE.version);
@@ -82,7 +88,7 @@ function checkAddress(address: string): void {
   throw usage(`"${address}" is not a valid address (for example, 192.0.2.10/24)`);
 }
 
-/** Takes a missing prefix from this host's subnet. Without such a subnet, the survey refuses. */
+/** Takes a missing prefix from this host's subnet. Without such a subnet, it needs an interface. */
 function* addPrefix(address: string): Asking<string> {
   const bytes = parseIp(address);
   if (bytes === null) return address;

@@ -32,6 +32,13 @@ export interface Lack {
   readonly remedy: string;
 }
 
+/** The `ip` resource that a service would get on the host of `node`. */
+export interface AddressRequest {
+  readonly name: string;
+  readonly node: string;
+  readonly properties: Readonly<Record<string, string>>;
+}
+
 /** How a daemon watches over a service. */
 export interface Watch {
   readonly outline: Outline;

@@ -26,6 +26,8 @@ export interface ProtectRequest {
   readonly data: readonly string[];
   readonly config: readonly string[];
   readonly address?: string | undefined;
+  readonly interface?: string | undefined;
+  readonly provider?: string | undefined;
   readonly size?: string | undefined;
   readonly recover_on?: Recovery | undefined;
   /** The volume group or directory in which each host creates the disk. */
@@ -211,4 +213,9 @@ export function listFiles(service: Service): readonly string[] {
 /** Where the original of a directory with data is kept. */
 export function originalOf(path: string): string {
   return `${path}.before-pentad`;
+}
+
+/** The properties of a service's `ip` resource, besides its address. */
+export function pickRouting({ interface: link, provider }: ProtectRequest): Record<string, string> {
+  return { ...(link && { interface: link }), ...(provider && { provider }) };
 }

@@ -5,7 +5,7 @@ import { sha256 } from "../../base/codec/seal.ts";
 import { formatBytes } from "../../base/size.ts";
 import { counted } from "../../base/text/counted.ts";
 import { listLinkLines } from "./link.ts";
-import { isGrowing, isRestarting, originalOf, type Plan } from "./plan.ts";
+import { isGrowing, isRestarting, originalOf, pickRouting, type Plan } from "./plan.ts";
 
 /** For the manager's rounds and the commits between the stop and the start. */
 const BASE_PAUSE_S = 3;
@@ -36,7 +36,15 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     Math.round((disk?.files ?? 0) / FILES_PER_S + (disk?.busyBytes ?? 0) / BYTES_PER_S);
   const pause = `the service pauses for about ${pauseS} s, plus the time that it needs to stop ` +
     "and start";
-  const essence = [service.resource, service.units, service.directories, address, source, standby];
+  const essence = [
+    service.resource,
+    service.units,
+    service.directories,
+    address,
+    source,
+    standby,
+    ...Object.values(pickRouting(plan.request)),
+  ];
   return {
     name: service.name,
     resource: service.resource,
@@ -60,9 +68,11 @@ export function protectLines(plan: Plan, own: readonly string[]): string[] {
       hosts[node]?.units.some(({ isActive }) => !mustRun || (isActive && node !== source))
     ).join(" and ")
   );
+  const { interface: link, provider } = plan.request;
   const reach = address === null
     ? "no address moves with it, so clients must find the active host themselves (see --address)"
-    : `clients reach it at ${address}`;
+    : `clients reach it at ${address}` + (link ? ` on ${link}` : "") +
+      (provider ? ", which the provider is told to route to the active host" : "");
   return [
     before === undefined
       ? `${service.name} becomes ${service.resource}: ${source} runs it, and ${standby} takes over`

@@ -19,6 +19,7 @@ import {
   waitOrFail,
 } from "../operation.ts";
 import { linkText } from "../links/choice.ts";
+import { LINE } from "../resource_properties.ts";
 import { addJobs, amend, planAmendment, recordProof } from "./amendment.ts";
 import { findActiveNode, findPlan, lookAgain, wantsChange } from "./change.ts";
 import { firstLook } from "./first_look.ts";
@@ -103,6 +104,10 @@ export const PROTECT = operation({
       data: paths.meta({ description: "Directories with the service's data" }),
       config: paths.meta({ description: "Directories with more of its configuration" }),
       address: z.string().max(64).optional().meta({ description: "Such as 192.0.2.10/24" }),
+      interface: LINE.min(1).max(15).optional().meta({
+        description: "For an address in none of the hosts' subnets",
+      }),
+      provider: LINE.min(1).optional().meta({ description: "As the property of an ip resource" }),
       size: z.string().max(64).optional().meta({
         description: "Default: twice the data, and at least 1G",
       }),
@@ -134,6 +139,7 @@ export const PROTECT = operation({
     "ha.node-silent",
     "storage.disk-used",
     "ha.exists",
+    "ha.routing-unsupported",
     "ha.bad-file",
     "storage.disk-exists",
     "storage.no-copy",

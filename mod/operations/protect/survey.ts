@@ -8,7 +8,7 @@ import { inspectDirectory } from "./directories.ts";
 import type { Lack } from "./host_calls.ts";
 import { checkNeeds, type Needs, reportAbsent } from "./needs.ts";
 import { judgeUsers, listUsers } from "./other_users.ts";
-import type { HostFacts, Plan, UnitFacts } from "./plan.ts";
+import { type HostFacts, pickRouting, type Plan, type UnitFacts } from "./plan.ts";
 import { lookForLines } from "./task.ts";
 
 /** The programs that a host with a copy of the disk needs, each with its package in Debian. */
@@ -66,7 +66,11 @@ export function* survey(
   }
   const volume = yield* volumeOf(plan);
   if (volume !== null && typeof volume !== "string") lacks.push(volume);
-  const obstacle = plan.address === null ? null : yield* ask("checkAddress", plan.address);
+  const obstacle = plan.address === null ? null : yield* ask("checkAddress", {
+    name: plan.service.name,
+    node,
+    properties: { address: plan.address, ...pickRouting(plan.request) },
+  });
   if (obstacle !== null) lacks.push(obstacle);
   return {
     facts: { units, directories, settings, volume: typeof volume === "string" ? volume : null },

@@ -15,6 +15,14 @@ export const ADDRESS_MUTANTS: readonly Mutant[] = [
     ...LIFETIMES,
   },
   {
+    name: "health URL: a daemon that thaws trusts the lease of its last step",
+    file: "ha/core.ts",
+    find: "held && now < until",
+    put: "held",
+    shape: "tests/sim/addresses/routed_test.ts",
+    seeds: 1,
+  },
+  {
     name: "restoring: an address comes back while HA is disarmed",
     file: "ha/agents/ip/ip_driver.ts",
     find: "isReadOnly || ",

@@ -115,6 +115,8 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
   ],
   "operations": [{ files: { "ha/operations/index": '{"open": ["a1"], "ended": ["b2"]}' } }, "a1"],
   "hooks": [resources("ip: 10.0.0.5\n\ton_stop tell\n"), "ip:10.0.0.5"],
+  "health-url": [{ files: { "ha/health-port": "5408\n" } }, "ha/health-port"],
+  "address-providers": [resources("ip: 10.0.0.5\n\tprovider tell\n"), "ip:10.0.0.5"],
   "instances": [resources("systemd: a\n\tinstances all\nsystemd: b\n\tinstances 1\n"), "systemd:a"],
   "protected-compose-projects": [resources("container: a\n\tstore /a\n"), "container:a"],
   "jobs": [{ files: { "ha/jobs/certbot.timer": "{}" } }, "certbot.timer"],

@@ -256,6 +256,7 @@ export const CHANGES: readonly Change[] = [
     },
   }),
   operation("drill schedule", "weekly"),
+  operation("ha health-url", "on"),
   operation("heartbeat padding", "off"),
 ];
 

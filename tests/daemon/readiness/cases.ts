@@ -181,7 +181,8 @@ function address(name: string, net: number, spoil?: Case["spoil"], isNamed = tru
   const [own, shared] = [`198.18.${net}.1/24`, `198.18.${net}.100`];
   return {
     id: `ip:${name}`,
-    properties: [`address ${shared}`, ...isNamed ? [`interface ${name}`] : []],
+    // No cable joins these interfaces of the two hosts.
+    properties: [`address ${shared}`, "reach_port 0", ...isNamed ? [`interface ${name}`] : []],
     install: `link ${name}; ip address add ${own} dev ${name}`,
     // An address that somebody else has added has a label.
     runs: `ip -o address show up | grep -v foreign | grep -q ' ${shared}/' && ` +

@@ -12,6 +12,7 @@ import type {
   ProcessHealth,
   ProcessPort,
 } from "../../../mod/host/ports.ts";
+import { checkProvider, readProvider } from "../../../mod/ha/agents/ip/provider.ts";
 
 const ACTION = {
   kind: "ip",
@@ -89,4 +90,23 @@ Deno.test("an address is taken over only where it is known to exist", () => {
     assert.equal(held.length, expected === "taken" ? 1 : 0);
     if (held[0] !== undefined) assert.match(held[0], /"address":"192.0.2.7"/);
   }
+});
+
+Deno.test("an OCF agent is a ready provider if its probe knows where the address is", () => {
+  const provider = readProvider("ocf:site:route name='a b'");
+  assert.ok(typeof provider !== "string");
+  const failures: (string | null)[] = [];
+  for (const status of [0, 7, 1]) {
+    const process: Partial<ProcessPort> = {
+      places: { ocf: "/ocf", path: "/bin" },
+      operate({ command, environment }, done) {
+        assert.deepEqual(command, ["/ocf/resource.d/site/route", "monitor"]);
+        assert.equal(environment.OCF_RESKEY_name, "a b");
+        done({ status, failure: null, output: "" });
+      },
+    };
+    const target = { ...SPEC, address: ACTION.address, provider };
+    checkProvider(process as ProcessPort, target, (failure) => failures.push(failure));
+  }
+  assert.deepEqual(failures, [null, null, "monitor exited with 1"]);
 });

@@ -118,6 +118,7 @@ const FENCE_TEST = ["POST", "/v1/nodes/nodeB/fence-test", { confirm: true }] as 
 const PROFILE = ["POST", "/v1/heartbeat/profile", { profile: "standard" }] as const;
 
 export const CLUSTER_ROWS: readonly Row[] = [
+  { kind: "ha health-url", request: ["PUT", "/v1/ha/health-url", { enabled: true }] },
   { kind: "heartbeat padding", request: ["PUT", "/v1/heartbeat/padding", { padding: false }] },
   { kind: "heartbeat profile", request: PROFILE, prepare: withProfiles },
   {

@@ -45,9 +45,9 @@ export class Bed {
   }
 
   /** `packages` are installed besides the usual ones. */
-  static async make({ packages = "", disks = 1 } = {}): Promise<Bed> {
+  static async make({ packages = "", disks = 1, isRouted = false } = {}): Promise<Bed> {
     return new Bed(
-      await Rack.make({ names: HOSTS, root: await provideDebianRoot(packages) }),
+      await Rack.make({ names: HOSTS, root: await provideDebianRoot(packages), isRouted }),
       disks,
     );
   }

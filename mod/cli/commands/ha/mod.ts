@@ -27,6 +27,7 @@ import { safeText } from "../../output/print.ts";
 import { addGroup, mustBeSingle, removeGroup, setGroup, showGroup } from "./groups.ts";
 import { haCheckCommand } from "./checks.ts";
 import { logsCommand, reloadCommand, restartCommand } from "./control.ts";
+import { healthUrlCommand } from "./health_url.ts";
 import { tellLeftovers } from "./leftovers.ts";
 import { haLogCommand } from "./log.ts";
 import {
@@ -95,6 +96,7 @@ export function haCommand(cli: Cli): CommandUnknownOpts {
     .addCommand(switchoverCommand(cli))
     .addCommand(modeCommand(cli, "disarm"))
     .addCommand(modeCommand(cli, "arm"))
+    .addCommand(healthUrlCommand(cli))
     .addCommand(haRulesCommand(cli))
     .addCommand(haCheckCommand(cli));
 }

@@ -46,6 +46,8 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--config <directory>", "one with more of its configuration; may be repeated", addPath)
     .option("--job <timer|file>", "a timer or cron file that follows it; may be repeated", addKey)
     .option("--address <ip/prefix>", "an unused address that moves with the service")
+    .option("--interface <name>", "for an address in none of the hosts' subnets, such as a /32")
+    .option("--provider <text>", "the command or OCF agent that routes the address to a host")
     .option("--name <name>", "of the group and the disk; default: that of the service")
     .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
     .option(

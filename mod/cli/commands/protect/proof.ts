@@ -39,6 +39,7 @@ const LASTING: readonly string[] = [
   "rule",
   "memory",
   "unreplicated",
+  "unreachable",
   "requirement",
 ];
 

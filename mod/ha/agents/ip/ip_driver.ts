@@ -18,8 +18,10 @@ import type { IpAction } from "../action.ts";
 import { HeldAddresses } from "./held_addresses.ts";
 import { Lifetimes } from "./lifetimes.ts";
 import { Removals } from "./removals.ts";
+import { Routes } from "./routes.ts";
 import { type Done, holdFor, type KindDriver, once, printNote, readNote } from "../agent_driver.ts";
 import {
+  CALLED_OFF,
   type ExpiryDriver,
   type MonitorSpec,
   NOT_FOUND,
@@ -36,7 +38,7 @@ const SUBNET_POLL_MS: Millis = 100;
 /** At the end of a lease, closing connections must not hold up the kill. */
 const AFTER_KILL_MS: Millis = 200;
 
-type Check = Pick<MonitorSpec<IpAction>, "id" | "defined" | "isReadOnly">;
+type Check = Pick<MonitorSpec<IpAction>, "id"> & Partial<MonitorSpec<IpAction>>;
 
 /** The host services that the driver uses. */
 export interface IpPorts {
@@ -49,6 +51,7 @@ export class IpDriver implements KindDriver<IpAction> {
   readonly #ports: IpPorts;
   readonly #held: HeldAddresses;
   readonly #lifetimes: Lifetimes;
+  readonly #routes: Routes;
   readonly #removals = new Removals();
   #onSuspected: (id: ResourceId) => void = () => {};
   readonly expiry: ExpiryDriver = {
@@ -64,6 +67,7 @@ export class IpDriver implements KindDriver<IpAction> {
     this.#ports = ports;
     this.#held = new HeldAddresses(ports.address, ports.clock);
     this.#lifetimes = new Lifetimes(ports.address, ports.clock);
+    this.#routes = new Routes(ports.process, ports.clock, (id) => this.#onSuspected(id));
   }
 
   start(spec: Starting<IpAction>, done: Done): void {
@@ -118,6 +122,12 @@ export class IpDriver implements KindDriver<IpAction> {
   }
 
   stop({ id }: Pick<StartSpec, "id">, _graceMs: Millis | null, done: Done): void {
+    // A call that is under way must not take the address back from its next host.
+    if (this.#routes.forget(id)) this.#ports.process.stop(id, 0, () => this.#remove(id, done));
+    else this.#remove(id, done);
+  }
+
+  #remove(id: ResourceId, done: Done): void {
     const { process: processes } = this.#ports;
     this.#held.remove(id);
     const renewed = this.#lifetimes.forget(id);
@@ -159,7 +169,20 @@ export class IpDriver implements KindDriver<IpAction> {
       return done({ state: "failed", why: seen.why, ...(seen.present && { isLinkDown: true }) });
     }
     this.#held.add(id, place, true);
-    done({ state: "running" });
+    done({ state: "running", ...this.#reviewRoute(check, place) });
+  }
+
+  /** Follows the present definition, so that a provider can be added or corrected without a restart. */
+  #reviewRoute(check: Check, { address }: AddressSpec): { readonly why?: string } {
+    const { id, defined, node = "", intervalMs = 0, timeoutMs = null } = check;
+    const provider = defined?.kind === "ip" ? defined.provider : undefined;
+    if (provider === undefined) return this.#routes.forget(id) ? { why: "" } : {};
+    const mayAssign = () => !check.isReadOnly && this.#lifetimes.isOwned(id);
+    return this.#routes.review({ id, node, address, provider }, {
+      intervalMs,
+      timeoutMs,
+      mayAssign,
+    });
   }
 
   /**
@@ -175,6 +198,7 @@ export class IpDriver implements KindDriver<IpAction> {
     }
     this.#held.removeAll();
     this.#lifetimes.forgetAll();
+    this.#routes.forgetAll();
   }
 
   onLost(listener: (id: ResourceId, why: string) => void): void {
@@ -237,7 +261,20 @@ export class IpDriver implements KindDriver<IpAction> {
       const seen = address.look(place);
       if (seen !== true && seen.present !== null) return done(once(seen.why));
       this.#held.add(id, place, false);
-      done(null);
+      this.#claimRoute(spec, done);
+    });
+  }
+
+  /**
+   * If the provider fails, a move goes back to the host that still has the route. Any other start
+   * goes on, because the route may point here already, and no other host would fare better.
+   */
+  #claimRoute(spec: Starting<IpAction>, done: Done): void {
+    const { id, node, action: { address, provider } } = spec;
+    if (provider === undefined) return done(null);
+    this.#routes.claim({ id, node, address, provider }, spec.timeoutMs ?? 0, (why) => {
+      if (spec.calledOff()) done(once(CALLED_OFF));
+      else done(why !== null && spec.isMove ? { why, scope: "node" } : null);
     });
   }
 

@@ -4,10 +4,12 @@ import { PROBE_MS } from "../../../base/probe_history.ts";
 import type { IpAction } from "../action.ts";
 import type { ResourceKind, WrittenProperties } from "../resource_kind.ts";
 import { IpDriver } from "./ip_driver.ts";
+import { readProvider } from "./provider.ts";
 import { inspectIp } from "./readiness.ts";
 
 /** Maximum length of an interface name: IFNAMSIZ from linux/if.h, less the terminating NUL. */
 const INTERFACE_MAX = 15;
+const PORT_MAX = 65_535;
 
 export const ipKind: ResourceKind<IpAction> = {
   name: "ip",
@@ -33,6 +35,21 @@ export const ipKind: ResourceKind<IpAction> = {
       description: "ip: network interface; default: the interface on the same network",
       option: { flags: "--interface <name>" },
       appliesAtStart: true,
+    },
+    provider: {
+      type: "text",
+      description: "ip: the command that has a provider route the address to this host, or " +
+        "ocf:PROVIDER:TYPE and its NAME=VALUE parameters",
+      option: { flags: "--provider <text>" },
+      isCommand: true,
+    },
+    reach_port: {
+      type: "integer",
+      min: 0,
+      max: PORT_MAX,
+      description: "ip: the TCP port at which the other nodes test the address if pings are " +
+        "dropped; 0: no test",
+      option: { flags: "--reach-port <port>" },
     },
   },
   timeouts: { start: 10_000, stop: 10_000, monitor: 20_000 },
@@ -66,8 +83,22 @@ function readIp(name: string, properties: WrittenProperties): IpAction | string 
   if (on !== null && (on.length > INTERFACE_MAX || !/^[^\s/]+$/.test(on) || /^\.{1,2}$/.test(on))) {
     return `"${on}" is not a valid interface name`;
   }
+  const [step, port] = [properties.get("provider"), properties.get("reach_port")];
+  const provider = step === undefined ? undefined : readProvider(step);
+  if (typeof provider === "string") return provider;
+  if (port !== undefined && !(/^\d+$/.test(port) && Number(port) <= PORT_MAX)) {
+    return `reach_port "${port}" is not a number from 0 to ${PORT_MAX}`;
+  }
   // With `recover_on=storage`, the previous node is only locked out of the disks and may still hold
-  // the IP address, so do not probe for duplicate addresses.
-  const probe = properties.get("recover_on") !== "storage";
-  return { kind: "ip", address: formatIp(bytes), prefix, interface: on, probe };
+  // the IP address, so do not probe for duplicate addresses. A provider's network may answer any probe.
+  const probe = properties.get("recover_on") !== "storage" && provider === undefined;
+  return {
+    kind: "ip",
+    address: formatIp(bytes),
+    prefix,
+    interface: on,
+    probe,
+    ...(provider && { provider }),
+    ...(port !== undefined && { reachPort: Number(port) }),
+  };
 }

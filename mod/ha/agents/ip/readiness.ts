@@ -1,8 +1,13 @@
 /** What a host needs for an address: an interface with a carrier, which lacks the address. @module */
+import type { Instant, Millis } from "../../../base/time.ts";
 import { noCarrier } from "../../readiness/carrier.ts";
 import type { Inspection } from "../../readiness/inspection.ts";
 import type { Obstacle } from "../../readiness/obstacle.ts";
-import type { IpAction } from "../action.ts";
+import type { IpAction, Provider } from "../action.ts";
+import { checkProvider } from "./provider.ts";
+
+/** Probes are repeated every few seconds during a repair, which a provider's rate limit forbids. */
+const PROVIDER_PAUSE_MS: Millis = 20_000;
 
 type Found = Obstacle | "unknown" | null;
 
@@ -14,6 +19,34 @@ export function inspectIp(action: IpAction, host: Inspection): void {
   });
   if (found === "unknown") host.doubts("cannot read its interfaces");
   else if (found) host.lacks(found);
+  if (action.provider !== undefined) needProvider(action.address, action.provider, host);
+}
+
+function needProvider(address: string, provider: Provider, host: Inspection): void {
+  const { subject: { id }, node, ports: { process: processes, clock } } = host;
+  const found = host.ask<{ readonly failure: string | null; readonly at?: Instant }>({
+    key: `provider ${id}`,
+    repeat: "regularly",
+    run: (done, known) => {
+      // The holder's monitor asks the provider anyway.
+      if (processes.note(id) !== null) return done({ failure: null });
+      if (known?.at !== undefined && clock.now() - known.at < PROVIDER_PAUSE_MS) return done(known);
+      const target = { id, node, address, provider };
+      checkProvider(processes, target, (failure) => done({ failure, at: clock.now() }));
+    },
+  });
+  // An obstacle, so that nothing moves back to a host that has just booted before this is known.
+  if (found === undefined) {
+    const what = `the provider of ${address} has not answered yet`;
+    host.lacks({ cause: "check-pending", what, remedy: "wait a moment" });
+  } else if (found.failure !== null) {
+    const what = `the provider step of ${address} fails: "${found.failure}"`;
+    host.lacks({
+      cause: "provider",
+      what,
+      remedy: "check its program, its credentials and the provider's API",
+    });
+  }
 }
 
 function obstacleOf(action: IpAction, { ports, subject }: Inspection): Found {

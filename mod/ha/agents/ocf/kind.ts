@@ -95,7 +95,7 @@ function sorted({ parameters }: OcfAction): readonly (readonly [string, string])
   return Object.entries(parameters).sort(([a], [b]) => a < b ? -1 : 1);
 }
 
-function readOcf(properties: WrittenProperties): OcfAction | string {
+export function readOcf(properties: WrittenProperties): OcfAction | string {
   const agent = properties.get("agent") ?? "";
   const match = /^(?:ocf:)?([A-Za-z0-9][\w.-]{0,63}):([A-Za-z0-9][\w.-]{0,63})$/.exec(agent);
   if (match === null) return `agent "${agent}" must be PROVIDER:TYPE, such as heartbeat:IPaddr2`;

@@ -8,7 +8,8 @@
 import type { Millis } from "../../../base/time.ts";
 import { mayExecute } from "../../ffi/access.ts";
 import { capacity } from "../../ffi/statvfs.ts";
-import type { DeadEnd, FileFacts, InspectionPort } from "../../ports.ts";
+import type { DeadEnd, FileFacts, InspectionPort, ReachTarget } from "../../ports.ts";
+import { isReachable } from "../checks/reach.ts";
 import { mountBelow, readMounts } from "../fuse/mountinfo.ts";
 import { isAbsence } from "./files.ts";
 import { listFolder, offThread } from "./off_thread.ts";
@@ -44,6 +45,10 @@ export class LinuxInspectionPort implements InspectionPort {
   inspect(path: string, known: FileFacts | undefined, done: (facts: FileFacts) => void): void {
     this.#enqueue(path, () => factsOf(path, known))
       .then((facts) => done(typeof facts === "string" ? { state: facts } : facts));
+  }
+
+  reach(target: ReachTarget, done: (isReached: boolean) => void): void {
+    isReachable(target).then(done, () => done(false));
   }
 
   trace(path: string, done: (end: DeadEnd) => void): void {

@@ -71,6 +71,17 @@ export class AddressProbe {
     });
   }
 
+  /** Sends one ordinary request from the address `ip`, waits for an answer, and closes the socket. */
+  ask(ip: Uint8Array, ms: Millis, done: (isAnswered: boolean) => void): void {
+    this.#send(requestFrame(this.#address, { mac: this.#link.mac, ip }));
+    this.#listen(ms, (isOver) => {
+      const isAnswered = this.#claimants().length > 0;
+      if (!isAnswered && !isOver) return;
+      this.close();
+      done(isAnswered);
+    });
+  }
+
   /** Probes, and closes the socket. From now on, any answer means that the address is in use. */
   run(done: (result: ProbeResult) => void): void {
     clearTimeout(this.#timer);

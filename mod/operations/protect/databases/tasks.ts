@@ -17,7 +17,7 @@ import { databaseIn, partsOf } from "../../databases/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { isWanted, stopAll, untilStarted } from "../group/members.ts";
-import type { Plan } from "../plan.ts";
+import { pickRouting, type Plan } from "../plan.ts";
 import { mustPass, type Preflight } from "../preflight.ts";
 import { DONE, type Task, type TaskStep } from "../task.ts";
 
@@ -34,6 +34,7 @@ export function addTasks(
     const nodes = [source, standby];
     const definition = { name, agent, nodes, params, address: address ?? undefined };
     beginDatabase(definition, cluster, plan.link?.addresses);
+    if (address !== null) setResource(cluster, partsOf(name).address, pickRouting(plan.request));
     cluster.files.remove(sharedConfigPath(name));
     // A server of Redis runs without data, and fetches a copy whenever it begins to follow.
     if (engine === "redis") return DONE;

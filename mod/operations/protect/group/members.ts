@@ -6,7 +6,7 @@ import { groupId, groupsIn, readRules, RULES_FILE } from "../../../ha/mod.ts";
 import { recordIn, resourceIn, setResource } from "../../files/definitions.ts";
 import type { PropertyChange } from "../../files/resource_edits.ts";
 import { type Cluster, type Ground, waitOrFail } from "../../operation.ts";
-import { type Directory, type Plan } from "../plan.ts";
+import { type Directory, pickRouting, type Plan } from "../plan.ts";
 import { DONE, type TaskStep } from "../task.ts";
 
 const SLUG_MAX = 24;
@@ -35,8 +35,10 @@ export function storageOf({ service: { name } }: Plan): readonly [disk: string, 
   return [`disk:${name}`, `ocf:${name}-files`];
 }
 
-export function addressOf({ service, address }: Plan): readonly Member[] {
-  return address === null ? [] : [{ id: `ip:${service.name}`, properties: { address } }];
+export function addressOf({ service, address, request }: Plan): readonly Member[] {
+  return address === null
+    ? []
+    : [{ id: `ip:${service.name}`, properties: { address, ...pickRouting(request) } }];
 }
 
 /** One bind mount for each directory. */
