@@ -126,7 +126,8 @@ Deno.test("a run that a host could not begin is left to the next", async () => {
   for (const trouble of [{ commit: "slow" }, { keys: [] }]) {
     const world = new World();
     await world.pass(0);
-    assert.equal(await Object.assign(world, trouble).pass(1), "");
+    Object.assign(world, trouble);
+    assert.equal(await world.pass(1), "");
     assert.equal(await Object.assign(world, { keys: ["dump"] }).pass(0, "b"), "dump");
   }
 });
