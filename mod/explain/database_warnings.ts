@@ -23,9 +23,11 @@ export function deathText(
  * individual nodes.
  */
 export function warningsOfDatabases(
-  { databases = [] }: Pick<StatusDocument, "databases">,
+  { databases = [], resources = [] }: Partial<Pick<StatusDocument, "databases" | "resources">>,
 ): Warning[] {
   return databases.flatMap((database) => {
+    const { protection } = resources.find(({ id }) => id === `ocf:${database.name}`) ?? {};
+    if (protection?.cause === "unmanaged") return [];
     const refusals = ofRefusals(database);
     return [
       ...refusals.length > 0 ? refusals : ofLast(database),

@@ -215,6 +215,14 @@ function greatestLoss({ resources }: Resources): string {
   return `; ${worst.id} is replicated${lossText(worst.protection)}${others}`;
 }
 
+/** Names a service that is in its administrator's hands, with the remedy; null if none is. */
+export function findUnmanaged({ resources }: Resources): string | null {
+  const found = resources.find(({ protection }) => protection?.cause === "unmanaged")?.protection;
+  return found === undefined
+    ? null
+    : `${nameOf(found)} cannot move: ${found.reason}; ${found.remedy}`;
+}
+
 /** The running resources of a node that no other node could run. */
 export function strandedOn({ resources }: Resources, node: string): readonly ResourceStatus[] {
   const isHere = (place: Pick<ResourceStatus, "node" | "state">) =>

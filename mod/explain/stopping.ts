@@ -4,7 +4,7 @@ import { ProblemError } from "../base/problem/problem.ts";
 import { spelledIn } from "../base/text/node_names.ts";
 import type { NodeStatus, ResourceStatus, StatusDocument } from "../node/view.ts";
 import { isThere, votesWithout } from "../node/votes.ts";
-import { strandedOn, strandedText } from "./protection.ts";
+import { findUnmanaged, strandedOn, strandedText } from "./protection.ts";
 import type { SimulationDocument, SimulationRequest } from "./simulation.ts";
 import { outOfTouch } from "./standing.ts";
 
@@ -45,7 +45,9 @@ export function whyNeeded(status: StatusDocument, name: string): string | null {
 
 /** Why, according to their verdicts, resources of the node would stay down; null if none would. */
 export function whyStranded(status: StatusDocument, name: string): string | null {
-  return isSpared(status, name) ? null : strandedText(strandedOn(status, name));
+  return isSpared(status, name)
+    ? null
+    : findUnmanaged(status) ?? strandedText(strandedOn(status, name));
 }
 
 /**
@@ -54,7 +56,7 @@ export function whyStranded(status: StatusDocument, name: string): string | null
  */
 export function whyUnready(status: StatusDocument, name: string, standby?: string): string | null {
   const isMeant = ({ node }: { readonly node: string }) => (standby ?? node) === node;
-  return strandedText(
+  return findUnmanaged(status) ?? strandedText(
     strandedOn(status, name).filter(({ protection }) => protection?.obstacles?.some(isMeant)),
   );
 }

@@ -11,6 +11,8 @@ import { STORAGE_LINK } from "./links/change.ts";
 import { JOB_OPERATIONS } from "./jobs/operations.ts";
 import type { AnyOperation } from "./operation.ts";
 import { UPDATE } from "./protect/compose/update.ts";
+import { MANAGE } from "./protect/handover/manage.ts";
+import { UNMANAGE } from "./protect/handover/unmanage.ts";
 import { PROTECT } from "./protect/protect.ts";
 import { UNPROTECT } from "./protect/unprotect.ts";
 import { ROLLING_UPDATE } from "./update/update.ts";
@@ -29,5 +31,7 @@ export const OPERATIONS: readonly AnyOperation[] = [
   VOLUME_ADD,
   PROTECT,
   UNPROTECT,
+  UNMANAGE,
+  MANAGE,
   UPDATE,
 ];

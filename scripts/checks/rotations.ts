@@ -53,6 +53,8 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
     nameTests("daemon/shadow", "adopt", "adopt_units", "pacemaker", "proxmox_host", "keepalived"),
     nameTests("daemon/proxmox", "guests", "standing", "hand_over", "adoption"),
   ],
+  ["pgbackrest", "restic", "major_version", "mariadb", "redis"]
+    .map((name) => nameTests("twin/backups", name)),
 ];
 
 export function takesTurns(name: string): boolean {

@@ -230,6 +230,7 @@ export const haRoutes: readonly Route[] = [
       ...["ha.bad-resource", "ha.too-large", "ha.cannot-run-container", "ha.disarmed"] as const,
       "ha.database-folder",
       ...INSTANCE_PROBLEMS,
+      "ha.service-unmanaged",
       "ha.hooks-unsupported",
       "ha.routing-unsupported",
       "config.version-mismatch",
@@ -242,6 +243,9 @@ export const haRoutes: readonly Route[] = [
         // This node may be lagging behind, so wait until it has the latest state of the resource.
         await call.node.barrier();
         const now = await show(call, id);
+        if (now.wanted === "ignored" && now.protection?.cause === "unmanaged") {
+          throw new ProblemError("ha.service-unmanaged", `"${id}": ${now.protection.reason}`);
+        }
         // To start a resource that has failed on every node, ask the manager to retry it: its
         // wanted state is already `started`, so setting that again would have no effect.
         if (hasFailed(now) && now.wanted === "started") {

@@ -74,6 +74,8 @@ export interface InstanceNotes {
   readonly isNew?: boolean | undefined;
   /** The node is shutting down, and the writer may still be waiting for its server. */
   readonly isLeaving?: boolean | undefined;
+  /** The node's daemon leaves the instance alone, since `pentad service unmanage`. */
+  readonly isUnmanaged?: boolean | undefined;
 }
 
 export interface DataRecord {
@@ -130,6 +132,7 @@ const isNotes = having({
   isPartial: optional(isFlag),
   isNew: optional(isFlag),
   isLeaving: optional(isFlag),
+  isUnmanaged: optional(isFlag),
 });
 
 const FIELDS: Readonly<Record<keyof DataRecord, Check>> = {

@@ -45,6 +45,24 @@ export const OPERATION_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.cannot-hand-over": {
+    title: "Cannot hand the service over",
+    remedy: "remove the cause, and run the command again; nothing was changed",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "ha.service-unmanaged": {
+    title: "Cannot change a service that is in its administrator's hands",
+    remedy: "use the service's own tools, or first run pentad service manage NAME",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "ha.no-paths": {
+    title: "Cannot list the directories to back up",
+    remedy: "run the command as root, on the host that pentad status shows for the service",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.cannot-update": {
     title: "Cannot update the project",
     remedy: "remove the cause, and run pentad ha update again",

@@ -19,6 +19,7 @@ import {
   CHECKS_FILE,
   JOBS_FOLDER,
   OPERATIONS_INDEX,
+  PROTECTED_FILE,
   RESOURCES_FILE,
   VOLUMES_FOLDER,
 } from "../../base/tree_paths.ts";
@@ -287,6 +288,24 @@ export const FEATURES: readonly Feature[] = [
     what: "jobs that follow a service",
     remedy: "pentad job remove NAME",
     uses: (cluster) => cluster.names(JOBS_FOLDER),
+  },
+  {
+    // An older daemon would start the old copy of a database, and kill the administrator's server.
+    name: "unmanaged-services",
+    what: "services that are unmanaged, or whose standby has not been renewed since",
+    remedy: "pentad service manage NAME",
+    uses: async (cluster) => [
+      ...new Set([
+        ...Object.values(fieldsOf(await cluster.text(PROTECTED_FILE))).map(Object)
+          .flatMap(({ unmanaged, service }) => unmanaged ? [`${service?.name}`] : []),
+        ...await recordsIn(
+          cluster,
+          DATABASES_FOLDER,
+          ({ instances }) =>
+            Object.values(Object(instances)).some((notes) => Object(notes).isUnmanaged),
+        ),
+      ]),
+    ],
   },
   {
     name: "followers",

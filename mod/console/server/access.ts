@@ -117,6 +117,8 @@ const CHANGE = `
   GET DELETE /v1/operations/{id}
   POST /v1/protect
   POST /v1/unprotect
+  POST /v1/services/{name}/unmanage
+  POST /v1/services/{name}/manage
 `;
 
 /**

@@ -8,6 +8,7 @@ import { touches } from "../../base/tree_paths.ts";
 import { parseAddress } from "../../base/address.ts";
 import { SECOND_RELEASE } from "../../base/build/build.ts";
 import { nameOf } from "../../base/cluster/cluster.ts";
+import { notesOf } from "../../base/cluster/database_lineage.ts";
 import {
   databaseAt,
   databasePath,
@@ -128,7 +129,7 @@ export class ReplicatedDatabases {
     if (word === DATABASE_MONITOR && kept !== undefined) return this.#monitor(name, kept, limitMs);
     if (event === undefined || kept === undefined) {
       const { database, version } = this.#read(name);
-      const isElsewhere = database === null ? version === 0 : !(this.#self in database.checks);
+      const isElsewhere = database === null ? version === 0 : !this.#isOwn(database);
       return Promise.resolve(isElsewhere ? DATABASE_ANSWERS.noInstance : DATABASE_ANSWERS.failed);
     }
     const answer = kept.questions.ask(event, limitMs);
@@ -201,7 +202,7 @@ export class ReplicatedDatabases {
   /** Starts or stops managing a database on this host, according to the database's record. */
   #follow(name: string): void {
     const { database, version } = this.#read(name);
-    const isHere = database !== null && this.#self in database.checks;
+    const isHere = database !== null && this.#isOwn(database);
     // Keep managing the database if its record exists but cannot be parsed.
     if (isHere === this.#kept.has(name) || (database === null && version > 0)) return;
     if (!isHere) {
@@ -229,6 +230,10 @@ export class ReplicatedDatabases {
     this.#kept.set(name, { keeper, inspector, questions, local: null });
     inMemory(this.#folder, (path) => Deno.mkdirSync(path, { recursive: true, mode: 0o700 }));
     this.#timer ??= setInterval(() => this.#kept.forEach((_, each) => this.#work(each)), TICK_MS);
+  }
+
+  #isOwn(database: ReplicatedDatabase): boolean {
+    return this.#self in database.checks && !notesOf(database, this.#self).isUnmanaged;
   }
 
   #work(name: string): void {
@@ -333,7 +338,9 @@ export class ReplicatedDatabases {
       self: this.#self,
       read: () => {
         const { database, version } = this.#read(name);
-        return { database: database === null ? null : this.#withoutStaleNotes(database), version };
+        // A keeper may be in the middle of a step when it loses its instance.
+        const isGone = database === null || notesOf(database, this.#self).isUnmanaged;
+        return { database: isGone ? null : this.#withoutStaleNotes(database), version };
       },
       change: (next, version, reason) =>
         replaceFile(this.#parts, databasePath(name), {

@@ -4,7 +4,12 @@
  *
  * @module
  */
-import { databasePath } from "../../base/cluster/replicated_database.ts";
+import { notesOf } from "../../base/cluster/database_lineage.ts";
+import {
+  databasePath,
+  parseDatabase,
+  printDatabase,
+} from "../../base/cluster/replicated_database.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { HostFinding } from "../../base/requirements/record.ts";
@@ -18,6 +23,7 @@ import {
 } from "../../base/tree_paths.ts";
 import { pathExists } from "../../host/linux/fs/off_thread.ts";
 import {
+  admitInstance,
   type DeferredJob,
   parseDeferredJobs,
 } from "../../operations/protect/databases/deferred.ts";
@@ -43,6 +49,7 @@ export class Upkeep {
   readonly #process: InspectorProcess;
   readonly #ledger: string;
   readonly #jobs = new HostJobs();
+  #retryAt = -Infinity;
   #released = { kept: "", at: -Infinity };
 
   constructor(parts: UpkeepParts, process: InspectorProcess) {
@@ -73,7 +80,7 @@ export class Upkeep {
     if (hasLedger) await this.#release(own);
     const job = parseDeferredJobs(this.#readText(DEFERRED_FILE)).find((each) => each.node === node);
     try {
-      if (job !== undefined) await this.#runDeferred(job);
+      if (job !== undefined && performance.now() >= this.#retryAt) await this.#runDeferred(job);
       if (own.some(({ plan }) => plan.version === undefined)) await this.#migrate();
     } catch (error) {
       // Without a majority, the next call tries again.
@@ -93,17 +100,48 @@ export class Upkeep {
   async #runDeferred(job: DeferredJob): Promise<void> {
     await this.#parts.member.barrier();
     if (this.#parts.isReleasingDatabase() || this.#isOperating()) return;
-    const plans: readonly Plan[] = JSON.parse(this.#readText(PROTECTED_FILE) || "[]");
-    const isVoid = this.#readText(databasePath(job.database)) !== "" ||
-      plans.some(({ service }) => Object(service.details).unit === job.unit);
-    const state = isVoid ? { code: 0, err: "" } : await this.#jobs.run(job);
+    // This node may have read the job from an old tree.
+    if (!this.#readText(DEFERRED_FILE).includes(JSON.stringify(job))) return;
+    const state = this.#isVoid(job) ? { code: 0, err: "" } : await this.#jobs.run(job);
     if ("progress" in state) return;
+    if (job.admission !== undefined) {
+      await this.#admit(
+        job,
+        state.code === 0 ? null : state.err.trim().split("\n").at(-1) || "it fails",
+      );
+      if (state.code !== 0) return;
+    }
     await this.#edit(
       DEFERRED_FILE,
       job.name,
       (text) => JSON.stringify(parseDeferredJobs(text).filter(({ name }) => name !== job.name)),
     );
     if (state.code !== 0) throw new Error(`${job.name}: ${state.err.trim()}`);
+  }
+
+  #isVoid({ database, unit, node, admission }: DeferredJob): boolean {
+    const text = this.#readText(databasePath(database));
+    if (admission !== undefined) {
+      return !notesOf(parseDatabase(encodeText(text)) ?? {}, node).isUnmanaged;
+    }
+    const plans: readonly Plan[] = JSON.parse(this.#readText(PROTECTED_FILE) || "[]");
+    return text !== "" || plans.some(({ service }) => Object(service.details).unit === unit);
+  }
+
+  /** After a failure, `status` shows the cause, and the job is tried again. */
+  #admit({ database, name, node, admission }: DeferredJob, fault: string | null): Promise<void> {
+    this.#retryAt = fault === null ? -Infinity : performance.now() + RELEASE_MS;
+    const edit = (bytes: Uint8Array) => {
+      const record = parseDatabase(bytes);
+      const isDue = parseDeferredJobs(this.#readText(DEFERRED_FILE)).some((job) =>
+        job.name === name
+      );
+      if (!record || !admission || !isDue || !notesOf(record, node).isUnmanaged) return null;
+      if (fault !== null && record.checks[node]) return null;
+      const next = fault === null ? admitInstance(record, node, admission) : record;
+      return printDatabase({ ...next, checks: { ...record.checks, [node]: fault } });
+    };
+    return editFile(this.#parts, { path: databasePath(database), reason: name, edit });
   }
 
   #migrate(): Promise<void> {

@@ -30,6 +30,18 @@ export const OPERATIONS: Explanations = {
     "nothing was changed, and the service is as protected as it was",
     "pentad protect did not set it up, its disk is not mounted, or its group has new members",
   ],
+  "ha.cannot-hand-over": [
+    "nothing was changed, and the service is in the same hands as before",
+    "pentad protect did not set it up, its host is away, or a node runs an older version",
+  ],
+  "ha.service-unmanaged": [
+    "nothing was changed, because the service's data may be half restored",
+    "pentad service unmanage has handed the service to its administrator",
+  ],
+  "ha.no-paths": [
+    "no path was printed, so that no backup of empty directories counts as a good one",
+    "the service runs on another host, is stopped, or is a database that replicates itself",
+  ],
   "ha.cannot-update": [
     "the project runs as before, unless the message says that the new version does not start",
     "it is not a protected compose project, its files mount data outside its disk, or it fails",

@@ -11,6 +11,8 @@ export interface ProtectedService extends MonitoredService {
   readonly resource: string;
   /** The name of the node that ran it before it was protected. */
   readonly source: string;
+  /** Present while the service `name` is in its administrator's hands on `node`. */
+  readonly unmanaged?: { readonly name: string; readonly node: string };
 }
 
 /** Reads `ha/protected.json`. What is damaged is skipped, and counts as defined by hand. */
@@ -30,6 +32,8 @@ export function parseProtectedServices(text: string): readonly ProtectedService[
     return [{
       resource,
       source,
+      ...(plan.unmanaged &&
+        { unmanaged: { name: `${plan.service.name}`, node: `${plan.unmanaged.node}` } }),
       ...(units.length > 0 && { units }),
       ...(children.length > 0 && { children }),
       ...(mayBeSilent && { mayBeSilent }),

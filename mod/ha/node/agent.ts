@@ -640,6 +640,7 @@ export class Agent {
     return {
       rules,
       definitions,
+      protectedResources: this.#services,
       entry: (id) => status.services.get(id),
       stateOn: (id, node) => {
         if (node === self) return here(id);

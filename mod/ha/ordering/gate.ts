@@ -7,6 +7,7 @@
  */
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import { type Reason, reason } from "../../base/reason.ts";
+import type { ProtectedService } from "../files/protected_services.ts";
 import type { Definitions } from "../files/resources.ts";
 import type { Neighbour, RuleBook } from "../rules/lookup.ts";
 import type { ServiceEntry } from "../files/manager_status.ts";
@@ -16,6 +17,7 @@ import type { LocalState } from "../wire.ts";
 export interface OrderView {
   readonly rules: RuleBook;
   readonly definitions: Definitions;
+  readonly protectedResources?: ReadonlyMap<ResourceId, ProtectedService> | undefined;
   entry(id: ResourceId): ServiceEntry | undefined;
   /** The state of a resource as a node reports it; `unknown` while that node is silent. */
   stateOn(id: ResourceId, node: NodeId): LocalState | "unknown";
@@ -47,6 +49,7 @@ export interface Blocker {
 /** Returns the dependency that keeps a resource from starting; null if there is none. */
 export function blockerOf(view: OrderView, id: ResourceId): Blocker | null {
   for (const { id: other, by: rule, strict } of earlier(view, id)) {
+    if (isRunByHand(view, id, other)) continue;
     const entry = view.entry(other);
     const state = stateOf(view, other);
     // Under a `strict` rule, a running dependency does not count if it is about to stop, or if it
@@ -141,6 +144,12 @@ export function ends(view: OrderView, id: ResourceId): boolean {
   if (entry.state !== "started") return false;
   const state = stateOf(view, id);
   return entry.live === undefined ? state !== "running" && state !== "unknown" : ENDING.has(state);
+}
+
+/** True if `id` is an address of an unmanaged service, whose administrator runs `other`. */
+function isRunByHand(view: OrderView, id: ResourceId, other: ResourceId): boolean {
+  return view.protectedResources?.get(other)?.unmanaged !== undefined && id.startsWith("ip:") &&
+    view.definitions.resources.get(other)?.wanted === "ignored";
 }
 
 /** True if two resources that must be together are on different nodes. */

@@ -142,6 +142,7 @@ function viewOf(situation: Situation, draft: Draft): OrderView {
   return {
     rules,
     definitions,
+    protectedResources: situation.protectedResources,
     entry: (id) => foremost(draft.get(id), (node) => isRunningOn(situation, id, node)),
     stateOn: (id, node) => localOf(situation, id, node).state,
   };

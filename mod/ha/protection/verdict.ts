@@ -37,6 +37,12 @@ export function verdictsOf(grounds: Grounds): (id: ResourceId) => Verdict {
   let exposed: ReadonlyMap<ResourceId, Gap> | null = null;
   return withShortages(grounds, (id) => {
     const verdict = ownVerdict(id);
+    const { unmanaged } = grounds.situation.protectedResources?.get(id) ?? {};
+    if (unmanaged !== undefined) {
+      const reason = `it is unmanaged on ${unmanaged.node}`;
+      const remedy = `when your work is done, run pentad service manage ${unmanaged.name}`;
+      return { ...verdict, ...NOWHERE, code: "ha.unprotected", cause: "unmanaged", reason, remedy };
+    }
     if (verdict.code !== "ha.protected") return verdict;
     const gap = (exposed ??= exposedByOthers(grounds, ownVerdict)).get(id);
     if (gap === undefined) return verdict;

@@ -79,7 +79,8 @@ export const DATABASE_KIND: RecordKind<ReplicatedDatabase> = {
     `then start ocf:${name}`,
 
   revived(before, after) {
-    const current = Object.keys(after.current);
+    // An unmanaged instance is never promoted.
+    const current = Object.keys(after.current).filter((node) => !notesOf(after, node).isUnmanaged);
     if (before === null) return after.generation === 0 ? [] : current;
     // Either basis lets an instance write that the lineage would refuse.
     if (after.basis !== undefined && after.basis !== before.basis) return Object.keys(after.checks);

@@ -39,13 +39,20 @@ export const DATABASE_USE = operation({
   summary: "Makes an old instance the writer when the node with the newer data is lost for good",
   input: instanceShape,
   result: () => z.strictObject({ set_aside: z.array(z.string()) }),
-  problems: ["ha.no-database", "ha.database-unready", "storage.would-lose", "cli.usage"],
+  problems: [
+    "ha.no-database",
+    "ha.database-unready",
+    "storage.would-lose",
+    "ha.cannot-hand-over",
+    "cli.usage",
+  ],
   subject: ({ name }) => name,
   locks: ({ name }) => [`database ${name}`],
   begin({ name, node, accept_loss: acceptsLoss }, cluster) {
     const database = databaseIn(cluster.files, name);
     mustHave(database, node);
     mustBeWhole(database, node);
+    mustBeKept(database, { name, node });
     const lost = lossText(database, node, cluster);
     if (!acceptsLoss) throw new ProblemError("storage.would-lose", lost);
     const after = withLoss(database, { node, now: cluster.now });
@@ -70,12 +77,13 @@ export const DATABASE_OVERWRITE = operation({
   summary: "Discards the data of an instance that has diverged, and makes it a follower again",
   input: instanceShape,
   result: () => z.strictObject({ discarded: z.boolean() }),
-  problems: ["ha.no-database", "storage.disputed-copy", "cli.usage"],
+  problems: ["ha.no-database", "storage.disputed-copy", "ha.cannot-hand-over", "cli.usage"],
   subject: ({ name }) => name,
   locks: ({ name }) => [`database ${name}`],
   begin({ name, node, accept_loss: acceptsLoss }, { files, note }) {
     const database = databaseIn(files, name);
     mustHave(database, node);
+    mustBeKept(database, { name, node });
     const isRejected = database.rejected.includes(node);
     const { refusal } = notesOf(database, node);
     // `database use` has accepted the loss of what it rejects, but nobody has for what is set aside.
@@ -115,6 +123,16 @@ function mustBeWhole(database: ReplicatedDatabase, node: string): void {
   if (!notesOf(database, node).isPartial) return;
   const why = `the data on ${node} is half overwritten, so it is neither the old data nor the new`;
   throw new ProblemError("ha.database-unready", why);
+}
+
+function mustBeKept(
+  database: ReplicatedDatabase,
+  { name, node }: { readonly name: string; readonly node: string },
+): void {
+  if (!notesOf(database, node).isUnmanaged) return;
+  const why = `the instance on ${node} is unmanaged; to go on with its data, run pentad service ` +
+    `unmanage ${name} --on ${node}`;
+  throw new ProblemError("ha.cannot-hand-over", why);
 }
 
 function mustHave({ checks }: ReplicatedDatabase, node: string): void {

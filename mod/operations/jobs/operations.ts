@@ -5,8 +5,8 @@ import { nameJob } from "../../base/jobs/source.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { type Cluster, operation, type Step, UNDONE, waitOrFail } from "../operation.ts";
 import { PROTECT_LOCK } from "../protect/plan.ts";
-import { plansIn, writeRecord } from "../protect/record.ts";
 import { isThere } from "../../node/votes.ts";
+import { mustBeManaged, plansIn, writeRecord } from "../protect/record.ts";
 
 interface Job {
   readonly name: string;
@@ -26,10 +26,11 @@ const RUN = operation({
   method: "POST",
   path: "/v1/jobs/{name}/run",
   summary: "Runs a job now, where its service runs, and ends with its result",
-  problems: ["ha.no-job", "ha.job-failed", "ha.bad-file"],
+  problems: ["ha.no-job", "ha.job-failed", "ha.service-unmanaged", "ha.bad-file"],
   locks: ({ name }) => [`job ${name}`],
   begin({ name }, cluster) {
-    const { job } = findJob(name, cluster);
+    const { job, plan } = findJob(name, cluster);
+    mustBeManaged(cluster.files, plan.service.resource);
     writeRuns(job, { ...readRuns(job, cluster), isRequested: true }, cluster);
     return { state: job, progress: `running ${job.name}`, preview: job };
   },

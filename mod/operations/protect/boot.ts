@@ -4,10 +4,10 @@ import { DISABLE_UNITS } from "../../base/shell/disable_units.ts";
 import type { Plan, UnitFacts } from "./plan.ts";
 import { hostTask, type Task } from "./task.ts";
 
-const LEAVE = `${DISABLE_UNITS}\nsystemctl stop -- "$@"`;
+export const LEAVE = `${DISABLE_UNITS}\nsystemctl stop -- "$@"`;
 
 /** Takes pairs of a command and a unit. A failure is explained by what the unit has said since. */
-const ENTER = `while [ $# -gt 0 ]; do
+export const ENTER = `while [ $# -gt 0 ]; do
   if rm -- "${locateDropIn("$2")}" 2> /dev/null; then systemctl daemon-reload; fi
   if [ "$1" = start ]; then systemctl reset-failed -- "$2" 2> /dev/null || :; fi
   since=$(date +@%s.%6N)

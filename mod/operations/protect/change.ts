@@ -23,6 +23,7 @@ import {
 } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
+import { mustBeManaged } from "./record.ts";
 import { lookForLines } from "./task.ts";
 import { existingDirectories } from "./units/unit_facts.ts";
 import { resourceIn } from "../files/definitions.ts";
@@ -70,6 +71,8 @@ export function wantsChange(plan: Plan, request: ProtectRequest, cluster: Cluste
   if (
     !isLarger(plan, request) && !namesMore(plan, request) && !takesFound(plan, request, cluster)
   ) return false;
+  // A restore may need a larger disk.
+  if (!isLarger(plan, request) || namesMore(plan, request)) mustBeManaged(cluster.files, resource);
   mustBeArmed(cluster);
   mustAllTakePart(cluster, SEVERAL_UNITS);
   return true;

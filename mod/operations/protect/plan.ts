@@ -114,6 +114,17 @@ export interface DiskPlan {
   readonly busyBytes?: number;
 }
 
+/** A service that is in its administrator's hands. */
+export interface Unmanaged {
+  readonly node: string;
+  /** The nodes that its rule allowed before; null if it had no rule. */
+  readonly allowed: string | null;
+  /** Says where the state from before is; null if none is kept. */
+  readonly kept: string | null;
+  /** False while it changes hands, and if that was abandoned. */
+  readonly isComplete: boolean;
+}
+
 export interface Plan<Details = unknown> {
   /** Of the recorded form; see {@link migratePlan}. */
   readonly version?: number;
@@ -130,6 +141,7 @@ export interface Plan<Details = unknown> {
   readonly disk: DiskPlan | null;
   /** Where its data is replicated. Not recorded, and absent from a change. */
   readonly link?: Link;
+  readonly unmanaged?: Unmanaged | undefined;
   /** For `unprotect` and a change: the resources that were meant to run when it began. */
   readonly started?: readonly string[];
   /** For `unprotect`: true if its resources have been removed by hand, and only the disk is left. */

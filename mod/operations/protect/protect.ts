@@ -133,6 +133,7 @@ export const PROTECT = operation({
     "ha.cannot-protect",
     "ha.cannot-waive",
     "ha.hosts-unready",
+    "ha.service-unmanaged",
     "ha.task-failed",
     "ha.guest-task-failed",
     "ha.disarmed",

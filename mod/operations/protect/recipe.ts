@@ -2,6 +2,7 @@
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Asking } from "../calls.ts";
 import type { Cluster } from "../operation.ts";
+import type { Handover } from "./handover/handover.ts";
 import type { Lack } from "./host_calls.ts";
 import type { Plan, ProtectRequest, Service } from "./plan.ts";
 import type { Preflight } from "./preflight.ts";
@@ -37,6 +38,7 @@ export interface Recipe<Details> {
   inspectWayBack(plan: Plan<Details>): Asking<Preflight>;
   /** In this plan, `source` is the node that keeps the service. */
   unprotect(plan: Plan<Details>): readonly Task[];
+  readonly handover: Handover<Details>;
 }
 
 /** Declares a recipe, and erases its type so that all fit in one table. */

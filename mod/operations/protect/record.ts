@@ -38,11 +38,25 @@ const PLANS = z.lazy(() => {
 export function plansIn(files: Draft): readonly Plan[] {
   const text = files.text(PROTECTED_FILE);
   try {
-    return text === "" ? [] : PLANS.parse(JSON.parse(text)) as unknown as Plan[];
+    const plans = JSON.parse(text || "[]");
+    // Its result has the fields in another order, which the history would show as a change.
+    PLANS.parse(plans);
+    return plans;
   } catch (cause) {
     const why = `"${PROTECTED_FILE}" is damaged; restore it with pentad config undo`;
     throw new ProblemError("ha.bad-file", why, { cause });
   }
+}
+
+/** Throws if the service that this resource stands for is in its administrator's hands. */
+export function mustBeManaged(files: Draft, resource: string): void {
+  const { service, unmanaged } =
+    plansIn(files).find((each) => each.service.resource === resource) ?? {};
+  if (unmanaged === undefined) return;
+  throw new ProblemError(
+    "ha.service-unmanaged",
+    `${service?.name} is unmanaged on ${unmanaged.node}`,
+  );
 }
 
 export function isRecorded(files: Draft, { service }: Plan): boolean {

@@ -22,7 +22,7 @@ import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_t
 import { mustPass } from "./preflight.ts";
 import { type Plan, PROTECT_LOCK } from "./plan.ts";
 import { recipeOf } from "./recipes.ts";
-import { removeRecord } from "./record.ts";
+import { mustBeManaged, removeRecord } from "./record.ts";
 import type { DONE, Task } from "./task.ts";
 import {
   checkTasks,
@@ -54,6 +54,7 @@ export const UNPROTECT = operation({
   problems: [
     "ha.cannot-unprotect",
     "ha.cannot-protect",
+    "ha.service-unmanaged",
     "ha.task-failed",
     "ha.guest-task-failed",
     "ha.disarmed",
@@ -106,6 +107,7 @@ function planFor(given: string, cluster: Cluster): Plan {
   const { resource } = plan.service;
   const parts = partsOfService(cluster, resource);
   if (orphans.includes(plan)) return planRescue(plan, cluster);
+  mustBeManaged(cluster.files, resource);
   const source = recipeOf(plan).keeperOf?.(plan, cluster) ??
     cluster.status.resources.find(({ id, state }) => parts.includes(id) && state === "started")
       ?.node ??

@@ -4,6 +4,7 @@ import { predates } from "../../base/build/build.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Sighting } from "../../explain/services/answers.ts";
 import { REBOOT_MS } from "../../explain/stopping.ts";
+import { findUnmanaged } from "../../explain/protection.ts";
 import { isThere } from "../../node/votes.ts";
 import { ask, type Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
@@ -75,7 +76,13 @@ export const ROLLING_UPDATE = operation({
       needs_reboot: list("At the end: the nodes that need a reboot, and have not had it"),
     });
   },
-  problems: ["ha.disarmed", "ha.node-unfit", "ha.node-too-old", "node.update-stopped"],
+  problems: [
+    "ha.disarmed",
+    "ha.node-unfit",
+    "ha.service-unmanaged",
+    "ha.node-too-old",
+    "node.update-stopped",
+  ],
   timeoutS: REBOOT_MS / 1000,
   subject: () => "",
   // A host runs one job at a time, and `protect` has the others.
@@ -84,6 +91,8 @@ export const ROLLING_UPDATE = operation({
     const { command = null, reboot = "needed", plan_only: isPlanOnly = false } = input;
     mustBeArmed(cluster);
     const status = yield* ask("settledStatus");
+    const unmanaged = findUnmanaged(status);
+    if (unmanaged !== null) throw new ProblemError("ha.service-unmanaged", unmanaged);
     for (const { name, state, version } of status.nodes) {
       if (!isThere(state)) throw new ProblemError("ha.node-unfit", `"${name}" is ${state}`);
       if (predates(version, "0.3.0")) {
@@ -92,8 +101,6 @@ export const ROLLING_UPDATE = operation({
       const why = reboot === "always" ? findRebootObstacle(status, name) : null;
       if (why !== null) stop(`${name} cannot reboot: ${why}`);
     }
-    const unmanaged = status.resources.find(({ protection }) => protection?.cause === "unmanaged");
-    if (unmanaged !== undefined) stop(`${unmanaged.id}: ${unmanaged.protection?.reason}`);
     const round: Round = {
       ...{ command, reboot, isPlanOnly, key: String(cluster.now), origin: status.node?.name ?? "" },
       stage: command === null ? "refresh" : "survey",

@@ -41,6 +41,7 @@ export type Claim =
 /** Says why the record alone rules out `node` as the writer; null if it does not. */
 export function refusalByRecord(database: ReplicatedDatabase, node: string): string | null {
   if (notesOf(database, node).isPartial) return `the data on ${node} is half overwritten`;
+  if (notesOf(database, node).isUnmanaged) return `the instance on ${node} is unmanaged`;
   if (Object.hasOwn(database.current, node)) return null;
   if (database.basis === "restored" && !database.rejected.includes(node)) return null;
   const names = Object.keys(database.current).toSorted().join(" and ");
@@ -130,8 +131,8 @@ function rivalsOf(
   const others = all.filter((node) => !rejected.includes(node));
   if (isWhole) return others.filter((node) => Object.hasOwn(current, node) && node !== writer);
   return others.filter((node) => {
-    const { isDiscarded, isPartial, isNew } = notesOf(database, node);
-    return !isDiscarded && !isPartial && !isNew;
+    const { isDiscarded, isPartial, isNew, isUnmanaged } = notesOf(database, node);
+    return !isDiscarded && !isPartial && !isNew && !isUnmanaged;
   });
 }
 

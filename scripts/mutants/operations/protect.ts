@@ -24,6 +24,15 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "unmanage: the service may still move",
+    file: "operations/protect/handover/tasks.ts",
+    find: "allowNodes(transfer, plan.source, cluster);",
+    put: "",
+    shape: "tests/operations/protect/protect_test.ts",
+    only: "is pinned",
+    seeds: 1,
+  },
+  {
     name: "protect: the last copy trusts a file's size and time",
     file: "operations/protect/group/scripts.ts",
     find: "transfer --ignore-times --from0",

@@ -120,6 +120,10 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
   "instances": [resources("systemd: a\n\tinstances all\nsystemd: b\n\tinstances 1\n"), "systemd:a"],
   "protected-compose-projects": [resources("container: a\n\tstore /a\n"), "container:a"],
   "jobs": [{ files: { "ha/jobs/certbot.timer": "{}" } }, "certbot.timer"],
+  "unmanaged-services": [
+    { files: { "ha/protected.json": '[{"service": {"name": "a"}, "unmanaged": {}}, {}]' } },
+    "a",
+  ],
   "followers": [
     { files: { "ha/rules.cfg": "resource-affinity: f\n\tresources ip:a\n\tfollows exec:b\n" } },
     "resource-affinity:f",

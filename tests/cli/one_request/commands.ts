@@ -221,6 +221,13 @@ export const CHANGES: readonly Change[] = [
   operation("job remove", "certbot.timer"),
   operation("protect", "nginx --data /var/www --yes", { prepare: withHostsInTurn }),
   operation("unprotect", "nginx --yes"),
+  operation("service unmanage", "nginx"),
+  operation("service manage", "nginx", {
+    prepare(node, world) {
+      like("service manage").prepare?.(node, world);
+      setNode(node, "nodeB", { state: "down" });
+    },
+  }),
   operation("disk add", "data --size 1G"),
   use("disk add", "data --from /srv/data --every 15m", {
     react: ROWS.find(({ variant }) => variant === "scheduled")?.react ?? assert.fail(),
@@ -324,6 +331,7 @@ export const UNCHANGING: readonly string[] = [
   "metrics rules",
   "node fence-device show",
   "job list",
+  "service paths",
   "node list",
   "node ok-to-stop",
   "notify list",

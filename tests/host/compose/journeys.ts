@@ -8,6 +8,7 @@ import { readAction } from "../../../mod/ha/kinds.ts";
 import { Draft } from "../../../mod/operations/draft.ts";
 import type { Cluster } from "../../../mod/operations/operation.ts";
 import type { Details } from "../../../mod/operations/protect/compose/details.ts";
+import { COMPOSE_HANDOVER } from "../../../mod/operations/protect/compose/handover.ts";
 import { COMPOSE_RECIPE } from "../../../mod/operations/protect/compose/recipe.ts";
 import {
   containerOf,
@@ -16,9 +17,11 @@ import {
 } from "../../../mod/operations/protect/compose/tasks.ts";
 import { UPDATE } from "../../../mod/operations/protect/compose/update.ts";
 import { rootOf } from "../../../mod/operations/protect/group/members.ts";
+import type { Transfer } from "../../../mod/operations/protect/handover/handover.ts";
+import type { Script } from "../../../mod/operations/protect/host_calls.ts";
 import type { Plan } from "../../../mod/operations/protect/plan.ts";
 import { plansIn, writeRecord } from "../../../mod/operations/protect/record.ts";
-import type { Task } from "../../../mod/operations/protect/task.ts";
+import { hostTask, type Task } from "../../../mod/operations/protect/task.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
 import { ComposeHost, type DebianEngine } from "./compose_host.ts";
 import { BUILD_IMAGES, type Shape } from "./shapes.ts";
@@ -91,6 +94,26 @@ async function inspect(host: ComposeHost, file: string): Promise<Plan<Details>> 
   const service = await host.answer(COMPOSE_RECIPE.inspect(request, clusterOf(host)));
   const plan = { recipe: "compose", request, service, address: null, hosts: {}, disk: null };
   return { ...plan, source: "nodeA", standby: "nodeB" } as Plan<Details>;
+}
+
+/** Takes the host's tasks of `service unmanage` and `manage`, with `script` between them. */
+async function workByHand(
+  host: ComposeHost,
+  plan: Plan<Details>,
+  script: string,
+): Promise<Plan<Details>> {
+  const task = (run: Script) => hostTask(plan, { name: "by hand", node: host.name, run });
+  await host.take(
+    [false, true].map((runs) => task(COMPOSE_HANDOVER.release(plan, runs))),
+    clusterOf(host),
+  );
+  await host.sh(`${INSIDE}\n${script}`);
+  const given = { plan, stamp: "now" } as Transfer<Details>;
+  const service = await host.answer(COMPOSE_HANDOVER.inspect(given, clusterOf(host)));
+  const transfer = { ...given, plan: { ...given.plan, service } };
+  const tasks = COMPOSE_HANDOVER.adopt?.(transfer, task(COMPOSE_HANDOVER.stop(plan))) ?? [];
+  await host.take(twice(tasks.filter(({ node }) => node !== undefined)), clusterOf(host));
+  return transfer.plan;
 }
 
 /** Takes the steps of `ha update` up to the restart, and returns the plan that it has recorded. */
@@ -219,6 +242,19 @@ export async function runLifeCycle(
       assert.equal(await b.sh('stat -c %u "$1"/.compose/volumes/project_fresh/file', ROOT), "472");
     },
   );
+  await must("a volume that its administrator has created anew comes into the store", async () => {
+    assert.equal((await b.node.stop(ID, STOP_MS)).failure, null);
+    plan = await workByHand(
+      b,
+      plan,
+      `docker rm --force $(of seed); docker volume rm project_fresh; docker volume create project_fresh
+      docker run --rm --volume project_fresh:/to localhost/app:1 sh -c 'echo restored >/to/file'`,
+    );
+    await start(b);
+    const files =
+      'cd "$1"/.compose; cat volumes/project_fresh/file replaced/now/project_fresh/file';
+    assert.equal(await b.sh(files, ROOT), "restored\nseed");
+  });
   await must("unprotect leaves the user's own project with the present data", async () => {
     const { prepare, stopped, start } = unprotectTasks(plan);
     assert.deepEqual((await b.answer(COMPOSE_RECIPE.inspectWayBack(plan))).lacks, []);

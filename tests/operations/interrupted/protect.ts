@@ -9,29 +9,36 @@ import type { Row } from "./row.ts";
 
 const PROTECT = ["POST", "/v1/protect", REQUEST] as const;
 const UNPROTECT = ["POST", "/v1/unprotect", { service: "nginx" }] as const;
+const UNMANAGE = ["POST", "/v1/services/nginx/unmanage", {}] as const;
+const MANAGE = ["POST", "/v1/services/nginx/manage", {}] as const;
 
-/** The tree and the hosts after an undisturbed `protect`. */
-const PROTECTED = await (async () => {
+/** Returns a function that sets up the tree and the hosts as an undisturbed operation leaves them. */
+async function recordOutcome(
+  prepare: (node: FakeNode) => World,
+  request: Row["request"],
+): Promise<(node: FakeNode) => World> {
   using pair = new Pair();
-  const world = withHosts(pair.node);
+  const after = prepare(pair.node);
   pair.react = manage;
-  await pair.nodeA.request(...PROTECT);
+  await pair.nodeA.request(...request);
   await pair.until(() => openOperations(pair.node).length === 0);
   assert.ok(pair.node.read(PROTECTED_FILE), "nginx is protected");
-  return { tree: [...pair.node.tree].filter(([path]) => !path.startsWith("ha/operations")), world };
-})();
+  const tree = [...pair.node.tree].filter(([path]) => !path.startsWith("ha/operations"));
+  return (node) => {
+    const world = withHosts(node);
+    for (const [path, entry] of tree) node.tree.set(path, entry);
+    for (const [name, host] of Object.entries(world.hosts)) {
+      Object.assign(host, structuredClone(after.hosts[name]));
+    }
+    world.disk = { ...after.disk, "var/www": "newer site" };
+    manage(node);
+    return world;
+  };
+}
 
 /** nginx is protected, and its site has changed since. */
-export function withProtected(node: FakeNode): World {
-  const world = withHosts(node);
-  for (const [path, entry] of PROTECTED.tree) node.tree.set(path, entry);
-  for (const [name, host] of Object.entries(world.hosts)) {
-    Object.assign(host, structuredClone(PROTECTED.world.hosts[name]));
-  }
-  world.disk = { ...PROTECTED.world.disk, "var/www": "newer site" };
-  manage(node);
-  return world;
-}
+export const withProtected = await recordOutcome(withHosts, PROTECT);
+export const withUnmanaged = await recordOutcome(withProtected, UNMANAGE);
 
 function observe(node: FakeNode): unknown {
   const { hosts, disk, wrongs } = worldOf(node);
@@ -57,6 +64,16 @@ export const PROTECT_ROWS: readonly Row[] = [
     variant: "another directory",
     request: ["POST", "/v1/protect", { service: "nginx", data: ["/srv/uploads"] }],
     prepare: withProtected,
+  },
+  { ...COMMON, kind: "service unmanage", request: UNMANAGE, prepare: withProtected },
+  { ...COMMON, kind: "service manage", request: MANAGE, prepare: withUnmanaged },
+  {
+    ...COMMON,
+    kind: "service manage",
+    variant: "it does not start",
+    request: MANAGE,
+    prepare: (node) => withUnmanaged(node).failing = "systemd:nginx",
+    refusal: "ha.task-failed",
   },
   { ...COMMON, kind: "unprotect", request: UNPROTECT, prepare: withProtected },
   {

@@ -1,5 +1,6 @@
 /** The rows of `protect` and `unprotect` for a database. The real scripts run in `tests/daemon/databases`. */
 import assert from "node:assert/strict";
+import { notesOf } from "../../../mod/base/cluster/database_lineage.ts";
 import {
   databasePath,
   DURABLE,
@@ -16,6 +17,8 @@ import type { Row } from "./row.ts";
 
 const PROTECT = ["POST", "/v1/protect", { service: "mariadb", address: "192.0.2.13/24" }] as const;
 const UNPROTECT = ["POST", "/v1/unprotect", { service: "mariadb" }] as const;
+const UNMANAGE = ["POST", "/v1/services/mariadb/unmanage", {}] as const;
+const MANAGE = ["POST", "/v1/services/mariadb/manage", {}] as const;
 const RECORD = databasePath("mariadb");
 const FACTS =
   "unit mariadb\nconfig /etc/mysql\ndata /var/lib/mysql\nport 3306\npid_file /run/pid\n" +
@@ -31,6 +34,10 @@ const EFFECTS = [
   [SCRIPTS.TAKE_OVER.undo, "taken", false],
   [SCRIPTS.RELEASE, "taken", false],
   [SCRIPTS.RETIRE, "retired", true],
+  [SCRIPTS.WITHDRAW, "set up", false],
+  [SCRIPTS.HAND_OVER, "taken", false],
+  [SCRIPTS.SET_UP_AGAIN.run, "set up", true],
+  [SCRIPTS.RENEW, "renewed", true],
 ] as const;
 
 const DONE = new WeakMap<FakeNode, Set<string>>();
@@ -42,9 +49,11 @@ function withServers(node: FakeNode, done: readonly string[] = []): void {
   }
   const effects = new Set(done);
   DONE.set(node, effects);
-  node.runOnHost = ({ script }) => {
+  node.runOnHost = ({ script, env }) => {
     const [, effect, isDone] = EFFECTS.find(([end]) => script.endsWith(end)) ?? [];
-    if (effect !== undefined && node.read(RECORD) !== null) effects.add("touched a managed server");
+    const database = parseDatabase(node.read(RECORD) ?? new Uint8Array());
+    const isManaged = database !== null && !notesOf(database, env?.HOSTNAME ?? "nodeA").isUnmanaged;
+    if (effect !== undefined && isManaged) effects.add("touched a managed server");
     if (effect !== undefined) effects[isDone ? "add" : "delete"](effect);
     return Promise.resolve({ code: 0, err: "" });
   };
@@ -55,8 +64,12 @@ function keeping(fault: string): (node: FakeNode) => void {
   return (node) => {
     manage(node);
     const database = parseDatabase(node.read(RECORD) ?? new Uint8Array());
-    if (database === null || database.writer !== null) return;
-    const isStarted = node.document.resources.some(({ state }) => state === "started");
+    if (database === null || database.writer !== null || notesOf(database, "nodeA").isUnmanaged) {
+      return;
+    }
+    const isStarted = node.document.resources.some(({ id, state }) =>
+      id === "ocf:mariadb" && state === "started"
+    );
     const next: ReplicatedDatabase = isStarted
       ? { ...database, writer: "nodeA", current: { nodeA: DURABLE, nodeB: DURABLE } }
       : { ...database, checks: { nodeA: "", nodeB: fault } };
@@ -65,22 +78,28 @@ function keeping(fault: string): (node: FakeNode) => void {
   };
 }
 
-/** The tree after an undisturbed `protect`. */
-const PROTECTED = await (async () => {
+/** Returns a function that sets up the tree and the hosts as an undisturbed operation leaves them. */
+async function recordOutcome(
+  prepare: (node: FakeNode) => void,
+  request: Row["request"],
+): Promise<(node: FakeNode) => void> {
   using pair = new Pair();
-  withServers(pair.node);
+  prepare(pair.node);
   pair.react = keeping("");
-  await pair.nodeA.request(...PROTECT);
+  await pair.nodeA.request(...request);
   await pair.until(() => openOperations(pair.node).length === 0);
   assert.ok(pair.node.read(RECORD), "MariaDB is protected");
-  return [...pair.node.tree].filter(([path]) => !path.startsWith("ha/operations"));
-})();
-
-function withProtected(node: FakeNode): void {
-  withServers(node, ["cleared", "set up", "taken"]);
-  for (const [path, entry] of PROTECTED) node.tree.set(path, entry);
-  manage(node);
+  const tree = [...pair.node.tree].filter(([path]) => !path.startsWith("ha/operations"));
+  const done = [...DONE.get(pair.node) ?? []];
+  return (node) => {
+    withServers(node, done);
+    for (const [path, entry] of tree) node.tree.set(path, entry);
+    manage(node);
+  };
 }
+
+const withProtected = await recordOutcome(withServers, PROTECT);
+const withUnmanaged = await recordOutcome(withProtected, UNMANAGE);
 
 function observe(node: FakeNode): unknown {
   const done = [...DONE.get(node) ?? []].toSorted();
@@ -106,5 +125,7 @@ export const PROTECT_DATABASE_ROWS: readonly Row[] = [
     react: keeping("its disk is full"),
     refusal: "ha.database-unready",
   },
+  { ...COMMON, kind: "service unmanage", request: UNMANAGE, prepare: withProtected },
+  { ...COMMON, kind: "service manage", request: MANAGE, prepare: withUnmanaged },
   { ...COMMON, kind: "unprotect", request: UNPROTECT, prepare: withProtected },
 ];

@@ -5,7 +5,7 @@ import { openOperations, readOperation } from "../../../mod/operations/journal.t
 import { isOperationPath } from "../../../mod/base/tree_paths.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { Pair, setNode } from "../interrupted/pair.ts";
-import { withProtected } from "../interrupted/protect.ts";
+import { withProtected, withUnmanaged } from "../interrupted/protect.ts";
 import { type FakeHost, manage, REQUEST, withHosts, type World } from "./world.ts";
 
 interface Ended {
@@ -520,4 +520,57 @@ Deno.test("the plan offers recover_on storage, which all members get at first or
   file.services.nginx.recover_on = "death";
   assert.equal((await compare({ services: file.services })).result.changes.length, 1);
   assert.match(JSON.stringify(await compare(file)), /listed with another recover_on/);
+});
+
+const [UNMANAGE, MANAGE] = ["/v1/services/nginx/unmanage", "/v1/services/nginx/manage"];
+
+Deno.test("an unmanaged service is pinned, and has a copy from while it was stopped", async () => {
+  using pair = new Pair();
+  const { hosts } = withUnmanaged(pair.node);
+  assert.deepEqual([hosts.nodeA?.isActive, hosts.nodeA?.isEnabled], [true, false]);
+  assert.equal(hosts.nodeA?.directories.kept, "newer site");
+  assert.match(pair.node.text("ha/rules.cfg"), /^\s+nodes nodeA$/m);
+  assert.match((await ended(pair, UNMANAGE, {})).notes.join(), /already; nothing changes/);
+  assert.match((await ended(pair, MANAGE, {})).notes.join(), /before-unmanage/);
+  using before = new Pair();
+  withProtected(before.node);
+  for (const path of ["ha/rules.cfg", "ha/resources.cfg", "ha/protected.json"]) {
+    assert.equal(pair.node.text(path), before.node.text(path));
+  }
+});
+
+Deno.test("what would harm an unmanaged service is refused, and changes nothing", async () => {
+  const refusals: readonly Refusal[] = [
+    ["/v1/unprotect", "ha.service-unmanaged", /on nodeA/, () => {}, { service: "nginx" }],
+    ["/v1/protect", "ha.service-unmanaged", /on nodeA/, () => {}, {
+      service: "nginx",
+      data: ["/srv/uploads"],
+    }],
+    ["/v1/services/shop/manage", "ha.cannot-hand-over", /services: nginx$/, () => {}],
+    [UNMANAGE, "storage.would-lose", /half restored/, () => {}, { node: "nodeB" }],
+    [
+      MANAGE,
+      "ha.cannot-hand-over",
+      /older/,
+      (_, node) => setNode(node, "nodeB", { version: "0.2.0" }),
+    ],
+    [MANAGE, UNREADY, /apt-get install nginx$/, changeStandby({ versions: {} })],
+    [
+      UNMANAGE,
+      "ha.cannot-hand-over",
+      /confirm-dead nodeA/,
+      (_, node) => setNode(node, "nodeA", { state: "down" }),
+      { node: "nodeB", accept_loss: true },
+    ],
+  ];
+  for (const [path, code, why, prepare, input = {}] of refusals) {
+    using pair = new Pair();
+    const world = withUnmanaged(pair.node);
+    prepare(world, pair.node);
+    const before = pictureOf(pair.node, world);
+    const answer = await ended(pair, path, input);
+    assert.equal(answer.code, code, `${path}: ${answer.why}`);
+    assert.match(answer.why, why);
+    assert.deepEqual(pictureOf(pair.node, world), before);
+  }
 });

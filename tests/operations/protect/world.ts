@@ -187,6 +187,10 @@ function run(node: FakeNode, host: FakeHost, { script, args }: Job): number {
     for (const [path, original] of pairs(args)) if (original in directories) move(original, path);
   } else if (script === SCRIPTS.DROP_COPIES) {
     for (const place of args) delete world.disk?.[place];
+  } else if (script === SCRIPTS.KEEP_DISK) {
+    directories.kept = world.disk?.["var/www"] + (runs(node, "systemd:nginx") ? " (torn)" : "");
+  } else if (script === SCRIPTS.DROP_KEPT) {
+    delete directories.kept;
   } else if (script === SCRIPTS.DROP_STAGED) {
     for (const path of args) delete directories[`${path}.from-pentad`];
   } else if (script === SCRIPTS.USE_STAGED) {
@@ -218,10 +222,15 @@ function switchUnit(node: FakeNode, host: FakeHost, { script, args }: Script): v
   if (isLeaving || args.includes("start")) host.isActive = !isLeaving;
   if (isLeaving) return;
   const { wrongs } = worldOf(node);
-  if (node.document.resources.some(({ id }) => id === "systemd:nginx")) {
+  const isIgnored = node.text(RESOURCES_FILE).includes("state ignored") &&
+    !runs(node, "systemd:nginx");
+  if (!isIgnored && node.document.resources.some(({ id }) => id === "systemd:nginx")) {
     wrongs.push("the unit was started next to its resource");
   }
-  if (!("/var/www" in host.directories)) wrongs.push("the unit was started without its data");
+  const isMounted = host === worldOf(node).hosts.nodeA && runs(node, "ocf:nginx-var-www");
+  if (!isMounted && !("/var/www" in host.directories)) {
+    wrongs.push("the unit was started without its data");
+  }
 }
 
 function pairs(words: readonly string[]): (readonly [string, string])[] {

@@ -33,6 +33,7 @@ const QUIET_MS = 60_000;
 /** With these causes, waiting does not help. */
 const LASTING: readonly string[] = [
   "single-node",
+  "node",
   "quorum",
   "witness",
   "proof",

@@ -93,7 +93,7 @@ pull)
   left=0
   for image; do has "$image" || "$engine" pull --quiet "$image" || left=1; done
   exit $left ;;
-start)
+start | create)
   need "$revision/compose.json" && need "$(cat "$revision/paths")" || exit
   while read -r type each; do
     "$engine" "$type" inspect "$each" >/dev/null 2>&1 ||
@@ -116,7 +116,8 @@ start)
   while read -r each key more; do
     need "$store/volumes/$each" && bind "$each" "$key" || exit
   done <"$revision/volumes"
-  compose --project-name "$name" --file "$revision/compose.json" up --detach || exit
+  [ "$verb" = start ] && how=--detach || how=--no-start
+  compose --project-name "$name" --file "$revision/compose.json" up $how || exit
   "$engine" images --format '{{.Repository}}:{{.Tag}}' |
     grep -E "^${TAG_PREFIX}[^:]*:$name-[0-9a-f]{12}\\$" | while read -r tag; do
     grep -qF "$tag " "$revision/images" || "$engine" rmi "$tag" >/dev/null 2>&1 || :
@@ -131,8 +132,8 @@ esac`;
 
 /** Returns the call that does something with a stored project. */
 export function storeCall(
-  verb: "check" | "pull" | "start" | "restart" | "stop",
-  { name, runs }: { readonly name: string; readonly runs: StoredProject },
+  verb: "check" | "pull" | "create" | "start" | "restart" | "stop",
+  { name, runs }: { readonly name: string; readonly runs: Pick<StoredProject, "engine" | "store"> },
   more: readonly string[] = [],
 ): Required<Pick<EngineCall, "words" | "script">> {
   return { script: SCRIPT, words: [verb, runs.engine, name, runs.store, ...more] };

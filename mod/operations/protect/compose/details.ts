@@ -1,4 +1,5 @@
 /** What is recorded about a protected compose project, and how that is found out. Pure. @module */
+import { isWithin } from "../../../base/requirements/places.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import type { Asking } from "../../calls.ts";
 import { cannotProtect } from "../recipe.ts";
@@ -59,4 +60,14 @@ export function detailsOf(
     services: services.map(({ name }) => name),
     chosen: services.filter(hasProfile).map(({ name }) => name),
   };
+}
+
+/** Says which of a protected project's directories is not among those that move; null if all are. */
+export function findOutside({ project, plan }: Survey, moving: readonly string[]): string | null {
+  const outside = plan.layout.directories.find((path) =>
+    !moving.some((each) => isWithin(path, each))
+  );
+  if (outside === undefined) return null;
+  return `${outside} is not on the project's disk, so its data would stay behind; use a volume or a ` +
+    `directory in ${project.folder}`;
 }

@@ -8,6 +8,7 @@ import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
 import { measureTree, mustBeMountable } from "../directories.ts";
+import { handOverGroup } from "../group/handover.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
@@ -17,6 +18,7 @@ import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { lookAtDistribution, lookForLines } from "../task.ts";
 import { type Details, detailsOf, type Survey, surveyProject } from "./details.ts";
+import { COMPOSE_HANDOVER } from "./handover.ts";
 import { isMachineFile } from "./host_paths.ts";
 import { locate, type Location, lookAtPaths, projectWords } from "./location.ts";
 import { factOf } from "./mounts.ts";
@@ -58,6 +60,7 @@ export const COMPOSE_RECIPE = recipe<Details>({
       preflight: () => preflightProject(plan, "unprotect"),
       members: membersOf(plan),
     }),
+  handover: handOverGroup(COMPOSE_HANDOVER),
 });
 
 /** The address comes first, because a port may be published on it. */

@@ -6,6 +6,7 @@
  */
 import { LABELS } from "../../../ha/agents/container/engine.ts";
 import { COPY, ENTER_DISK } from "../group/scripts.ts";
+import { NOTE } from "../task.ts";
 import { IN_PROJECT } from "./location.ts";
 
 /** The store's name in the root of the disk. */
@@ -267,3 +268,36 @@ if version=$(compose version 2>/dev/null); then echo version $version; else echo
 case $version in *"Docker Compose"*) ! is_podman || compose ls >/dev/null 2>&1 || echo socket ;; esac
 [ -z "$(members --filter status=running)" ] || echo running
 ${PRINT_MISSING}`;
+
+/** Takes the store, and the seconds for a stop. Stops the containers, whoever has created them. */
+export const HALT = `${IN_PROJECT}
+compose --project-name "$name" --file "$1/current/compose.json" stop -t "$2" >&2 || :
+running=$(members --filter status=running)
+[ -z "$running" ] || "$engine" stop -t "$2" $running >/dev/null`;
+
+export const RESUME = `${IN_PROJECT}
+"$engine" start $(members) >/dev/null`;
+
+/**
+ * Takes the root of the disk, a name for this run, and pairs of a volume's name in the store and in
+ * the engine. A volume that the administrator has created anew is not bound, and has the present data.
+ */
+export const RECLAIM_VOLUMES = `${IN_STORE}
+${COPY}
+when=last replaced=replaced/$1; shift
+while [ $# -gt 0 ]; do
+  each=$1 source=$2; shift 2
+  device=$(device_of "$source")
+  [ -z "$device" ] || continue
+  from=$(realpath -e "$(volume "$source" .Mountpoint)")
+  rm -rf incoming "copied/$each"
+  if [ ! -e "$replaced/$each" ] || [ ! -e "volumes/$each" ]; then
+    data_worker check-room "$PWD" "$(du -sx -B1 "$from" | cut -f1)" "the volume $each"
+    copy "$from" ./incoming "./copied/$each"
+    mkdir -p "$replaced"
+    [ ! -e "volumes/$each" ] || mv -T "volumes/$each" "$replaced/$each"
+    mv -T incoming "volumes/$each"; sync -f .
+  fi
+  [ -z "$(ls -A "$replaced/$each")" ] ||
+    echo "${NOTE}the volume $each was created anew; its former data is in $PWD/$replaced/$each" >&2
+done`;

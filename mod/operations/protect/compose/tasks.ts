@@ -2,6 +2,8 @@
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import type { Asking } from "../../calls.ts";
+import { resourceIn, setResource } from "../../files/definitions.ts";
+import type { Cluster } from "../../operation.ts";
 import { type Member, rootOf } from "../group/members.ts";
 import type { Script } from "../host_calls.ts";
 import type { Plan } from "../plan.ts";
@@ -40,6 +42,14 @@ export function containerOf({ service: { name, details } }: ComposePlan): Member
       failure_threshold: 2,
     },
   };
+}
+
+/** Gives the project's resource the images and files of a new revision. */
+export function updateContainer(plan: ComposePlan, cluster: Cluster): void {
+  const { id, properties: { images, host_files } } = containerOf(plan);
+  const own = Number(resourceIn(cluster, id)?.get("stop_timeout") ?? 0);
+  const stop_timeout = Math.max(own, plan.service.details.layout.graceS);
+  setResource(cluster, id, { images, host_files, stop_timeout });
 }
 
 function lines(all: readonly (readonly string[])[]): string {
@@ -145,6 +155,11 @@ function revisionOf(plan: ComposePlan, survey: Survey): Script {
 export function adoptTask(plan: ComposePlan): Task {
   const names = pairsOf(plan.service.details.layout.volumes).map(([name = ""]) => name);
   return onSource(plan, "copying new volumes", inStore(plan, scripts.ADOPT_VOLUMES, names));
+}
+
+export function reclaimTask(plan: ComposePlan, stamp: string): Task {
+  const args = [stamp, ...pairsOf(plan.service.details.layout.volumes).flat()];
+  return onSource(plan, "copying new volumes", inStore(plan, scripts.RECLAIM_VOLUMES, args));
 }
 
 /** What `protect` does while the project runs, and what it does to stop it. */

@@ -1,12 +1,11 @@
 /** `ha update`: applies the files of a protected compose project, with its newest images. Pure. @module */
-import { isWithin } from "../../../base/requirements/places.ts";
 import * as z from "zod";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { isLocal } from "../../../ha/agents/container/images.ts";
 import { textOf } from "../../../ha/agents/container/mounts.ts";
 import type { Asking } from "../../calls.ts";
 import { mustBeArmed } from "../../cluster/ha_mode.ts";
-import { resourceIn, setResource } from "../../files/definitions.ts";
+import { setResource } from "../../files/definitions.ts";
 import {
   type Cluster,
   type FirstStep,
@@ -18,7 +17,7 @@ import {
 } from "../../operation.ts";
 import { isDefined, isWanted, mountsOf, stopAll, untilStarted } from "../group/members.ts";
 import { type Plan, PROTECT_LOCK } from "../plan.ts";
-import { plansIn, writeRecord } from "../record.ts";
+import { mustBeManaged, plansIn, writeRecord } from "../record.ts";
 import { DONE, look, runJob, type Task } from "../task.ts";
 import {
   handOver,
@@ -29,7 +28,7 @@ import {
   runTasks,
   undoTasks,
 } from "../task_list.ts";
-import { type Details, detailsOf, planOn, type Survey } from "./details.ts";
+import { type Details, detailsOf, findOutside, planOn, type Survey } from "./details.ts";
 import { defaultFiles, type Location } from "./location.ts";
 import { checkExternals } from "./preflight.ts";
 import { COMPOSE_RECIPE } from "./recipe.ts";
@@ -41,6 +40,7 @@ import {
   fetchScript,
   revisionTask,
   storeOf,
+  updateContainer,
 } from "./tasks.ts";
 
 type ComposePlan = Plan<Details>;
@@ -79,6 +79,7 @@ export const UPDATE = operation({
   problems: [
     "ha.cannot-update",
     "ha.cannot-protect",
+    "ha.service-unmanaged",
     "ha.task-failed",
     "ha.disarmed",
     "ha.bad-file",
@@ -114,6 +115,7 @@ function planFor(id: string, cluster: Cluster): ComposePlan {
     const names = plans.map(({ service }) => service.name).join(", ") || "none";
     throw cannotUpdate(`"${id}" is not among the protected compose projects: ${names}`);
   }
+  mustBeManaged(cluster.files, plan.service.resource);
   const last = cluster.status.resources.find((each) => each.id === mountsOf(plan).at(-1)?.id);
   const started = [containerOf(plan).id].filter((each) => isWanted(cluster, each));
   if (last?.state === "started" && last.node !== null) {
@@ -200,13 +202,9 @@ function* surveyFiles({ address, service }: ComposePlan): Asking<Survey> {
     pinned: layout.images,
     wishes: { store: storeOf(service.name), address, data, stored: layout.volumes },
   });
-  const outside = survey.plan.layout.directories
-    .find((path) => !data.some((each) => isWithin(path, each)));
-  if (outside === undefined) return survey;
-  throw cannotUpdate(
-    `${outside} is not on the project's disk, so its data would stay behind; use a volume or a ` +
-      `directory in ${location.folder}, or unprotect the project and protect it again`,
-  );
+  const outside = findOutside(survey, data);
+  if (outside === null) return survey;
+  throw cannotUpdate(`${outside}, or unprotect the project and protect it again`);
 }
 
 function withDetails(plan: ComposePlan, changes: Partial<Details>): ComposePlan {
@@ -229,7 +227,7 @@ function noteChanges({ layout: before }: Details, { layout }: Details, { note }:
 }
 
 function tasksOf(plan: ComposePlan): readonly Task[] {
-  const { id, properties: { images, host_files } } = containerOf(plan);
+  const { id } = containerOf(plan);
   const restarts: Task[] = [
     { name: "stopping the project", run: (cluster) => stopAll(cluster, [id]) },
     {
@@ -253,9 +251,7 @@ function tasksOf(plan: ComposePlan): readonly Task[] {
           service.name === plan.service.name
         );
         writeRecord(cluster.files, withDetails(stored as ComposePlan, details));
-        const own = Number(resourceIn(cluster, id)?.get("stop_timeout") ?? 0);
-        const stop_timeout = Math.max(own, details.layout.graceS);
-        setResource(cluster, id, { images, host_files, stop_timeout });
+        updateContainer(plan, cluster);
         return DONE;
       },
     },

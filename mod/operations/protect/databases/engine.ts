@@ -28,7 +28,10 @@ export interface DatabaseEngine {
   readonly names: RegExp;
   /** The signal that shuts the server down in order. */
   readonly signal: string;
-  /** Examines the running server `$1`. It calls `fact NAME VALUE`, or `refuse WHY`. */
+  /**
+   * Examines the running server `$1`, or the one that has taken over its port `$2`. It calls
+   * `fact NAME VALUE`, or `refuse WHY`.
+   */
   readonly inspect: string;
   /**
    * Defines the shell functions that the scripts in `scripts.ts` call:
@@ -42,6 +45,11 @@ export interface DatabaseEngine {
    * - `is_plain` is false if that has not lasted until its start.
    * - `boot on|off` does whatever `systemctl enable` does not cover.
    * - `drop_account` removes from the running server what `set_up` and pentad have put there.
+   *
+   * These two are optional:
+   *
+   * - `hand_over` adapts a plain server to an administrator who restores a backup.
+   * - `replace_former` gives the standby a server that takes the place of `$former_unit`.
    */
   readonly functions: string;
   /** The parameters of the resource. */

@@ -4,25 +4,23 @@
  *
  * @module
  */
-import { adviseInstall } from "../../../base/platform/distribution.ts";
 import { databaseResource } from "../../../base/cluster/replicated_database.ts";
-import { DEFERRED_FILE } from "../../../base/tree_paths.ts";
-import { ENGINES } from "../../../ha/mod.ts";
-import { ask, type Asking } from "../../calls.ts";
+import type { Asking } from "../../calls.ts";
 import { databaseIn } from "../../databases/stored.ts";
 import type { Cluster } from "../../operation.ts";
-import type { Lack, Script } from "../host_calls.ts";
+import type { Lack } from "../host_calls.ts";
 import type { Plan, ProtectRequest, Service } from "../plan.ts";
 import type { Preflight } from "../preflight.ts";
 import { cannotProtect, nameFor, type Recipe, recipe } from "../recipe.ts";
-import { hostTask, lookAtDistribution, lookForLines, type Task } from "../task.ts";
-import { parseDeferredJobs } from "./deferred.ts";
+import { hostTask, type Task } from "../task.ts";
 import type { DatabaseEngine, Facts } from "./engine.ts";
+import { handOverDatabase } from "./handover.ts";
+import { findLacks, inspectServer, listPackages, scriptFor } from "./host.ts";
 import { MARIADB } from "./mariadb.ts";
 import { POSTGRESQL } from "./postgresql.ts";
 import { REDIS } from "./redis.ts";
 import * as scripts from "./scripts.ts";
-import { addTasks, removeTasks } from "./tasks.ts";
+import { addTasks, removeTasks, setDeferredJob } from "./tasks.ts";
 
 export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB, REDIS]
   .map((engine) =>
@@ -37,6 +35,7 @@ export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB
       keeperOf: ({ service }, { files }) => databaseIn(files, service.name).writer,
       inspectWayBack: (plan) => inspectWayBack(engine, plan),
       unprotect: (plan) => unprotect(engine, plan),
+      handover: handOverDatabase(engine),
     })
   );
 
@@ -57,13 +56,8 @@ function* inspect(
     );
   }
   const service = unitName(request.service);
-  const script = `${scripts.INSPECTION}\n${engine.inspect}`;
-  const { code, out, err } = yield* ask("lookAtHost", { script, args: [service] });
-  if (code !== 0) {
-    throw cannotProtect(err.trim().split("\n").at(-1) || `${service} does not answer`);
-  }
   const stamp = new Date(now).toISOString().replace(/:|\.\d+/g, "");
-  const details = { ...parseFacts(out), stamp };
+  const details = { ...yield* inspectServer(engine, [service]), stamp };
   const name = nameFor(request, service.includes("@") ? service : engine.engine);
   return {
     name,
@@ -71,19 +65,10 @@ function* inspect(
     // The scripts handle the unit, and no file is copied with its numeric owner.
     units: [],
     users: [],
-    packages: details.packages.split("\n").filter((each) => each !== ""),
+    packages: listPackages(details),
     directories: [],
     details,
   };
-}
-
-/** Parses lines of the form `NAME VALUE`. A name that is repeated has a list. */
-function parseFacts(text: string): Facts {
-  const facts: Record<string, string> = {};
-  for (const [, name = "", value = ""] of text.matchAll(/^([a-z_]+) ?(.*)$/gm)) {
-    facts[name] = facts[name] ? `${facts[name]}\n${value}` : value;
-  }
-  return facts as Facts;
 }
 
 function* inspectHost(
@@ -103,21 +88,6 @@ function* inspectWayBack(engine: DatabaseEngine, plan: Plan<Facts>): Asking<Pref
     `on ${plan.standby}, ${unit} stays masked, and the copy is set aside next to ${data}`,
   ];
   return { lacks: isStopped ? [] : yield* findLacks(engine, plan, scripts.CHECK_START), notes };
-}
-
-function* findLacks(
-  engine: DatabaseEngine,
-  plan: Plan<Facts>,
-  check: string,
-): Asking<readonly Lack[]> {
-  const { script, args } = scriptFor(engine, plan, check);
-  const lines = yield* lookForLines(script, ...args);
-  if (lines.length === 0) return [];
-  const distribution = yield* lookAtDistribution();
-  return lines.map((line) => {
-    const [what = "", remedy = "", absent = ""] = line.split("\t");
-    return { what, remedy: remedy || adviseInstall(distribution, [absent]) };
-  });
 }
 
 function describe(engine: DatabaseEngine, plan: Plan<Facts>): readonly string[] {
@@ -174,30 +144,6 @@ function deferRetirement(
   const { standby: node, service: { name: database, details: { unit } } } = plan;
   const name = `${database}: setting the outdated copy aside`;
   const job = { ...scriptFor(engine, plan, scripts.RETIRE_LATER), name, node, database, unit };
-  const others = parseDeferredJobs(files.text(DEFERRED_FILE)).filter((each) => each.name !== name);
-  files.write(DEFERRED_FILE, JSON.stringify([...others, job]));
+  setDeferredJob({ files }, database, job);
   note(`${node} is away, and sets its outdated copy aside when it returns`);
-}
-
-/** A plan of version 0.2.0 may have an address without a prefix, which no access rule takes. */
-function formatNetwork(address: string | null): string {
-  if (address === null || address.includes("/")) return address ?? "";
-  return `${address}/${address.includes(":") ? 128 : 32}`;
-}
-
-/** Returns `body` with the functions of the engine, and with the facts as variables. */
-function scriptFor(engine: DatabaseEngine, plan: Plan<Facts>, body: string): Script {
-  const values = Object.entries({
-    ...plan.service.details,
-    name: plan.service.name,
-    source: plan.source,
-    address: formatNetwork(plan.address),
-    process: ENGINES[engine.engine].process,
-    signal: engine.signal,
-  }).filter(([name]) => /^[a-z_]+$/.test(name));
-  const variables = values.map(([name], at) => `${name}=\${${at + 1}}`).join(" ");
-  return {
-    script: [variables, scripts.FUNCTIONS, engine.functions, body].join("\n"),
-    args: values.map(([, value]) => value),
-  };
 }

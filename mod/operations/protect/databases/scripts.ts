@@ -54,6 +54,8 @@ lack_package() { printf '%s\\t\\t%s\\n' "$1" "$2"; }
 need_file() { [ -e "$1" ] || lack_package "$1 is missing" "$2"; }
 each() { printf '%s\\n' "$1" | grep . | while IFS= read -r item; do "$2" "$item"; done; }
 need_copy_of() { [ -e "$1" ] || lack "$1 is missing" "copy it from $source, with its owner and mode"; }
+hand_over() { :; }
+replace_former() { :; }
 new_secret() { od -An -N 16 -tx1 /dev/urandom | tr -d ' \\n'; }
 mark() { touch "$saved/$1"; sync -d "$saved"; }
 unmark() { rm -f "$saved/$1"; sync -d "$saved"; }
@@ -107,7 +109,7 @@ export const CHECK_SOURCE = `${CHECK_HOST}\n${CHECK_START}`;
 export const CHECK_STANDBY = `${CHECK_HOST}
 id "$user" >/dev/null 2>&1 || exit 0
 check_standby
-! holds_data || lack "its $unit has data of its own, which pentad does not overwrite" \\
+[ "$unit" = "$former_unit" ] || ! holds_data || lack "its $unit has data of its own, which pentad does not overwrite" \\
   "run systemctl stop $unit, and move the files in $data elsewhere"
 place=$data; until [ -d "$place" ]; do place=$(dirname "$place"); done
 [ "$(df -k --output=avail "$place" | tail -n 1)" -gt "$size" ] ||
@@ -164,3 +166,32 @@ make_plain`;
 
 /** By then, the administrator may have put that server to another use. */
 export const RETIRE_LATER = `[ "$(systemctl is-enabled "$unit")" = masked ] || exit 0\n${RETIRE}`;
+
+export const WITHDRAW = "leave_boot";
+
+/** The unit stays disabled: after a power cut, only the administrator knows whether the data is whole. */
+export const HAND_OVER = `if ! systemctl -q is-active "$unit"; then stop_server; make_plain; fi
+hand_over
+systemctl -q unmask "$unit"; sync -f /etc/systemd`;
+
+export const START = `systemctl start "$unit"`;
+
+/** A restored backup has pentad's accounts and its marker, which belong to the former lineage. */
+export const SET_UP_AGAIN = {
+  run: `systemctl start "$unit"; drop_account; set_up
+rm -f /run/systemd/system/*.wants/"$former_unit.service"`,
+  undo: SET_UP.undo,
+} as const;
+
+/** Empties the standby's server. A standby that was away has not been inspected. */
+export const RENEW = `for package in $packages; do
+  [ "$(dpkg-query -W -f '\${db:Status-Status}' "$package")" = installed ] ||
+    fail "$package is not installed: run apt-get install $package"
+done
+[ "$unit" = "$former_unit" ] || replace_former
+leave_boot
+[ ! -d "$data" ] || { exec 9<"$data"; flock 9; }
+data_worker set-entries-aside "$data" "$aside"
+[ -d "$data" ] || install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"
+[ "$data" = "$former_data" ] || aside=$former_data
+[ ! -d "$aside" ] || echo "${NOTE}$standby keeps the old copy in $aside, until you delete it" >&2`;

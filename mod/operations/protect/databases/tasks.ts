@@ -8,6 +8,7 @@ import {
 } from "../../../base/cluster/replicated_database.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
+import { DEFERRED_FILE } from "../../../base/tree_paths.ts";
 import { type Engine, ENGINES } from "../../../ha/mod.ts";
 import { isThere } from "../../../node/votes.ts";
 import type { Asking } from "../../calls.ts";
@@ -20,6 +21,7 @@ import { isWanted, stopAll, untilStarted } from "../group/members.ts";
 import { pickRouting, type Plan } from "../plan.ts";
 import { mustPass, type Preflight } from "../preflight.ts";
 import { DONE, type Task, type TaskStep } from "../task.ts";
+import { type DeferredJob, parseDeferredJobs } from "./deferred.ts";
 
 export function addTasks(
   plan: Plan,
@@ -27,8 +29,7 @@ export function addTasks(
   parameters: Readonly<Record<string, string>>,
 ): readonly Task[] {
   const { source, standby, address, service: { name } } = plan;
-  const params = Object.entries(parameters).map(([key, value]) => `${key}=${shellWord(value)}`)
-    .join(" ");
+  const params = formatParameters(parameters);
   const define = (cluster: Cluster) => {
     const { agent } = ENGINES[engine];
     const nodes = [source, standby];
@@ -81,7 +82,7 @@ function takeBack({ service: { name }, source }: Plan, cluster: Cluster): TaskSt
  * A copy may take hours, so the time limit applies only while something is wrong. Nothing is left to
  * do or undo then: the standby keeps trying, and the verdict says that the database is unprotected.
  */
-function untilProtected({ service: { name } }: Plan, cluster: Cluster): TaskStep {
+export function untilProtected({ service: { name } }: Plan, cluster: Cluster): TaskStep {
   const starting = untilStarted(cluster, resourcesOf(name, cluster));
   if ("wait" in starting) return starting;
   const { current, checks } = databaseIn(cluster.files, name);
@@ -136,8 +137,24 @@ export function removeTasks(plan: Plan, preflight: () => Asking<Preflight>): rea
   ];
 }
 
-function resourcesOf(name: string, cluster: Cluster): readonly string[] {
+export function resourcesOf(name: string, cluster: Cluster): readonly string[] {
   const { writer, address } = partsOf(name);
   return (ownsAddress(cluster, name) ? [writer, address] : [writer])
     .filter((id) => resourceIn(cluster, id) !== null);
+}
+
+export function formatParameters(parameters: Readonly<Record<string, string>>): string {
+  return Object.entries(parameters).map(([key, value]) => `${key}=${shellWord(value)}`).join(" ");
+}
+
+/** Replaces the job that waits for a database's standby. */
+export function setDeferredJob(
+  { files }: Pick<Cluster, "files">,
+  database: string,
+  job: DeferredJob | null,
+): void {
+  const all = parseDeferredJobs(files.text(DEFERRED_FILE));
+  if (job === null && all.length === 0) return;
+  const others = all.filter((each) => each.database !== database);
+  files.write(DEFERRED_FILE, JSON.stringify(job === null ? others : [...others, job]));
 }

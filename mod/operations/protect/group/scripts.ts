@@ -161,3 +161,17 @@ while [ $# -gt 0 ]; do
   data_worker put-in-place "${STAGED}" "$1" "$1.set-aside"
   shift
 done`;
+
+/** Takes `live` or `last`, the root of the disk, and the directory that gets a copy of all of it. */
+export const KEEP_DISK = `${COPY}
+when=$1; shift
+${ENTER_DISK}
+if [ ! -e "$1" ]; then
+  why=$(data_worker check-room "$1" "$(used .)" "a copy of its files" 2>&1) ||
+    { echo "$why, or add --no-copy" >&2; exit 1; }
+  install -d -m 700 -- "\${1%/*}" "$1"
+fi
+copy . "$1" "$1.stamp"
+[ "$when" = live ] || rm -- "$1.stamp"`;
+
+export const DROP_KEPT = `rm -rf --one-file-system -- "$1" "$1".stamp*`;

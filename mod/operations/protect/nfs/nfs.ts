@@ -4,6 +4,7 @@ import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import { enterBoot, leaveBoot, leaveBootElsewhere } from "../boot.ts";
 import { resolveDirectories } from "../directories.ts";
+import { handOverGroup } from "../group/handover.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
 import { PUT_BACK, SET_ASIDE } from "../group/scripts.ts";
@@ -20,6 +21,7 @@ import {
 import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { hostTask, lookForLines, type Task } from "../task.ts";
+import { UNIT_SCRIPTS } from "../units/handover.ts";
 import { preflightUnit } from "../units/preflight.ts";
 import { mustRun, showUnit } from "../units/unit_facts.ts";
 import { parseExports, printExports } from "./exports.ts";
@@ -100,6 +102,18 @@ export const NFS_RECIPE = recipe<Details>({
         enterBoot(plan),
       ],
     }),
+  handover: handOverGroup<Details>({
+    ...UNIT_SCRIPTS,
+    *inspect({ plan: { service } }) {
+      mustRun(SERVER, yield* showUnit(SERVER));
+      const stray = findStray(
+        parseExports(yield* lookForLines("exportfs -s")),
+        service.directories,
+      );
+      if (stray !== null) throw cannotProtect(`${stray}; remove that export`);
+      return service;
+    },
+  }),
 });
 
 /** The address comes last and goes first: a server without its exports calls every handle stale. */
@@ -149,10 +163,8 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
   const data = yield* resolveDirectories(request.data.map((path) => ({ path, role: "data" })));
   const exports = parseExports(yield* lookForLines("exportfs -s"));
   if (exports.length === 0) throw cannotProtect("this host exports nothing; see exportfs -v");
-  const stray = exports.find(({ path }) => !data.some((each) => isWithin(path, each.path)));
-  if (stray !== undefined) {
-    throw cannotProtect(`"${stray.path}" is exported, but would not move; name it with --data too`);
-  }
+  const stray = findStray(exports, data);
+  if (stray !== null) throw cannotProtect(`${stray}; name it with --data too`);
   const name = nameFor(request, "nfs-server");
   const service = {
     name,
@@ -175,6 +187,14 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
   };
   const preflight = yield* preflightUnit({ service, address: null }, "protect");
   return { ...service, notes: mustPass(preflight, "protect") };
+}
+
+function findStray(
+  exports: readonly { readonly path: string }[],
+  moving: readonly Directory[],
+): string | null {
+  const stray = exports.find(({ path }) => !moving.some((each) => isWithin(path, each.path)));
+  return stray === undefined ? null : `"${stray.path}" is exported, but would not move`;
 }
 
 function* inspectSource({ service }: Plan<Details>): Asking<readonly Lack[]> {

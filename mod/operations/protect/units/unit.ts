@@ -1,12 +1,14 @@
 /** The recipe for any systemd service, of one unit or of several. Pure. @module */
 import { enterBoot, leaveBoot, leaveBootElsewhere } from "../boot.ts";
 import { extendGroup } from "../group/extend.ts";
+import { handOverGroup } from "../group/handover.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { type GroupRecipe, protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
 import { applyChange, type Plan, readUnitLayout } from "../plan.ts";
 import { recipe } from "../recipe.ts";
 import { type Details, discover } from "./discovery.ts";
+import { dropRemovedUnits, inspectUnits, UNIT_SCRIPTS } from "./handover.ts";
 import { preflightUnit } from "./preflight.ts";
 import { copySettings } from "./settings_files.ts";
 
@@ -34,6 +36,11 @@ export const UNIT_RECIPE = recipe<Details>({
       preflight: () => preflightUnit(plan, "unprotect"),
       start: [enterBoot(plan)],
     }),
+  handover: handOverGroup<Details>({
+    ...UNIT_SCRIPTS,
+    inspect: inspectUnits,
+    adopt: (transfer, stop) => [stop, dropRemovedUnits(transfer)],
+  }),
 });
 
 function planCutover(plan: Plan): GroupRecipe {

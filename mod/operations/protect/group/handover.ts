@@ -1,0 +1,139 @@
+/** Hands a group's programs to the administrator, while its disk stays mounted. Pure. @module */
+import { isWithin } from "../../../base/requirements/places.ts";
+import { CONFIG_BACKUPS } from "../../../base/shell/database_functions.ts";
+import { diskIn, partsOf } from "../../disks/stored.ts";
+import { resourceIn } from "../../files/definitions.ts";
+import type { Cluster } from "../../operation.ts";
+import {
+  cannotHandOver,
+  type Handover,
+  type Layout,
+  type ReleaseOptions,
+  type Transfer,
+} from "../handover/handover.ts";
+import {
+  awaitSupports,
+  pinService,
+  releasePrograms,
+  startByHand,
+  startPrograms,
+} from "../handover/tasks.ts";
+import type { Script } from "../host_calls.ts";
+import type { Plan } from "../plan.ts";
+import { restartInspection } from "../record.ts";
+import { hostTask, type Task } from "../task.ts";
+import { partsOfService, rootOf } from "./members.ts";
+import { DROP_KEPT, KEEP_DISK } from "./scripts.ts";
+
+export interface GroupHandover<Details> extends Pick<Handover<Details>, "inspect"> {
+  /** Makes the service ready for the usual tools, and starts it if `isRunning`. */
+  release(plan: Plan<Details>, isRunning: boolean): Script;
+  /** Stops what the administrator has started, and starts that again. */
+  stop(plan: Plan<Details>): Script;
+  resume(plan: Plan<Details>): Script;
+  /** Surrounds the task that stops it with those that take in what has changed. */
+  adopt?(transfer: Transfer<Details>, stop: Task): readonly Task[];
+}
+
+export function handOverGroup<Details>(recipe: GroupHandover<Details>): Handover<Details> {
+  return {
+    locate: locateGroup,
+    describeKept: (transfer, { wantsCopy }) =>
+      wantsCopy && transfer.plan.disk !== null
+        ? `${transfer.plan.source} keeps the files from before in ${
+          locateCopy(transfer)
+        }, until you delete them`
+        : null,
+    unmanage: (transfer, options) => listReleaseTasks(recipe, transfer, options),
+    inspect: recipe.inspect,
+    manage(transfer) {
+      const { plan } = transfer;
+      const name = `stopping the service on ${plan.source}`;
+      const stop = {
+        ...hostTask(plan, { name, node: plan.source, run: recipe.stop(plan) }),
+        undo: startByHand(transfer, recipe.resume(plan)).run,
+      };
+      return [
+        pinService(transfer),
+        ...recipe.adopt?.(transfer, stop) ?? [stop],
+        startPrograms(transfer, ({ files, note }) => {
+          restartInspection(files, plan);
+          if (plan.unmanaged.kept !== null) note(plan.unmanaged.kept);
+        }),
+      ];
+    },
+  };
+}
+
+function locateGroup({ service, disk, source, standby }: Plan, cluster: Cluster): Layout {
+  const parts = partsOfService(cluster, service.resource);
+  const isSupport = (id: string) =>
+    /^(disk|ip):/.test(id) || resourceIn(cluster, id)?.get("agent")?.endsWith(":Filesystem");
+  // Of what starts after a program, only an address can run without it.
+  const supports = parts.filter((id, at) =>
+    id.startsWith("ip:") || parts.slice(0, at + 1).every(isSupport)
+  );
+  const record = disk === null ? null : diskIn(cluster.files, service.name);
+  const host =
+    cluster.status.resources.find(({ id, state }) => parts.includes(id) && state === "started")
+      ?.node ?? record?.current[0] ?? source;
+  return {
+    host,
+    nodes: record?.nodes ?? [source, standby],
+    programs: parts.filter((id) => !supports.includes(id)),
+    supports,
+    rule: disk === null ? `${service.name}-unmanaged` : partsOf(service.name).rule,
+  };
+}
+
+function listReleaseTasks<Details>(
+  recipe: GroupHandover<Details>,
+  transfer: Transfer<Details>,
+  { isRunning, isMoving, wantsCopy }: ReleaseOptions,
+): readonly Task[] {
+  const { plan, found } = transfer;
+  const former = found.plan.unmanaged?.node ?? plan.standby;
+  const { run } = hostTask(plan, { name: "stopping it", node: former, run: recipe.stop(plan) });
+  const withdraw: Task = {
+    name: `stopping the service on ${former}`,
+    node: former,
+    check: (cluster) => mustBeCurrent(plan, cluster),
+    run,
+    defer() {},
+  };
+  const isCopied = wantsCopy && plan.disk !== null;
+  return [
+    ...isMoving ? [withdraw] : [],
+    pinService(transfer),
+    ...isCopied && isRunning ? [copyFiles(transfer, "copying the files", "live")] : [],
+    releasePrograms(transfer),
+    awaitSupports(transfer),
+    ...isCopied ? [copyFiles(transfer, "copying the last changes", "last")] : [],
+    { ...startByHand(transfer, recipe.release(plan, isRunning)), isPointOfNoReturn: true },
+  ];
+}
+
+function mustBeCurrent({ disk, source, service: { name } }: Plan, { files }: Cluster): void {
+  if (disk === null || diskIn(files, name).current.includes(source)) return;
+  throw cannotHandOver(
+    `the copy on ${source} is old; first run pentad disk use ${name} --on ${source}`,
+  );
+}
+
+/** DRBD takes each mistake to the standby at once, so the state from before needs a copy. */
+function copyFiles(transfer: Transfer, name: string, when: "live" | "last"): Task {
+  const { plan } = transfer;
+  const copy = locateCopy(transfer);
+  const run = { script: KEEP_DISK, args: [when, rootOf(plan), copy] };
+  return {
+    ...hostTask(plan, { name, node: plan.source, run, undo: { script: DROP_KEPT, args: [copy] } }),
+    check() {
+      if (!plan.service.directories.some(({ path }) => isWithin(copy, path))) return;
+      throw cannotHandOver(`${CONFIG_BACKUPS} is on the service's own disk; add --no-copy`);
+    },
+  };
+}
+
+function locateCopy({ plan, stamp }: Transfer): string {
+  return `${CONFIG_BACKUPS}/${plan.service.name}/before-unmanage.${stamp}`;
+}
