@@ -6,6 +6,7 @@ import { PROTECT_EXAMPLES } from "../../mod/cli/commands/protect/examples.ts";
 import { realIo } from "../../mod/cli/io.ts";
 import { OVERVIEW } from "../../mod/cli/man/overview.ts";
 import { buildProgram } from "../../mod/cli/program.ts";
+import { listSources } from "../../scripts/checks/imports.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 const PAGES = [
@@ -131,4 +132,33 @@ Deno.test("every link between pages leads to an existing page and heading", () =
     }
   }
   assert.deepEqual(faults, []);
+});
+
+function readPage(page: string): string {
+  return Deno.readTextFileSync(`${ROOT}${page}`);
+}
+
+function listLinkedPages(text: string): string[] {
+  return [...text.matchAll(/\]\(([\w-]+\.md)/g)].map(([, name]) => `docs/${name}`);
+}
+
+Deno.test("the index lists every page, and its guide has at most 12,000 words", () => {
+  const index = readPage("docs/README.md");
+  const pages = PAGES.filter((page) => !page.endsWith("README.md"));
+  assert.deepEqual(listLinkedPages(index).sort(), pages);
+  const [guide = ""] = index.split("\n## Reference\n");
+  const words = [guide, ...listLinkedPages(guide).map(readPage)].join("\n").split(/\s+/).length;
+  assert.ok(words <= 12_000, `${words} words`);
+});
+
+Deno.test("the README fits one screen", () => {
+  assert.ok(readPage("README.md").split("\n").length <= 35);
+});
+
+Deno.test("the messages that the page on trouble quotes are the program's", () => {
+  const code = listSources(`${ROOT}mod`).map((path) => Deno.readTextFileSync(path)).join("");
+  const quoted = (readPage("docs/troubleshooting.md").match(/^\|[^|]+/gm) ?? [])
+    .flatMap((cell) => cell.split("`").filter((_, at) => at % 2 === 1));
+  assert.ok(quoted.length > 10);
+  assert.deepEqual(quoted.filter((text) => !code.includes(text)), []);
 });
