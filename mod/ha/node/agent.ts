@@ -250,6 +250,8 @@ export class Agent {
   serves(id: ResourceId, isCurrent: boolean): boolean {
     const local = this.#locals.get(id);
     if (local === undefined || local.held !== null || local.isLeftDown) return false;
+    // Nothing monitors it then, and its data may be half restored.
+    if (this.#services?.get(id)?.unmanaged !== undefined) return false;
     if (local.state === "moving") return true;
     const isOurs = this.#view?.entry(id)?.node === this.#context.self;
     return isServing(local) && isOurs && (local.ranHere || isCurrent);

@@ -64,6 +64,16 @@ Deno.test("a health URL knows its names, and tells the truth after a restart and
   assert.deepEqual(listServing(stage), []);
 });
 
+Deno.test("a service that is in its administrator's hands gets no clients", () => {
+  const { stage, active: { name } } = setUp();
+  const plan = { service: { name: "shop", resource: "group:shop" }, source: name };
+  for (const unmanaged of [{ node: name }, undefined]) {
+    stage.admin.write("ha/protected.json", JSON.stringify([{ ...plan, unmanaged }]));
+    stage.run(2000);
+    assert.deepEqual(listServing(stage), unmanaged ? [] : [name]);
+  }
+});
+
 /** Gives the running address a provider. */
 function setUpProvider() {
   const { stage, active, standby } = setUp();
