@@ -15,7 +15,7 @@ const HOLD_TIMER = `umask 022; mkdir -p "\${2%/*}"
 if systemctl -q is-active -- "$1"; then systemctl stop -- "$1"; fi
 printf '%s\\n' '# pentad runs this job where its service runs (pentad job list).' '[Unit]' \\
   "ConditionPathExists=!$2" > "$2.new"
-sync "$2.new"; mv "$2.new" "$2"; sync "\${2%/*}"; systemctl daemon-reload`;
+sync -d "$2.new"; mv "$2.new" "$2"; sync -d "\${2%/*}"; systemctl daemon-reload`;
 /** With its old stamp, a persistent timer would repeat the last run. */
 const RELEASE_TIMER = `rm -f "$2"; rmdir "\${2%/*}" || :
 touch -c "/var/lib/systemd/timers/stamp-$1"; systemctl daemon-reload
