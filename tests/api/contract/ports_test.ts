@@ -45,7 +45,7 @@ function stage({ blocked, peer, silent }: Scene): FakeNode {
     ),
   };
   node.callMember = (name, call) => {
-    if (call.kind !== "try-host" || name === silent) return Promise.reject(new Error("silent"));
+    if (call.kind !== "try-host" || name === silent) return Promise.reject(new Error("Silent"));
     const states = call.trial.targets.map(({ host, port }) =>
       `${host}:${port}` === blocked ? "blocked" : "open"
     );
