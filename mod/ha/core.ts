@@ -741,6 +741,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (report?.departure !== "over") return;
     const words = { words: "clean-stop", boot: bootId(report.boot) } as const;
     this.#words.set(from, { ...words, at: this.#context.now });
+    this.#manager.onDeparted(from, words.boot);
     this.#context.tell({ fact: "ha.departed", node: from, boot: words.boot });
   }
 

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import type { NodeId } from "../../base/id.ts";
+import type { BootId, NodeId } from "../../base/id.ts";
 import type { Instant, Millis } from "../../base/time.ts";
 import type { MemberHealth } from "../../streams.ts";
 import type { Situation } from "./plan_input.ts";
@@ -29,13 +29,21 @@ export class LeaselessNodes {
   readonly #since = new Map<NodeId, Instant>();
   /** Nodes that held their lease when they were last heard from. */
   readonly #holders = new Set<NodeId>();
+  readonly #departed = new Map<NodeId, BootId>();
   /** When each node lost its lease, or fell silent, newest last. */
   readonly #losses = new Map<NodeId, readonly Instant[]>();
 
+  /** Called when a node has shut down in order, so that the end of this incarnation is no loss. */
+  noteDeparture(node: NodeId, boot: BootId): void {
+    this.#departed.set(node, boot);
+    this.#holders.delete(node);
+  }
+
   /** Records a member's state and the lease status in its newest heartbeat. */
-  note({ node, state, vitals }: MemberHealth, now: Instant): void {
+  note({ node, state, vitals, boot }: MemberHealth, now: Instant): void {
     const isOnline = state === "online" && vitals !== null;
     this.set(node, isOnline && vitals.guardMarginMs <= 0, now);
+    if (this.#departed.get(node) === boot) return;
     this.#count(node, isOnline && vitals.guardMarginMs > 0, now);
   }
 

@@ -9,7 +9,7 @@
  */
 import { equalBytes } from "../../base/codec/bytes.ts";
 import { memberOf } from "../../base/cluster/cluster.ts";
-import type { NodeId, ResourceId } from "../../base/id.ts";
+import type { BootId, NodeId, ResourceId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
 import type { Sliced } from "../../base/slices.ts";
 import { after, earliest, EPOCH, formatMillis, type Instant } from "../../base/time.ts";
@@ -149,6 +149,10 @@ export class Manager {
       this.#downAt.delete(health.node);
       this.#provenAt.delete(health.node);
     } else if (!this.#downAt.has(health.node)) this.#downAt.set(health.node, this.#context.now);
+  }
+
+  onDeparted(node: NodeId, boot: BootId): void {
+    this.#leaseless.noteDeparture(node, boot);
   }
 
   /** Called when this node's own lease has expired. */

@@ -126,7 +126,10 @@ function absenceOf({ situation }: Grounds, draft: Draft, { id, name }: Member): 
     const remedy = `when the work is done, run pentad node maintenance ${name} off`;
     return { cause: "maintenance", reason, remedy };
   }
-  return { cause: "node", reason, remedy: `bring ${name} back, or run pentad check there` };
+  const remedy = unfit(situation, draft, id) === null
+    ? `run pentad check on ${name}; it counts again after ten minutes without a failure`
+    : `bring ${name} back, or run pentad check there`;
+  return { cause: "node", reason, remedy };
 }
 
 /** What a node lacks for these resources, or why that is unknown; null if it is ready. */

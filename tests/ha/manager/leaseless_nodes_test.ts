@@ -35,6 +35,19 @@ Deno.test("LeaselessNodes counts from the first report without a guard to the fi
   }
 });
 
+Deno.test("three failures in ten minutes make a node unsteady, but three reboots do not", () => {
+  for (const isOrderly of [false, true]) {
+    const leaseless = new LeaselessNodes();
+    for (const round of [1, 2, 3]) {
+      const [boot, now] = [bootId(`${round}`.repeat(16)), instant(1000 * round)];
+      leaseless.note({ ...health(1), boot }, now);
+      if (isOrderly) leaseless.noteDeparture(NODE, boot);
+      for (const last of [health(1), health(1, "down")]) leaseless.note({ ...last, boot }, now);
+    }
+    assert.equal(leaseless.isUnsteady(NODE, instant(4000)), !isOrderly);
+  }
+});
+
 Deno.test("a manager without a lease reassigns the resources that it cannot start", () => {
   const desk = new Desk(3);
   const manager = desk.node(0);
