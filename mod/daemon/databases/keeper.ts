@@ -311,7 +311,7 @@ export class DatabaseKeeper {
       }
       if (this.#isDemoted) {
         this.#isDemoted = false;
-        await local.server.prepare(false);
+        if (!this.#follower.isLeaving) await local.server.prepare(false);
       }
       const instance = await this.monitor.look(local);
       const isWriter = instance.role === "writer";

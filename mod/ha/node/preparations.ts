@@ -22,6 +22,8 @@ import { isServing, type Local } from "./local_resource.ts";
 const PREPARATIONS_MAX = 32;
 /** A resource that has not come after this long, twice the slowest proof of death, is not expected. */
 const EXPECTED_MS: Millis = 120_000;
+/** How long preparations may hold up a shutdown, which may be running on a battery. */
+const SHUTDOWN_MS: Millis = 10_000;
 
 type Silences = ReadonlyMap<NodeId, ReadonlySet<Millis>>;
 
@@ -49,6 +51,8 @@ export class Preparations {
   #leaving: ReadonlyMap<ResourceId, Instant> = new Map();
   /** The addresses with a provider that are coming from a node on which nothing has failed. */
   #moves = new Set<ResourceId>();
+  /** When a shutdown stops waiting for preparations. */
+  #hurryAt: Instant = NEVER;
   /** The tag of each `prepare-stop` in progress. */
   readonly #stopTags = new Map<ResourceId, number>();
 
@@ -58,13 +62,14 @@ export class Preparations {
   }
 
   /** Returns the resources that keep running for now, because one end is still preparing. */
-  postponedStops({ status, definitions, rules, drain }: Permit): ReadonlySet<ResourceId> {
-    const { now, self } = this.#context;
+  postponedStops(permit: Permit): ReadonlySet<ResourceId> {
+    const { definitions, rules, drain } = permit;
+    const { now } = this.#context;
     const leaving = new Map<ResourceId, Instant>();
     const postponed = new Set<ResourceId>();
-    for (const id of drain ? [] : this.#locals.keys()) {
-      const entry = status.services.get(id);
-      if (entry?.state !== "relocate" || entry.node !== self || entry.target === null) continue;
+    if (drain && this.#hurryAt === NEVER) this.#hurryAt = after(now, SHUTDOWN_MS);
+    for (const id of now >= this.#hurryAt ? [] : this.#locals.keys()) {
+      if (!this.#isLeaving(id, permit)) continue;
       const resource = definitions.resources.get(id);
       if (!this.#leaving.has(id)) this.#prepareStop(resource);
       const until = this.#leaving.get(id) ?? after(now, prepareMsOf(resource));
@@ -78,6 +83,14 @@ export class Preparations {
     }
     this.#leaving = leaving;
     return postponed;
+  }
+
+  /** In a shutdown, a protected service leaves before the manager has chosen its next node. */
+  #isLeaving(id: ResourceId, { status, drain, protectedResources }: Permit): boolean {
+    if (drain) return protectedResources?.has(id) === true;
+    const entry = status.services.get(id);
+    return entry?.state === "relocate" && entry.node === this.#context.self &&
+      entry.target !== null;
   }
 
   /** Returns true if the action that has ended was the preparation of a stop. */
@@ -162,7 +175,7 @@ export class Preparations {
 
   /** When the next postponed stop is due. */
   deadline(): Instant {
-    let next = NEVER;
+    let next = this.#hurryAt > this.#context.now ? this.#hurryAt : NEVER;
     for (const at of this.#leaving.values()) if (at > this.#context.now && at < next) next = at;
     return next;
   }

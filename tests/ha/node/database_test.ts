@@ -1,7 +1,7 @@
 /** What a node does to keep the outage of a database short. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
-import { COMMANDS_FILE } from "../../../mod/base/tree_paths.ts";
+import { COMMANDS_FILE, PROTECTED_FILE } from "../../../mod/base/tree_paths.ts";
 import { Desk, type DeskNode } from "../desk.ts";
 
 const DATABASE = resourceId("ocf:shop");
@@ -41,6 +41,23 @@ Deno.test("a database and its address serve until the stop is prepared", () => {
   assert.equal(writer.running.size, 0);
   desk.run(1000);
   assert.deepEqual(other.running, new Set([DATABASE, ADDRESS]));
+});
+
+Deno.test("a reboot prepares the stop of a protected database too, but not for long", () => {
+  const { desk, writer, other } = serving();
+  desk.write(
+    PROTECTED_FILE,
+    JSON.stringify([{ service: { resource: DATABASE }, source: writer.name }]),
+  );
+  desk.run(1000);
+  const request = { request: "ha.shutdown", tag: "test", how: "reboot" } as const;
+  desk.feed(writer, { kind: "request", request });
+  desk.run(9000);
+  assert.equal(writer.take().filter(({ kind }) => kind === "prepare-stop").length, 1);
+  assert.deepEqual([writer.running.size, other.running.size], [2, 0]);
+  desk.run(2000);
+  assert.deepEqual(desk.nodes.map(({ running }) => running.size).sort(), [0, 0, 2]);
+  assert.equal(writer.running.size, 0);
 });
 
 Deno.test("a database that fails while its stop is being prepared moves at once", () => {

@@ -25,7 +25,7 @@ export class Upkeep {
   readonly #client: Client;
   readonly #archive: Archive;
   #work: Promise<void> | null = null;
-  readonly #dueAt = { cheap: 0, costly: 0 };
+  readonly #dueAt = { cheap: 0, costly: 0, logins: 0 };
   readonly #failures = new Map<string, { readonly count: number; readonly why: string }>();
 
   constructor(client: Client, archive: Archive) {
@@ -42,8 +42,10 @@ export class Upkeep {
   /** Begins what is due in a server that has just been seen in this state. */
   begin(data: DataState, replication: Replication): void {
     const now = performance.now();
+    // Just after a promotion, clients wait for the keeper, whose connection these chores share.
+    if (data.isFollower) this.#dueAt.logins = now + EVERY_MS.cheap;
     if (this.#work !== null || now < this.#dueAt.cheap) return;
-    const isThorough = now >= this.#dueAt.costly;
+    const isThorough = now >= this.#dueAt.costly && (data.isFollower || now >= this.#dueAt.logins);
     if (data.isFollower && !(isThorough && replication.isStreaming)) return;
     this.#dueAt.cheap = now + EVERY_MS.cheap;
     if (isThorough) this.#dueAt.costly = now + EVERY_MS.costly;
@@ -59,9 +61,10 @@ export class Upkeep {
     const { isFollower, position } = data;
     const { mode } = replication.archiver;
     const sql = (statements: readonly string[]) => this.#client.sql(statements, QUERY_MS);
+    const areLoginsDue = performance.now() >= this.#dueAt.logins;
     this.#failures.delete(isFollower ? "logins" : "slots");
     if (isFollower) await this.#attempt("slots", () => sql([DROP_SLOTS]));
-    else if (isThorough || !this.#failures.has("logins")) {
+    else if (isThorough || (areLoginsDue && !this.#failures.has("logins"))) {
       await this.#attempt("logins", async () => {
         await this.#client.accounts.repairRules();
         if (isThorough) await this.#client.accounts.repairRoles(sql);
