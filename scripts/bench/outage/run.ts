@@ -39,16 +39,21 @@ function rank({ scene, contender }: Cell): number {
 function planClusters(cells: readonly Cell[], rounds: number): readonly (readonly Trial[])[] {
   const trials = cells.toSorted((a, b) => rank(a) - rank(b)).flatMap((cell) => {
     const { scene, contender } = cell;
-    const clusters = Math.ceil(rounds / (SETUPS[contender].roundsMax?.[scene.fault] ?? rounds));
+    const roundsMax = SETUPS[contender].roundsMax?.[scene.hosts ? "power cut" : scene.fault];
+    const clusters = Math.ceil(rounds / (roundsMax ?? rounds));
     const name = scene.hosts === undefined ? nameOf(cell) : `${scene.hosts} ${contender}`;
     return Array.from({ length: rounds }, (_, at) => ({
       cluster: `${name} ${at % clusters}`,
       cell,
+      at,
       // One fault strikes in each part of the cycle, which keeps the median of few rounds steady.
       phase: (at + Math.random()) / rounds,
     }));
   });
-  return [...Map.groupBy(trials, ({ cluster }) => cluster).values()];
+  // The scenes take turns, because pentad avoids a host that has failed three times in a row.
+  return [...Map.groupBy(trials, ({ cluster }) => cluster).values()].map((own) =>
+    own.sort((a, b) => a.at - b.at)
+  );
 }
 
 function countPlaces({ scene }: Cell): number {
