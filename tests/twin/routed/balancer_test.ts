@@ -35,10 +35,14 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async ()
     await expectStatus(bed, "nodeA", /survives/);
     await rack.must(
       "nodeA",
-      `printf '[Service]\\nRestart=no\\n' |
+      `printf '[Service]\\nRestartSec=1h\\n' |
         install -D -m 644 /dev/stdin /run/systemd/system/pentad.service.d/stay.conf
-      systemctl daemon-reload; pentad ha disarm; ${SIGNAL} KILL`,
+      systemctl daemon-reload; pentad ha disarm`,
     );
+    await expect("the lease is suspended", async () => {
+      return (await rack.run("nodeA", "pentad status")).out.includes("lease suspended");
+    });
+    await rack.must("nodeA", `${SIGNAL} KILL`);
     await expect("HAProxy misses the daemon", async () => {
       return (await rack.must("client", "journalctl -u haproxy")).includes("Running on backup");
     });
@@ -80,13 +84,7 @@ async function setUp(bed: Bed): Promise<void> {
     `${INSTALL} haproxy\n${recipe}
     systemd-run -p StandardOutput=file:/run/answers python3 /given/prober.py postgresql`,
   );
-  // Otherwise systemd replaces a frozen daemon before it can thaw.
-  await rack.must(
-    "nodeA",
-    `printf '[Service]\\nWatchdogSec=1h\\n' |
-      install -D -m 644 /dev/stdin /etc/systemd/system/pentad.service.d/patient.conf
-    systemctl daemon-reload; sync -f /`,
-  );
+  for (const node of NODES) await rack.must(node, "sync -f /");
 }
 
 async function ask({ rack }: Bed, node: Node): Promise<string> {
