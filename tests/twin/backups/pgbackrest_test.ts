@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { PROTECTED, readBlocks, Site, testManual, withBed } from "./site.ts";
 
-const [INSTALL, ARCHIVE, SCHEDULE, RESTORE, MANAGE] = readBlocks("PostgreSQL with pgBackRest");
+const [INSTALL, SCHEDULE, RESTORE, MANAGE] = readBlocks("PostgreSQL with pgBackRest");
 const PSQL = "runuser -u postgres -- psql -XAtq shop -c";
 /** Leaves the record as a claim does whose promotion has failed: the next one skips a timeline. */
 const SKIP_TIMELINE = `pentad config get ha/databases/postgresql |
@@ -16,9 +16,8 @@ testManual(
       const site = new Site(bed, "postgresql");
       await site.protect();
       await site.runOnBoth(INSTALL);
-      await site.run(ARCHIVE);
-      await site.expectProtected();
       await site.run(SCHEDULE);
+      await site.expectProtected();
       await site.run(SKIP_TIMELINE);
       for (const row of [1, 2]) {
         await site.write(row);
