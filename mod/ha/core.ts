@@ -501,8 +501,13 @@ export class HaCore implements Core<HaEvent, HaEffect> {
 
   /** What decides where a resource may run, as of now. */
   #evidence(): Evidence {
-    const { status } = this.#files;
-    return { gate: this.#gate(), status, isSteady: (id) => this.#agent.isSteady(id) };
+    const { status, protectedResources } = this.#files;
+    return {
+      gate: this.#gate(),
+      status,
+      isSteady: (id) => this.#agent.isSteady(id),
+      isUnmanaged: (id) => protectedResources.get(id)?.unmanaged !== undefined,
+    };
   }
 
   #gate(): Gate {

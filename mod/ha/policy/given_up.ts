@@ -17,6 +17,8 @@ export interface Evidence {
   readonly gate: Gate;
   readonly status: ManagerStatus;
   isSteady(id: ResourceId): boolean;
+  /** The end of an administrator's work on its service counts as a repair too. */
+  isUnmanaged?(id: ResourceId): boolean;
 }
 
 interface Failure {
@@ -42,12 +44,12 @@ export class GivenUp {
   }
 
   /** Forgets the failures that no longer count; returns true if there were any. */
-  review(self: NodeId, { gate, status, isSteady }: Evidence): boolean {
+  review(self: NodeId, { gate, status, isSteady, isUnmanaged }: Evidence): boolean {
     const before = this.#failures.size;
     const isMaintained = status.nodes.get(self)?.maintenance === true;
     for (const [id, failure] of this.#failures) {
       const action = gate.definitions.resources.get(id)?.action;
-      const isClosed = isMaintained ||
+      const isClosed = isMaintained || isUnmanaged?.(id) ||
         obstaclesOf(gate, id, self).some((each) => !isOutstanding(each));
       failure.wasClosed ||= isClosed;
       const isChanged = action === undefined || startSum(action) !== failure.sum;
