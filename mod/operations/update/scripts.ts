@@ -44,7 +44,10 @@ lacks() { echo "flaw the kernel $kernel has no $*"; }
   modinfo -k "$kernel" "$module" > /dev/null || lacks module "$module"
 done`;
 
-/** Prints one fact on each line. The argument is `drbd` on a host with a replicated disk. */
+/**
+ * Prints one fact on each line. The argument is `drbd` on a host with a replicated disk. The daemon's
+ * psql does not count as replaced code, because it ends with its server.
+ */
 export const INSPECT_HOST = `
 if command -v dpkg-query > /dev/null; then
   dpkg-query --show --showformat='package \${Package} \${db:Status-Status} \${Version}\\n\${Conffiles}\\n' |
@@ -52,20 +55,22 @@ if command -v dpkg-query > /dev/null; then
   ls /var/lib/dpkg/updates | sed -n 's/^[0-9]/journal &/p'
 fi
 grep -lsE ${shellWord(REPLACED_MAPPING.source.replaceAll("\\/", "/"))} /proc/[0-9]*/maps |
-  sed 's/maps$/cgroup/' | xargs -r grep -hsE '^0::|name=systemd' | sed 's|^[^/]*|stale |' | sort -u
+  sed 's/maps$/comm/' | xargs -r grep -Lsx psql | sed 's/comm$/cgroup/' |
+  xargs -r grep -hsE '^0::|name=systemd' | sed 's|^[^/]*|stale |' | sort -u
 [ ! -e /run/reboot-required ] || echo "reboot a package asks for it"
 ${INSPECT_KERNEL}`;
 
 /**
  * Returns the commands that install exactly these `NAME=VERSION`, after completing an interrupted run.
- * dpkg cannot wait for its lock, so apt does that first. What dpkg cannot configure, a newer version may
- * mend. With `--only-upgrade`, new packages come as dependencies, and none is marked as manual.
+ * dpkg cannot wait for its lock, and apt would wait in silence. What dpkg cannot configure, a newer
+ * version may mend. With `--only-upgrade`, new packages come as dependencies, and none is marked as
+ * manual.
  */
 export function formatInstall(wanted: readonly string[]): string {
-  const apt = "apt-get -q -o DPkg::Lock::Timeout=-1";
-  return `${apt} check || :
+  return `while LC_ALL=C apt-get -qq check 2>&1 | grep -o 'Could not get lock.*'; do sleep 2; done
 dpkg --force-confdef --force-confold --configure --pending || :
-${apt} -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \\
+apt-get -q -o DPkg::Lock::Timeout=-1 -o Dpkg::Use-Pty=0 \\
+  -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \\
   --yes --fix-broken --only-upgrade install ${wanted.map(shellWord).join(" ")}`;
 }
 
