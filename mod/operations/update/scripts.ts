@@ -14,14 +14,15 @@ const FOLLOW = `follow() {
   done
 }`;
 
-/** apt does not wait for the lock of its lists, and by default a mirror that fails is no error. */
+/** apt neither waits for the lock of its lists nor flushes them, and a mirror may fail unnoticed. */
 export const REFRESH_LISTS = `${FOLLOW}
 command -v apt-get > /dev/null || { echo "it has no apt-get; use --command" >&2; exit 1; }
 follow
 until said=$(apt-get -qq -o APT::Update::Error-Mode=any update 2>&1); do
   echo "$said" | grep 'Could not get lock' || { echo "$said" >&2; exit 1; }
   sleep 2
-done`;
+done
+sync -f /var/lib/apt`;
 
 export const SIMULATE_UPGRADE = "apt-get --simulate --fix-broken dist-upgrade";
 

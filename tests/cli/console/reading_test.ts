@@ -31,6 +31,7 @@ Deno.test("a remedy gets a button for each command that the console has, but non
     "if nodeB is off, run pentad node confirm-dead nodeB --yes": ["Confirm nodeB dead"],
     "run pentad node maintenance nodeB off": ["End maintenance of nodeB"],
     "run pentad ha arm": ["Arm HA"],
+    "run pentad update": ["Update all hosts"],
     "add a node (pentad join), or run pentad storage witness set PLACE": [
       "Add a host",
       "Set the witness",

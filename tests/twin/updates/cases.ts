@@ -124,12 +124,7 @@ async function rejoin({ bed }: Site, node: Node): Promise<void> {
 async function upgradeUnattended(site: Site): Promise<void> {
   const { active, standby, bed } = site;
   const upgrade = async (node: Node, mode: string) =>
-    console.log(
-      await bed.rack.must(
-        node,
-        `exec 2>&1; apt-get -qq update; NEEDRESTART_MODE=${mode} unattended-upgrade -v`,
-      ),
-    );
+    await bed.rack.must(node, `apt-get -qq update; NEEDRESTART_MODE=${mode} unattended-upgrade`);
   await finishAll(NODES.map((node) =>
     bed.rack.must(
       node,
@@ -156,45 +151,42 @@ async function upgradeUnattended(site: Site): Promise<void> {
   assert.match(await site.update(), /^1\. \w+: end the replaced code of ocf:postgresql/m);
 }
 
-/** Cuts the power of the host whose turn it is, or of the other, as soon as each stage is reached. */
+/** Cuts the power of the host whose turn it is, or of the other, as soon as the stage is reached. */
 async function cutPower(
   site: Site,
-  { turn, victim, stages }: { turn: 0 | 1; victim: "same" | "other"; stages: readonly Stage[] },
+  { turn, victim, stage }: { turn: 0 | 1; victim: "same" | "other"; stage: Stage },
 ): Promise<void> {
   const { bed, active, standby } = site;
   const host = turn === 0 ? standby : active;
   const node = victim === "same" ? host : findPeer(host);
   // dpkg is to lose its power in the middle of its work.
-  const pause = `[ $(hostname) != ${host} ] || ! rm /given/pause ||
-    { sync -f /; while [ ! -e /given/resume ]; do sleep 0.2; done; }`;
+  const pause = `[ $(hostname) != ${host} ] || [ ! -e /given/pause ] ||
+    { sync -f /; rm /given/pause; while [ ! -e /given/resume ]; do sleep 0.2; done; }`;
   await site.publish(
     LIBRARY,
-    `hook preinst '${pause}'; ${stages.includes("reboot") ? ASK_FOR_REBOOT : ":"}`,
+    `hook preinst '${pause}'; ${stage === "reboot" ? ASK_FOR_REBOOT : ":"}`,
   );
   await bed.rack.must(
     "plain",
-    `rm -f /given/resume; ${stages.includes("install") ? "touch /given/pause" : ":"}`,
+    `rm -f /given/resume; ${stage === "install" ? "touch /given/pause" : ":"}`,
   );
-  const commands: Promise<unknown>[] = [];
-  for (const stage of stages) {
-    if (!await site.readOperation()) commands.push(bed.rack.run(findPeer(node), UPDATE));
-    const reached = await awaitStage(site, host, stage);
-    await site.cutPower(node);
-    console.log(`${node} has lost its power at "${reached}"`);
-    if (stage === "install") await bed.rack.must("plain", "touch /given/resume");
-    await until(`${node} is missed`, COMMAND_LIMIT_S, async () => {
-      await site.bootRebooting();
-      return (await bed.readStatus(findPeer(node)))?.nodes.some(({ state }) => state === "down") ??
-        false;
-    });
-    if (turn === 0 && stage === "install") await site.expectServing(findPeer(node));
-    await rejoin(site, node);
-    await until("nothing is being undone", COMMAND_LIMIT_S, async () => {
-      return (await site.readOperation())?.status !== "undoing";
-    });
-  }
+  const first = bed.rack.run(findPeer(node), UPDATE);
+  const reached = await awaitStage(site, host, stage);
+  await site.cutPower(node);
+  console.log(`${node} has lost its power at "${reached}"`);
+  if (stage === "install") await bed.rack.must("plain", "touch /given/resume");
+  await until(`${node} is missed`, COMMAND_LIMIT_S, async () => {
+    await site.bootRebooting();
+    return (await bed.readStatus(findPeer(node)))?.nodes.some(({ state }) => state === "down") ??
+      false;
+  });
+  if (turn === 0 && stage === "install") await site.expectServing(findPeer(node));
+  await rejoin(site, node);
+  await until("nothing is being undone", COMMAND_LIMIT_S, async () => {
+    return (await site.readOperation())?.status !== "undoing";
+  });
   await site.run(UPDATE);
-  await Promise.all(commands);
+  console.log(await first);
 }
 
 /** A stage may last less than one look, so a later one counts too. Returns its progress. */
@@ -226,7 +218,7 @@ const CUTS = ([0, 1] as const).flatMap((turn) =>
     (Object.keys(STAGES) as Stage[]).slice(turn === 0 ? 0 : 3, turn === 0 ? -3 : -1).map((stage) =>
       [
         `cut-${stage}-${turn + 1}-${victim}`,
-        (site: Site) => cutPower(site, { turn, victim, stages: [stage] }),
+        (site: Site) => cutPower(site, { turn, victim, stage }),
       ] as const
     )
   )
@@ -251,17 +243,5 @@ export const CASES: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   pentad: updatePentad,
   "no-return": loseStandby,
   unattended: upgradeUnattended,
-  "cuts-standby": (site) =>
-    cutPower(site, {
-      turn: 0,
-      victim: "same",
-      stages: ["refresh", "move", "install", "reboot", "catch-up"],
-    }),
-  "cuts-active": (site) =>
-    cutPower(site, {
-      turn: 1,
-      victim: "same",
-      stages: ["move", "check", "install", "inspect", "release"],
-    }),
   ...Object.fromEntries(CUTS),
 };

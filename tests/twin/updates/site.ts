@@ -152,7 +152,8 @@ export class Site {
       await this.bed.rack.must("nodeA", "apt-get -s dist-upgrade"),
       /^(Inst|Conf)/m,
     );
-    await until("the status warns of nothing", COMMAND_LIMIT_S / 2, async () => {
+    // After several cases with a power cut, a host counts as unsteady for some minutes.
+    await until("the status warns of nothing", 3 * COMMAND_LIMIT_S, async () => {
       const status = await this.bed.readStatus("nodeA");
       return SERVED.every((service) => listComplaints(status, service).length === 0);
     });

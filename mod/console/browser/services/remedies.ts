@@ -8,7 +8,7 @@ import type { StatusDocument } from "../../../node/view.ts";
 import type { Task } from "../changes/task.ts";
 import { addHostTask, ARM_TASK, replaceCopyTask, WITNESS_TASK } from "../changes/tasks/cluster.ts";
 import { changeServiceTask } from "../changes/tasks/definitions.ts";
-import { confirmDeadTask, endMaintenanceTask } from "../changes/tasks/hosts.ts";
+import { confirmDeadTask, endMaintenanceTask, UPDATE_TASK } from "../changes/tasks/hosts.ts";
 import { moveTask, restartTask, startTask, stopTask } from "../changes/tasks/services.ts";
 import { nameOf, serviceNamed } from "./service.ts";
 
@@ -65,6 +65,7 @@ function ofHost(
 
 function ofCluster(words: readonly string[], status: StatusDocument): Remedy | null {
   const begins = (start: string) => `${words.join(" ")} `.startsWith(`${start} `);
+  if (begins("update")) return { label: "Update all hosts", task: UPDATE_TASK };
   if (begins("ha arm")) return { label: "Arm HA", task: ARM_TASK };
   if (begins("storage witness set")) return { label: "Set the witness", task: WITNESS_TASK };
   if (begins("heartbeat show")) return { label: "Show the cluster", place: ["cluster"] };
