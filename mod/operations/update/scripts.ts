@@ -45,10 +45,7 @@ lacks() { echo "flaw the kernel $kernel has no $*"; }
   modinfo -k "$kernel" "$module" > /dev/null || lacks module "$module"
 done`;
 
-/**
- * Prints one fact on each line. The argument is `drbd` on a host with a replicated disk. The daemon's
- * psql does not count as replaced code, because it ends with its server.
- */
+/** Prints one fact on each line. The argument is `drbd` on a host with a replicated disk. */
 export const INSPECT_HOST = `
 if command -v dpkg-query > /dev/null; then
   dpkg-query --show --showformat='package \${Package} \${db:Status-Status} \${Version}\\n\${Conffiles}\\n' |
@@ -56,8 +53,7 @@ if command -v dpkg-query > /dev/null; then
   ls /var/lib/dpkg/updates | sed -n 's/^[0-9]/journal &/p'
 fi
 grep -lsE ${shellWord(REPLACED_MAPPING.source.replaceAll("\\/", "/"))} /proc/[0-9]*/maps |
-  sed 's/maps$/comm/' | xargs -r grep -Lsx psql | sed 's/comm$/cgroup/' |
-  xargs -r grep -hsE '^0::|name=systemd' | sed 's|^[^/]*|stale |' | sort -u
+  sed 's/maps$/cgroup/' | xargs -r grep -hsE '^0::|name=systemd' | sed 's|^[^/]*|stale |' | sort -u
 [ ! -e /run/reboot-required ] || echo "reboot a package asks for it"
 ${INSPECT_KERNEL}`;
 

@@ -186,7 +186,7 @@ async function cutPower(
     return (await site.readOperation())?.status !== "undoing";
   });
   await site.run(UPDATE);
-  console.log(await first);
+  console.log((await first).err);
 }
 
 /** A stage may last less than one look, so a later one counts too. Returns its progress. */
@@ -229,13 +229,16 @@ export const CASES: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   reboot: rebootBoth,
   spread: updateSpread,
   "no-start": (site) => mend(site, "nginx", "cp /bin/false usr/sbin/nginx", /systemd:nginx fails/),
-  "wrong-answer": (site) =>
-    mend(
+  "wrong-answer": async (site) => {
+    // Debian's own nginx depends on the exact version of nginx-common.
+    await site.publish("nginx");
+    await mend(
       site,
       "nginx-common",
       "sed -i '/^.Service/a InaccessiblePaths=/var/www/html' usr/lib/systemd/system/nginx.service",
       /port 80 answers "HTTP\/1.1 403", where it usually/,
-    ),
+    );
+  },
   "half-way": (site) => mend(site, LIBRARY, "hook postinst 'exit 1'", /dpkg returned an error/),
   "bad-kernel": (site) =>
     mend(site, LIBRARY, "mkdir boot; : > boot/vmlinuz-99", /kernel 99 has no module drbd 8.4/),
