@@ -32,7 +32,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
       ...nameTests("daemon", "databases/accidents", "readiness/truth"),
     ],
     [
-      ...nameTests("twin", "programs/programs"),
+      ...nameTests("twin", "programs/programs", "abilities"),
       ...nameTests("daemon", "databases/protect", "members/deploy", "members/ssh_rounds"),
       ...nameTests("daemon", "failures/full_disk", "members/renewal_rounds"),
     ],
