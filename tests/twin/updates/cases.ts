@@ -230,6 +230,7 @@ export const CASES: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   spread: updateSpread,
   "no-start": (site) => mend(site, "nginx", "cp /bin/false usr/sbin/nginx", /systemd:nginx fails/),
   "wrong-answer": async (site) => {
+    await site.bed.rack.must(site.active, "echo shop > /var/www/html/index.html");
     // Debian's own nginx depends on the exact version of nginx-common.
     await site.publish("nginx");
     await mend(
