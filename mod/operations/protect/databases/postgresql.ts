@@ -111,6 +111,7 @@ fact files "$(sql "select setting from pg_settings where name ~ '^ssl_.*_file' a
 
 /** Ends the recovery of a stopped server, which would otherwise empty its unlogged tables at its start. */
 const KEEP_UNLOGGED = `bin=$1; cd "$2"
+"$bin/pg_controldata" . >/dev/null 2>&1 || exit 0
 ${UNLOGGED_TABLES}
 save_unlogged
 if [ -e ${UNLOGGED_SAVED} ]; then
