@@ -53,7 +53,7 @@ export const ROTATIONS: readonly (readonly Turn[])[] = [
     nameTests("daemon/shadow", "adopt", "adopt_units", "pacemaker", "proxmox_host", "keepalived"),
     nameTests("daemon/proxmox", "guests", "standing", "hand_over", "adoption"),
   ],
-  ["pgbackrest", "restic", "major_version", "mariadb", "redis"]
+  ["pgbackrest", "restic", "major_version", "mariadb", "redis", "repair"]
     .map((name) => nameTests("twin/backups", name)),
 ];
 
