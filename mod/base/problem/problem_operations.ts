@@ -31,10 +31,10 @@ export const OPERATION_PROBLEMS = {
     title: "Cannot find the job",
     remedy: "see the names with pentad job list",
     status: 404,
-    exit: EXIT.failed,
+    exit: EXIT.notFound,
   },
   "ha.job-failed": {
-    title: "The job has failed",
+    title: "Cannot complete the job",
     remedy: "see its output in the journal of its host, remove the cause, and run it again",
     status: 409,
     exit: EXIT.failed,

@@ -191,7 +191,11 @@ export class Jobs {
 
   #createScheduler(source: string): Scheduler {
     return new Scheduler({
-      ...{ source, readJob, readTimeZone, launcher: this.#launcher, now: Date.now },
+      source,
+      readJob,
+      readTimeZone,
+      launcher: this.#launcher,
+      now: Date.now,
       read: () => this.#readRecord(source),
       isActive: () => {
         const { ha } = this.#parts.runtime.node;

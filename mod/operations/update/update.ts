@@ -102,11 +102,22 @@ export const ROLLING_UPDATE = operation({
       if (why !== null) stop(`${name} cannot reboot: ${why}`);
     }
     const round: Round = {
-      ...{ command, reboot, isPlanOnly, key: String(cluster.now), origin: status.node?.name ?? "" },
+      command,
+      reboot,
+      isPlanOnly,
+      key: String(cluster.now),
+      origin: status.node?.name ?? "",
       stage: command === null ? "refresh" : "survey",
       queue: status.nodes.map(({ name }) => name),
-      ...{ tries: 0, hosts: [], initial: {}, beforeMove: {}, usual: {}, ownsMaintenance: false },
-      ...{ rolling: null, followers: [], followerRun: null },
+      tries: 0,
+      hosts: [],
+      initial: {},
+      beforeMove: {},
+      usual: {},
+      ownsMaintenance: false,
+      rolling: null,
+      followers: [],
+      followerRun: null,
       outcome: { plan: [], updated: [], rebooted: [], needs_reboot: [] },
     };
     return enter(round, round.stage);

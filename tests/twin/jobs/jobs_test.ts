@@ -8,8 +8,8 @@ import { Trial } from "../programs/trial.ts";
 import { FACTS } from "../services.ts";
 
 const NAME = "jobs follow their service through a move and a power cut";
-const SHOP = String.raw`MAILTO=""
-* * * * * root cd /var/www && echo "$(date +\%R) $(hostname) $(grep -c pentad-job /proc/self/cgroup)" >> /given/minutes`;
+const MINUTE = String.raw`$(date +\%R) $(hostname) $(grep -c pentad-job /proc/self/cgroup)`;
+const SHOP = `MAILTO=""\n* * * * * root cd /var/www && echo "${MINUTE}" >> /given/minutes`;
 const EXPORT = `#!/bin/sh
 cd /var/www; trap "mountpoint /var/www >> /given/export; exit 1" TERM
 hostname >> /given/export

@@ -1,4 +1,5 @@
 /** Finds out whether another host answers for an address, in any way that its firewall allows. @module */
+import type { Address } from "../../../base/address.ts";
 import { parseIp, sameNetwork } from "../../../base/ip.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { ReachTarget } from "../../ports.ts";
@@ -11,12 +12,19 @@ const ANSWER_MS: Millis = 1000;
 export async function isReachable(target: ReachTarget): Promise<boolean> {
   // A provider's network may answer ARP requests itself, wherever it sends the packets.
   if (!target.isRouted && await isNeighbour(target)) return true;
-  const { address: hostname, port } = target;
+  return await answersPingOrTcp({ hostname: target.address, port: target.port }, ANSWER_MS);
+}
+
+/** A refused connection is an answer too. */
+export async function answersPingOrTcp(
+  { hostname, port }: Address,
+  connectMs: Millis,
+): Promise<boolean> {
   const ping = { kind: "ping", hosts: [hostname], interface: null } as const;
   const { answer } = await probePing(ping, ANSWER_MS, AbortSignal.timeout(ANSWER_MS));
   if (answer === "yes") return true;
   try {
-    (await Deno.connect({ hostname, port, signal: AbortSignal.timeout(ANSWER_MS) })).close();
+    (await Deno.connect({ hostname, port, signal: AbortSignal.timeout(connectMs) })).close();
     return true;
   } catch (error) {
     return error instanceof Deno.errors.ConnectionRefused;

@@ -23,7 +23,13 @@ const PROPERTIES =
   "FixedRandomDelay,RemainAfterExit,User,FragmentPath,DropInPaths,EnvironmentFiles,WorkingDirectory," +
   "ExecStartPre,ExecStart,ExecStartPost";
 const SPAN_S: Readonly<Record<string, number>> = {
-  ...{ s: 1, min: 60, h: 3600, d: 86_400, w: 604_800, month: 2_629_800, y: 31_557_600 },
+  s: 1,
+  min: 60,
+  h: 3600,
+  d: 86_400,
+  w: 604_800,
+  month: 2_629_800,
+  y: 31_557_600,
 };
 
 export interface EntryDefinition extends Pick<JobEntry, "key" | "schedule"> {

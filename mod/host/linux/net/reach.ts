@@ -1,12 +1,11 @@
 /** Tries whether another host answers at an address, and over which of this host's. @module */
+import { answersPingOrTcp } from "../checks/reach.ts";
 import type { Address } from "../../../base/address.ts";
 import { parseIp } from "../../../base/ip.ts";
 import { runBounded } from "../system/command.ts";
-import { answersPing } from "./ping.ts";
 
 /** WireGuard repeats a lost handshake after five seconds. */
 const CONNECT_MS = 6000;
-const PING_BYTES = 56;
 const BOUNDS = { limitMs: 20_000, bytesMax: 4096 } as const;
 
 /**
@@ -19,20 +18,10 @@ export async function reachFrom(
 ): Promise<string | null> {
   const source = parseIp(target.hostname) === null ? null : await findSource(target);
   if (source === null || !sources.includes(source)) return null;
-  return await answersPing(target.hostname, PING_BYTES) || await answersTcp(target) ? source : null;
+  return await answersPingOrTcp(target, CONNECT_MS) ? source : null;
 }
 
 async function findSource({ hostname }: Address): Promise<string | null> {
   const route = await runBounded(["ip", "route", "get", hostname], BOUNDS).catch(() => null);
   return / src (\S+)/.exec(route ?? "")?.[1] ?? null;
-}
-
-/** A refusal is an answer too. */
-async function answersTcp(target: Address): Promise<boolean> {
-  try {
-    (await Deno.connect({ ...target, signal: AbortSignal.timeout(CONNECT_MS) })).close();
-    return true;
-  } catch (error) {
-    return error instanceof Deno.errors.ConnectionRefused;
-  }
 }
