@@ -29,6 +29,7 @@ Deno.test("every problem code of the API, command line and settings occurs in th
     "tests/daemon/proxmox/hand_over_test.ts",
     "tests/host/install_test.ts",
     "tests/twin/backups/restic_test.ts",
+    "tests/twin/jobs/jobs_test.ts",
     "tests/twin/programs/life.ts",
   ];
   const tests = textOf(

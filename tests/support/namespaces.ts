@@ -71,8 +71,13 @@ export class Namespaces {
     return `${this.#net}.${at + 101}`;
   }
 
-  /** Command prefix that runs a command on that node, or on the switch. */
-  prefix(at: number | "sw"): readonly string[] {
+  /** Command prefix that runs a command on the switch, which is also the router. */
+  get switchPrefix(): readonly string[] {
+    return ["nsenter", `--net=/run/netns/${this.#name("sw")}`];
+  }
+
+  /** Command prefix that runs a command on that node. */
+  prefix(at: number): readonly string[] {
     return ["nsenter", `--net=/run/netns/${this.#name(at)}`];
   }
 
@@ -178,45 +183,14 @@ export class Namespaces {
     const mac = `02:00:00:00:00:${(at + 1).toString(16).padStart(2, "0")}`;
     await must("ip", "link", "add", "eth0", "address", mac, "netns", own, ...pair);
     await must("ip", "-n", hub, "link", "set", `p${at}`, "master", "br0", "up");
+    const ip = (space: string, line: string) => must("ip", "-n", space, ...line.split(" "));
     for (const address of [this.address(at), this.second(at)]) {
-      await must(
-        "ip",
-        "-n",
-        own,
-        "addr",
-        "add",
-        `${address}/${this.#isRouted ? 32 : 24}`,
-        "dev",
-        "eth0",
-      );
+      await ip(own, `addr add ${address}/${this.#isRouted ? 32 : 24} dev eth0`);
     }
     for (const link of ["eth0", "lo"]) await must("ip", "-n", own, "link", "set", link, "up");
     if (this.#isRouted) {
-      await must(
-        "ip",
-        "-n",
-        hub,
-        "link",
-        "set",
-        `p${at}`,
-        "type",
-        "bridge_slave",
-        "isolated",
-        "on",
-      );
-      await must(
-        "ip",
-        "-n",
-        own,
-        "route",
-        "add",
-        "default",
-        "via",
-        this.router,
-        "dev",
-        "eth0",
-        "onlink",
-      );
+      await ip(hub, `link set p${at} type bridge_slave isolated on`);
+      await ip(own, `route add default via ${this.router} dev eth0 onlink`);
     }
     await this.#nft(at, "add table inet pentad");
     for (const [chain, hook] of [["in", "input"], ["out", "output"]]) {

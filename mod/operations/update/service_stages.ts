@@ -27,6 +27,7 @@ import { enter, findHost, formatProgress, type RoundStep, stop, waitOrStop } fro
 const RETRY_MS = 3000;
 const PROBES_MAX = 15;
 const ORDERS_MAX = 40;
+const INSPECTION_MS = 20_000;
 /** A program that crashes soon after its start has done so by then. */
 const STEADY_S = 5;
 
@@ -88,6 +89,15 @@ export function* checkServices(round: Round, cluster: Cluster): Asking<RoundStep
     return enter(round, round.stage, { tries: round.tries + 1 });
   }
   return null;
+}
+
+/** Until the last host has been inspected again, `status` would warn of its former versions. */
+export function awaitInspections({ status, waitedMs }: Cluster): RoundStep | null {
+  const differs = [...status.services ?? [], ...status.databases ?? []]
+    .some(({ findings }) =>
+      findings?.some(({ key, waived }) => key.startsWith("package:") && !waived)
+    );
+  return differs && waitedMs < INSPECTION_MS ? { wait: "comparing the hosts' packages" } : null;
 }
 
 /** Returns null once the node accepts resources again. Those that have left it stay away. */

@@ -36,6 +36,7 @@ import {
 import { UPDATE_LOG } from "./scripts.ts";
 import {
   awaitCopies,
+  awaitInspections,
   awaitMove,
   awaitStandbys,
   beginReturn,
@@ -166,7 +167,8 @@ function* takeStage(round: Round, cluster: Cluster): Asking<RoundStep> {
     case "spread":
       return spreadServices(round, cluster);
     case "finish":
-      return (yield* checkServices(round, cluster)) ?? finish(round, cluster);
+      return awaitInspections(cluster) ?? (yield* checkServices(round, cluster)) ??
+        finish(round, cluster);
     default:
       return stop(`this version of pentad has no stage "${round.stage}"`);
   }

@@ -68,7 +68,8 @@ async function protect(trial: Trial): Promise<void> {
 
 async function failAndMend(trial: Trial): Promise<void> {
   const { rack } = trial.bed;
-  assert.match((await rack.run("nodeB", "pentad job run dump")).err, /"dumps" does not exist/);
+  const { err } = await rack.run("nodeB", "pentad job run dump");
+  assert.ok(err.includes('"dumps" does not exist') && err.includes("ha.job-failed"), err);
   await trial.expectWarning("nodeB", /dump.timer of postgresql has failed on nodeA.*"dumps"/);
   assert.match(
     await trial.expectWarning("nodeA", /nodeB is not ready/),

@@ -15,7 +15,7 @@ const QUIET = /^(?![^]*ha\.provider).*survives/;
 Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async () => {
   await withRoutedBed("nginx", async (bed) => {
     const { rack } = bed;
-    const [program = "", ...enter] = rack.network.prefix("sw");
+    const [program = "", ...enter] = rack.network.switchPrefix;
     const addresses = [rack.network.router, FLOATING, ...NODES.map((node) => rack.address(node))];
     const args = [...enter, Deno.execPath(), "run", "-A", "--no-config", CLOUD, ...addresses];
     await using _cloud = new Deno.Command(program, { args, stdin: "null" }).spawn();

@@ -60,8 +60,11 @@ const STOP = `${JOB_MODE}${PARTS}systemctl --no-ask-password stop $mode -- "$1" 
 
 const START_WRAPPER = 'systemctl daemon-reload; exec systemctl --no-ask-password start -- "$1"';
 
+/** A unit with `Restart=` may be in a new run that has said nothing yet. */
 const QUOTE = 'id=$(systemctl show --value --property=InvocationID -- "$1"); exec 2> /dev/null; ' +
-  'journalctl --sync; exec journalctl -q -o cat -n 2 "_SYSTEMD_INVOCATION_ID=$id"';
+  'journalctl --sync; journalctl -q -o cat -n 2 "_SYSTEMD_INVOCATION_ID=$id" | grep . || ' +
+  '[ "$(systemctl show --value --property=NRestarts -- "$1")" = 0 ] || ' +
+  'journalctl -q -o cat -n 2 --since -10s "_SYSTEMD_UNIT=$1"';
 
 const END = 'systemctl stop --no-block -- "$1"; systemctl kill --signal=SIGKILL -- "$1"; ' +
   `${PARTS}[ -z "$parts" ] || systemctl kill --signal=SIGKILL -- $parts; ` +
