@@ -6,7 +6,7 @@ import type { ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { orderManager } from "../files/definitions.ts";
 import type { Ground } from "../operation.ts";
 
-/** The nodes on which each resource runs, and how often it has failed so far. */
+/** The nodes on which each resource runs, and how often it has failed on others so far. */
 export type Placement = Readonly<
   Record<string, { readonly nodes: readonly string[]; readonly failures: number }>
 >;
@@ -17,8 +17,17 @@ const FAILURES_MAX = 1;
 export function recordPlacement({ resources }: StatusDocument): Placement {
   return Object.fromEntries(
     resources.filter(({ state, wanted }) => state === "started" && wanted === "started")
-      .map((each) => [each.id, { nodes: listHosts(each), failures: each.restarts ?? 0 }]),
+      .map((each) => {
+        const nodes = listHosts(each);
+        return [each.id, { nodes, failures: countFailuresElsewhere(each, nodes) }];
+      }),
   );
+}
+
+/** A daemon that an update has restarted learns the old counts of the other nodes only later. */
+function countFailuresElsewhere(resource: ResourceStatus, nodes: readonly string[]): number {
+  return Object.entries(resource.restarts_by_node ?? {})
+    .reduce((sum, [node, count]) => nodes.includes(node) ? sum : sum + count, 0);
 }
 
 function listHosts(resource: ResourceStatus): string[] {
@@ -62,9 +71,10 @@ export function findOldCopy(
 }
 
 export function findFailure(status: StatusDocument, before: Placement): string | null {
-  const failed = listExpected(status, before).find(({ id, state, restarts = 0 }) =>
-    state === "error" || restarts > (before[id]?.failures ?? 0) + FAILURES_MAX
-  );
+  const failed = listExpected(status, before).find((each) => {
+    const { nodes = [], failures = 0 } = before[each.id] ?? {};
+    return each.state === "error" || countFailuresElsewhere(each, nodes) > failures + FAILURES_MAX;
+  });
   return failed === undefined ? null : `${failed.id} fails: ${failed.detail || failed.reason}`;
 }
 

@@ -6,6 +6,7 @@ import { accessTo } from "../../../mod/console/server/access.ts";
 import type { Protection } from "../../../mod/node/view.ts";
 import { readOperation } from "../../../mod/operations/journal.ts";
 import { judgeChanges, parseChanges } from "../../../mod/operations/update/packages.ts";
+import { findFailure, recordPlacement } from "../../../mod/operations/update/placement.ts";
 import type { Outcome } from "../../../mod/operations/update/round.ts";
 import { ending, post } from "../cluster/set_up.ts";
 import { Pair, setNode } from "../interrupted/pair.ts";
@@ -73,6 +74,18 @@ Deno.test("update returns a failing service to the untouched host, and continues
   hosts.isBroken = false;
   await update(pair);
   assert.deepEqual(hosts.history, ONE_MOVE.slice(1));
+});
+
+Deno.test("only failures on a service's new host stop an update, not old ones that are heard of late", () => {
+  using pair = new Pair();
+  play(pair);
+  const status = pair.node.document;
+  const judge = (restarts_by_node: Record<string, number>) => {
+    const resources = status.resources.map((each) => ({ ...each, restarts: 2, restarts_by_node }));
+    return findFailure({ ...status, resources }, recordPlacement(status));
+  };
+  assert.equal(judge({ nodeA: 2 }), null);
+  assert.match(judge({ nodeB: 2 }) ?? "", /^exec:a fails/);
 });
 
 Deno.test("update takes a service away again that fails when it is spread as before", async () => {
