@@ -100,11 +100,25 @@ function listMoving(status: StatusDocument, name: string): string[] {
   return [...new Set(moving.map(({ id, protection }) => protection?.service ?? id))];
 }
 
+/**
+ * The services that have failed on this standby. Its turn ends a maintenance, which counts as a
+ * repair, so an update that was stopped by them can try them there again.
+ */
+function listFailed({ resources }: StatusDocument, name: string): string[] {
+  const failed = resources.filter(({ node, protection, restarts_by_node: counts }) =>
+    node !== name && protection?.cause === "failed" && counts?.[name] !== undefined
+  );
+  return [...new Set(failed.map(({ id, protection }) => protection?.service ?? id))];
+}
+
 /** The hosts that have work, the emptiest first, so that services move as seldom as possible. */
 export function orderHosts(round: Round, status: StatusDocument): Host[] {
   const rank = ({ node }: Host) =>
     2 * listMoving(status, node).length + Number(node === round.origin);
-  return round.hosts.filter((host) => listWork(round, host).length > 0)
+  const busy = round.hosts.filter((host) => listWork(round, host).length > 0);
+  const moving = busy.flatMap(({ node }) => listMoving(status, node));
+  const isNeeded = ({ node }: Host) => listFailed(status, node).some((id) => moving.includes(id));
+  return round.hosts.filter((host) => busy.includes(host) || isNeeded(host))
     .sort((a, b) => rank(a) - rank(b));
 }
 
@@ -119,6 +133,7 @@ export function formatPlan(round: Round, status: StatusDocument): string[] {
       moving.length > 0 && `move ${firstOf(moving, NAMED_MAX)} away, and check the services`,
       staying.length > 0 && `leave ${firstOf(staying, NAMED_MAX)} there`,
       ...listWork(round, host),
+      ...listFailed(status, node).map((id) => `take it as repaired for ${id}`),
       mayReboot && rebootObstacle !== null && `no reboot, because ${rebootObstacle}`,
       mayReboot && rebootObstacle === null && !wantsReboot(round, host) &&
       mustInstall(round, host) && "reboot if that becomes necessary",

@@ -70,6 +70,22 @@ async function mend(site: Site, name: string, edit: string, why: RegExp): Promis
   await site.update();
 }
 
+/** No new package comes: the administrator repairs the updated host. */
+async function mendByHand(site: Site): Promise<void> {
+  const { active, standby, bed: { rack } } = site;
+  const check = 'ExecStartPre=/bin/sh -c "! ls /etc/broken"';
+  await rack.must(standby, "touch /etc/broken");
+  await site.publish("nginx");
+  await site.publish(
+    "nginx-common",
+    `sed -i '/^.Service/a ${check}' usr/lib/systemd/system/nginx.service`,
+  );
+  assert.match(await site.update(1), /systemd:nginx fails/);
+  await site.expectServing(active);
+  await rack.must(standby, "rm /etc/broken");
+  assert.match(await site.update(), /take it as repaired for group:nginx/);
+}
+
 async function holdLock(site: Site): Promise<void> {
   const { standby, bed: { rack } } = site;
   await site.publish(LIBRARY);
@@ -243,6 +259,7 @@ export const CASES: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   "half-way": (site) => mend(site, LIBRARY, "hook postinst 'exit 1'", /dpkg returned an error/),
   "bad-kernel": (site) =>
     mend(site, LIBRARY, "mkdir boot; : > boot/vmlinuz-99", /kernel 99 has no module drbd 8.4/),
+  "by-hand": mendByHand,
   lock: holdLock,
   pentad: updatePentad,
   "no-return": loseStandby,
