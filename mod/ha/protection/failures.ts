@@ -19,7 +19,7 @@ export function failureGap(grounds: Grounds, id: ResourceId, { name }: Member): 
   return {
     cause: "failed",
     reason: `it has failed on ${name}`,
-    remedy: `find the cause with pentad ha log ${id}; once it is fixed, run pentad ha ${retry}, ` +
-      "and let it run there for a minute",
+    remedy: `find the cause with pentad ha logs ${id} --node ${name}; once it is fixed, ` +
+      `run pentad ha ${retry}, and let it run there for a minute`,
   };
 }

@@ -8,7 +8,10 @@ import { continueReboots, planReboots } from "../cluster/reboot.ts";
 import { restartFollower } from "../control/restart.ts";
 import type { Cluster, Wait } from "../operation.ts";
 import type { Script } from "../protect/host_calls.ts";
+import type { Preflight } from "../protect/preflight.ts";
+import { plansIn } from "../protect/record.ts";
 import { errorOf, lookForLines } from "../protect/task.ts";
+import { preflightRestart } from "../protect/units/preflight.ts";
 import { inspectHost } from "./host_facts.ts";
 import { findNewMajor, formatRequest, parseChanges } from "./packages.ts";
 import { findRebootObstacle } from "./placement.ts";
@@ -33,9 +36,26 @@ export function* surveyHost(round: Round, cluster: Cluster): Asking<RoundStep> {
   const { command, queue: [node = "", ...queue] } = round;
   const changes = command === null ? parseChanges(yield* lookForLines(SIMULATE_UPGRADE)) : [];
   const rebootObstacle = findRebootObstacle(cluster.status, node);
-  const host = { ...yield* inspectHost(cluster, node), node, changes, rebootObstacle };
+  const preflights: Preflight[] = [];
+  for (const { recipe, service } of plansIn(cluster.files)) {
+    if (recipe === "unit" && runsOn(cluster, service.resource, node)) {
+      preflights.push(...yield* preflightRestart(service));
+    }
+  }
+  const host = { ...yield* inspectHost(cluster, node), node, changes, rebootObstacle, preflights };
   const stage = queue.length === 0 ? "plan" : command === null ? "refresh" : "survey";
   return enter(round, stage, { queue, hosts: [...round.hosts, host] });
+}
+
+function runsOn({ status }: Cluster, service: string, name: string): boolean {
+  const { members = [] } = status.services?.find(({ resource }) => resource === service) ?? {};
+  return status.resources.some(({ id, node }) => members.includes(id) && node === name);
+}
+
+/** A mistake in the replicated configuration would keep the service down on both hosts. */
+export function mustSurviveMove({ node, preflights }: Host): void {
+  const [lack] = preflights.flatMap(({ lacks }) => lacks);
+  if (lack !== undefined) stop(`on ${node}, ${lack.what}`);
 }
 
 export function* install(round: Round, cluster: Cluster): Asking<RoundStep> {

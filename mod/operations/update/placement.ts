@@ -6,10 +6,15 @@ import type { ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { orderManager } from "../files/definitions.ts";
 import type { Ground } from "../operation.ts";
 
-/** The nodes on which each resource runs, and how often it has failed on others so far. */
-export type Placement = Readonly<
-  Record<string, { readonly nodes: readonly string[]; readonly failures: number }>
->;
+interface Place {
+  readonly nodes: readonly string[];
+  /** How often the resource has failed so far on other nodes, and on these. */
+  readonly failures: number;
+  readonly ownFailures: number;
+}
+
+/** Where each resource runs. */
+export type Placement = Readonly<Record<string, Place>>;
 
 /** A single failed start may be a copy that was not quite ready. */
 const FAILURES_MAX = 1;
@@ -19,7 +24,8 @@ export function recordPlacement({ resources }: StatusDocument): Placement {
     resources.filter(({ state, wanted }) => state === "started" && wanted === "started")
       .map((each) => {
         const nodes = listHosts(each);
-        return [each.id, { nodes, failures: countFailuresElsewhere(each, nodes) }];
+        const failures = countFailuresElsewhere(each, nodes);
+        return [each.id, { nodes, failures, ownFailures: (each.restarts ?? 0) - failures }];
       }),
   );
 }
@@ -75,7 +81,12 @@ export function findFailure(status: StatusDocument, before: Placement): string |
     const { nodes = [], failures = 0 } = before[each.id] ?? {};
     return each.state === "error" || countFailuresElsewhere(each, nodes) > failures + FAILURES_MAX;
   });
-  return failed === undefined ? null : `${failed.id} fails: ${failed.detail || failed.reason}`;
+  if (failed === undefined) return null;
+  const { id, detail, reason, restarts_by_node: counts = {} } = failed;
+  const node = Object.keys(counts).find((each) => !before[id]?.nodes.includes(each));
+  return `${id} fails: ${detail || reason}; see pentad ha logs ${id}${
+    node ? ` --node ${node}` : ""
+  }`;
 }
 
 /** Names a resource that runs on fewer nodes than before, apart from an instance on `drained`. */
@@ -98,6 +109,19 @@ export function listDisplaced(status: StatusDocument, before: Placement): Resour
     return instances === undefined && home !== undefined && home.state !== "down" &&
       (node !== home.name || state !== "started");
   });
+}
+
+/** Leaves out the services that now fail on their former node too. No move can help those. */
+export function dropHopeless({ resources }: StatusDocument, before: Placement): Placement {
+  const nameService = ({ id, protection }: ResourceStatus) => protection?.service ?? id;
+  const hopeless = resources.filter((each) => {
+    const { nodes = [], ownFailures = 0 } = before[each.id] ?? {};
+    return (each.restarts ?? 0) - countFailuresElsewhere(each, nodes) > ownFailures + FAILURES_MAX;
+  }).map(nameService);
+  const dropped = resources.filter((each) => hopeless.includes(nameService(each))).map(({ id }) =>
+    id
+  );
+  return Object.fromEntries(Object.entries(before).filter(([id]) => !dropped.includes(id)));
 }
 
 /** A failed resource is retried only once its group has left, or it would start beside that. */

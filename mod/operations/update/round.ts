@@ -4,6 +4,7 @@ import { firstOf } from "../../base/text/first_of.ts";
 import type { Sighting } from "../../explain/services/answers.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Rolling } from "../cluster/reboot.ts";
+import type { Preflight } from "../protect/preflight.ts";
 import type { HostFacts } from "./host_facts.ts";
 import type { PackagePlan } from "./packages.ts";
 import { listStaying, type Placement } from "./placement.ts";
@@ -34,6 +35,8 @@ export type Stage = keyof typeof STAGES;
 
 export interface Host extends HostFacts, PackagePlan {
   readonly rebootObstacle: string | null;
+  /** Of the protected units that run there. */
+  readonly preflights: readonly Preflight[];
 }
 
 export interface Outcome {
@@ -143,6 +146,7 @@ export function formatPlan(round: Round, status: StatusDocument): string[] {
   const { guests_outside_ha: guests = [] } = status;
   return turns.length === 0 ? [] : [
     ...turns,
+    ...hosts.flatMap(({ preflights }) => preflights.flatMap(({ notes }) => notes)),
     ...round.hosts.filter((host) => !hosts.includes(host)).map(({ node }) =>
       `${node} is up to date`
     ),

@@ -9,6 +9,7 @@ import type { Cluster } from "../operation.ts";
 import { listOwnPackages } from "./host_facts.ts";
 import { listMajorChanges } from "./packages.ts";
 import {
+  dropHopeless,
   findFailure,
   findMissing,
   findMoveObstacle,
@@ -26,7 +27,8 @@ import { enter, findHost, formatProgress, type RoundStep, stop, waitOrStop } fro
 /** Some servers lock out a host after many connections without a login. */
 const RETRY_MS = 3000;
 const PROBES_MAX = 15;
-const ORDERS_MAX = 40;
+/** Every service gets the first number of orders to move back, and none more than the second. */
+const [ORDERS_MIN, ORDERS_MAX] = [4, 40];
 const INSPECTION_MS = 20_000;
 /** A program that crashes soon after its start has done so by then. */
 const STEADY_S = 5;
@@ -142,10 +144,16 @@ export function restorePlacement(
   cluster: Cluster,
   placement: Placement,
 ): RoundStep | null {
-  const displaced = listDisplaced(cluster.status, placement);
-  if (displaced.length === 0) return null;
-  if (round.tries >= ORDERS_MAX || cluster.isOverdue) {
-    for (const { id, reason } of displaced) cluster.note(`${id} has not moved back: ${reason}`);
+  const { status } = cluster;
+  const hopeful = round.tries < ORDERS_MIN ? placement : dropHopeless(status, placement);
+  const displaced = listDisplaced(status, hopeful);
+  if (displaced.length === 0 || round.tries >= ORDERS_MAX || cluster.isOverdue) {
+    const left = listDisplaced(status, placement).map(({ id, protection }) =>
+      protection?.service ?? id
+    );
+    for (const id of new Set(left)) {
+      cluster.note(`${id} does not run where it did; see pentad status`);
+    }
     return null;
   }
   const isUnderWay = displaced.some(({ state }) => state === "relocate" || state === "migrate");
@@ -153,7 +161,7 @@ export function restorePlacement(
     return { wait: formatProgress(round) };
   }
   // The manager drops an order for a node whose copy has not caught up yet.
-  orderReturn(cluster, placement);
+  orderReturn(cluster, hopeful);
   return enter(round, round.stage, { tries: round.tries + 1 });
 }
 

@@ -17,6 +17,7 @@ import {
   inspectResult,
   install,
   mustBeBootable,
+  mustSurviveMove,
   reboot,
   refreshLists,
   restartFollowers,
@@ -180,6 +181,7 @@ function* makePlan(round: Round, cluster: Cluster): Asking<RoundStep> {
   if (why !== null) stop(why);
   const untouched = round.hosts.filter((host) => !mustInstall(round, host));
   if (round.reboot !== "never") untouched.forEach(mustBeBootable);
+  orderHosts(round, status).forEach(mustSurviveMove);
   const outcome = { ...round.outcome, plan: formatPlan(round, status) };
   if (outcome.plan.length === 0) return finish(round, cluster);
   if (round.isPlanOnly) return { result: outcome };

@@ -6,7 +6,11 @@ import { accessTo } from "../../../mod/console/server/access.ts";
 import type { Protection } from "../../../mod/node/view.ts";
 import { readOperation } from "../../../mod/operations/journal.ts";
 import { judgeChanges, parseChanges } from "../../../mod/operations/update/packages.ts";
-import { findFailure, recordPlacement } from "../../../mod/operations/update/placement.ts";
+import {
+  dropHopeless,
+  findFailure,
+  recordPlacement,
+} from "../../../mod/operations/update/placement.ts";
 import type { Outcome } from "../../../mod/operations/update/round.ts";
 import { ending, post } from "../cluster/set_up.ts";
 import { Pair, setNode } from "../interrupted/pair.ts";
@@ -86,6 +90,20 @@ Deno.test("only failures on a service's new host stop an update, not old ones th
   };
   assert.equal(judge({ nodeA: 2 }), null);
   assert.match(judge({ nodeB: 2 }) ?? "", /^exec:a fails/);
+});
+
+Deno.test("the way back gives up a service that fails on its former host too", () => {
+  using pair = new Pair();
+  play(pair);
+  const status = pair.node.document;
+  for (const [node, kept] of [["nodeA", []], ["nodeB", ["exec:a"]]] as const) {
+    const counts = { restarts: 2, restarts_by_node: { [node]: 2 } };
+    const resources = status.resources.map((each) => ({ ...each, ...counts }));
+    assert.deepEqual(
+      Object.keys(dropHopeless({ ...status, resources }, recordPlacement(status))),
+      kept,
+    );
+  }
 });
 
 Deno.test("update takes a service away again that fails when it is spread as before", async () => {

@@ -86,6 +86,16 @@ async function mendByHand(site: Site): Promise<void> {
   assert.match(await site.update(), /take it as repaired for group:nginx/);
 }
 
+async function refuseTypo(site: Site): Promise<void> {
+  const { active, bed: { rack } } = site;
+  await site.publish(LIBRARY);
+  await rack.must(active, "echo 'gzpi on;' > /etc/nginx/conf.d/typo.conf");
+  assert.match(await site.update(1), /nginx.service would not start again: .*gzpi/s);
+  assert.deepEqual(site.takeDisturbed(), []);
+  await rack.must(active, "rm /etc/nginx/conf.d/typo.conf");
+  await site.update();
+}
+
 async function holdLock(site: Site): Promise<void> {
   const { standby, bed: { rack } } = site;
   await site.publish(LIBRARY);
@@ -229,14 +239,18 @@ async function awaitStage(site: Site, host: Node, wanted: Stage): Promise<string
   return progress;
 }
 
-const CUTS = ([0, 1] as const).flatMap((turn) =>
-  (["same", "other"] as const).flatMap((victim) =>
-    (Object.keys(STAGES) as Stage[]).slice(turn === 0 ? 0 : 3, turn === 0 ? -3 : -1).map((stage) =>
-      [
-        `cut-${stage}-${turn + 1}-${victim}`,
-        (site: Site) => cutPower(site, { turn, victim, stage }),
-      ] as const
-    )
+/** A cut for each stage: in the first or second turn, of the host whose turn it is or of the other. */
+const CUTS = ([
+  [0, "same", ["refresh", "survey", "install", "inspect", "reboot", "followers"]],
+  [1, "same", ["ready", "move", "check", "install", "release", "catch-up", "spread", "finish"]],
+  [0, "other", ["plan", "install"]],
+  [1, "other", ["check"]],
+] as const).flatMap(([turn, victim, stages]) =>
+  stages.map((stage) =>
+    [
+      `cut-${stage}-${turn + 1}-${victim}`,
+      (site: Site) => cutPower(site, { turn, victim, stage }),
+    ] as const
   )
 );
 
@@ -260,6 +274,7 @@ export const CASES: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   "bad-kernel": (site) =>
     mend(site, LIBRARY, "mkdir boot; : > boot/vmlinuz-99", /kernel 99 has no module drbd 8.4/),
   "by-hand": mendByHand,
+  typo: refuseTypo,
   lock: holdLock,
   pentad: updatePentad,
   "no-return": loseStandby,

@@ -29,10 +29,7 @@ export function* preflightUnit(
   { service, address }: Pick<Plan, "service" | "address">,
   direction: Direction,
 ): Asking<Preflight> {
-  const all: Shown[] = [];
-  for (const unit of service.layout?.members ?? service.units.slice(0, 1)) {
-    all.push(yield* showUnit(unit));
-  }
+  const all = yield* showMembers(service);
   const found = [
     yield* checkUsers(
       { ...service, units: [...service.units, ...all.flatMap(listInstances)] },
@@ -40,17 +37,41 @@ export function* preflightUnit(
       direction,
     ),
   ];
-  // A service that is down has nothing to lose.
-  const running = all.filter((shown) => shown("ActiveState").includes("active"));
-  const folders = service.directories.filter(({ role }) => role === "configuration").map((
-    { path },
-  ) => path);
-  for (const shown of running) found.push(yield* checkStart(shown, folders));
+  found.push(...yield* checkStarts(service, all));
+  const folders = listConfigFolders(service);
   const lacks = found.flatMap((each) => each.lacks);
-  if (direction === "unprotect" && address !== null && running.length > 0 && folders.length > 0) {
+  if (direction === "unprotect" && address !== null && all.some(isActive) && folders.length > 0) {
     lacks.push(...yield* checkListeners(address, folders));
   }
   return { lacks, notes: found.flatMap((each) => each.notes) };
+}
+
+/** Whether the units of a protected service that run on this host would start again. */
+export function* preflightRestart(service: Service): Asking<Preflight[]> {
+  return yield* checkStarts(service, yield* showMembers(service));
+}
+
+function* showMembers({ layout, units }: Service): Asking<Shown[]> {
+  const all: Shown[] = [];
+  for (const unit of layout?.members ?? units.slice(0, 1)) all.push(yield* showUnit(unit));
+  return all;
+}
+
+function isActive(shown: Shown): boolean {
+  return shown("ActiveState").includes("active");
+}
+
+function listConfigFolders({ directories }: Service): string[] {
+  return directories.filter(({ role }) => role === "configuration").map(({ path }) => path);
+}
+
+/** A unit that is down has nothing to lose. */
+function* checkStarts(service: Service, units: readonly Shown[]): Asking<Preflight[]> {
+  const found: Preflight[] = [];
+  for (const shown of units.filter(isActive)) {
+    found.push(yield* checkStart(shown, listConfigFolders(service)));
+  }
+  return found;
 }
 
 function* checkStart(shown: Shown, folders: readonly string[]): Asking<Preflight> {
