@@ -24,6 +24,8 @@ const READY_LOOK_MS = 1000;
 const SETTLE_MS = 2000;
 /** An outage that lasts longer consists mostly of waiting, so other clusters may work meanwhile. */
 const ALONE_MAX_MS = 2500;
+/** Pacemaker would fence a standby that came back before it had dealt with its loss. */
+const OFF_MS = 35_000;
 /** The service must answer for this many requests before a fault, and after it. */
 const STEADY_REQUESTS = { before: 5, after: 20 };
 
@@ -108,6 +110,7 @@ export class Series {
     const heir = await recovery;
     await command;
     if (strikesStandby) {
+      if (fault === "power cut") await pause(Math.max(0, at + OFF_MS - Date.now()));
       await this.#repair(fault, this.#site.after(active));
       await this.#serving();
     }
