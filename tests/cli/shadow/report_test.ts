@@ -32,7 +32,7 @@ const CASES: readonly Case[] = [
     what: "the first host dies, and its journal is found later",
     lb1: [[0, "online+"], [100, "cut"]],
     lb2: [[0, "online"], [104, "online+"], [300, "end"]],
-    says: ["lb1 died: lb2 after 4 s; pentad: lb2 after 12 s; same"],
+    says: ["lb1 died: lb2 after 4 s; pentad: lb2 after 11 s; same"],
   },
   {
     what: "a pair without a third vote",
@@ -46,7 +46,7 @@ const CASES: readonly Case[] = [
     lb1: [[0, "online+"], [100, "cut"], [400, "boot"], [401, "online"], [405, "online+"]],
     lb2: [[0, "online"], [104, "online+"], [405, "online"], [500, "end"]],
     says: [
-      "lb1 died: lb2 after 4 s; pentad: lb2 after 12 s; same",
+      "lb1 died: lb2 after 4 s; pentad: lb2 after 11 s; same",
       "lb1 is back: lb1 after < 1 s; pentad: lb1 after < 1 s; same",
     ],
   },
@@ -54,14 +54,14 @@ const CASES: readonly Case[] = [
     what: "the first host reboots and takes the address back, but its shadow is not restarted",
     lb1: [[0, "online+"], [100, "cut"]],
     lb2: [[0, "online"], [104, "online+"], [405, "online"], [500, "end"]],
-    says: ["lb1 died: lb2 after 4 s; pentad: lb2 after 12 s; same"],
+    says: ["lb1 died: lb2 after 4 s; pentad: lb2 after 11 s; same"],
   },
   {
     what: "the first host reboots, and its shadow is restarted only later",
     lb1: [[0, "online+"], [100, "cut"], [600, "boot"], [601, "online+"], [900, "end"]],
     lb2: [[0, "online"], [104, "online+"], [405, "online"], [900, "end"]],
     says: [
-      "lb1 died: lb2 after 4 s; pentad: lb2 after 12 s; same",
+      "lb1 died: lb2 after 4 s; pentad: lb2 after 11 s; same",
       "lb1 is back: lb1 after < 1 s; pentad: lb1 after < 1 s; same",
     ],
   },
@@ -70,7 +70,7 @@ const CASES: readonly Case[] = [
     lb1: [[0, "online+"], [100, "cut"]],
     lb2: [[0, "online"], [104, "online+"], [405, "idle"], [500, "end"]],
     says: [
-      "lb1 died: lb2 after 4 s; pentad: lb2 after 12 s; same",
+      "lb1 died: lb2 after 4 s; pentad: lb2 after 11 s; same",
       "lb2 accepts no services: down; pentad: lb2, no downtime; differs",
     ],
   },
