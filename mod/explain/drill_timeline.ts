@@ -150,7 +150,11 @@ export class Timeline {
     const node = status.nodes.find((each) => each.name === name);
     const isHere = isThere(node?.state ?? "");
     if (!isHere) this.#detectedMs ??= ms;
-    if (status.ha.dead.includes(name)) this.#deadMs ??= ms;
+    // A protected service does not wait for the padding, so its proof comes before the node's.
+    const isTaken = status.resources.some(({ id, node: to }) =>
+      resources.includes(id) && to !== null && to !== name
+    );
+    if (status.ha.dead.includes(name) || (isTaken && !isHere)) this.#deadMs ??= ms;
     // In a two-node cluster, the survivor has no quorum until the tie-break is over, so record a
     // loss of quorum only after the failed node should have been proven dead.
     const provenMs = this.#plan.moves[0]?.deadMs ?? Infinity;
@@ -191,7 +195,8 @@ export class Timeline {
         "add a third vote with pentad storage witness set PLACE",
       );
     }
-    for (const { id, to, startedMs, deadMs } of moves) {
+    for (const move of moves) {
+      const { id, to, startedMs, deadMs } = move;
       const real = this.#services.get(id);
       // Expect no takeover if the node was back before its death could be proven.
       if (real === undefined && (this.#backMs ?? Infinity) < deadMs) continue;
@@ -199,7 +204,7 @@ export class Timeline {
         add(`${id} did not start on another node`, `pentad explain ${id}`);
         continue;
       }
-      const ownMs = real.startedMs - this.#turnOf(real.startedMs, startedMs);
+      const ownMs = real.startedMs - this.#turnOf(real.startedMs, move);
       if (isSlow(ownMs, startedMs - deadMs)) {
         const what = `${id} took ${formatMillis(ownMs)} to start on ${real.to ?? to}`;
         add(what, `check what it was waiting for with pentad ha log ${id}`);
@@ -231,13 +236,16 @@ export class Timeline {
   }
 
   /**
-   * When a resource could begin its start, which ended at `realMs`: after the proof, and after the
+   * When a resource could begin its start, which ended at `realMs`: after its proof, and after the
    * resources before it. The members of a group would otherwise each be blamed for all earlier ones.
    */
-  #turnOf(realMs: Millis, expectedMs: Millis): Millis {
-    const earlier = this.#plan.moves.filter(({ startedMs }) => startedMs <= expectedMs)
+  #turnOf(realMs: Millis, move: Move): Millis {
+    const { moves } = this.#plan;
+    const afterFirstProofMs = move.deadMs - Math.min(...moves.map(({ deadMs }) => deadMs));
+    const provenMs = this.#deadMs === null ? realMs : this.#deadMs + afterFirstProofMs;
+    const earlier = moves.filter(({ startedMs }) => startedMs <= move.startedMs)
       .map(({ id }) => this.#services.get(id)?.startedMs ?? realMs).filter((ms) => ms < realMs);
-    return Math.max(this.#deadMs ?? realMs, ...earlier);
+    return Math.max(provenMs, ...earlier);
   }
 
   /** The lessons that the last status shows, even if nobody has watched the takeover. */

@@ -201,3 +201,32 @@ Deno.test("LongestOutage: measures the longest time without a response, even if 
   assert.deepEqual(outageOf(...long, [false, 8000], [true, 8500]), { fromMs: 3000, toMs: 7000 });
   assert.deepEqual(outageOf(...long, [false, 8000]), { fromMs: 8000, toMs: null });
 });
+
+Deno.test("Timeline: a protected service and a padded resource each have their own proof", () => {
+  const moves = [
+    { ...MOVE, deadMs: 20_200, startedMs: 20_300 },
+    { ...MOVE, id: "exec:padded", deadMs: 60_000, startedMs: 60_100 },
+  ];
+  const resources = moves.map(({ id }) => id);
+  const takenOver = (count: number) =>
+    changed((status) => {
+      nodeB({ state: "down" })(status);
+      const [web] = status.resources;
+      assert(web !== undefined);
+      status.ha = { ...status.ha, dead: count === resources.length ? ["nodeB"] : [] };
+      status.resources = resources.map((id, at) =>
+        at < count
+          ? { ...web, id, state: "started", node: "nodeA" }
+          : { ...web, id, state: "fence", node: "nodeB" }
+      );
+    });
+  const lessonsOf = (firstMs: number, secondMs: number) => {
+    const timeline = new Timeline({ ...PLAN, resources, moves }, { ...AWAY, ms: 90_000 });
+    [1200, firstMs, secondMs].forEach((ms, count) => timeline.look(takenOver(count), ms));
+    timeline.look(changed(nodeB({ boot: "0000000000000001" })), 95_000);
+    return timeline.lessons().map(({ what }) => what).join("; ");
+  };
+  assert.equal(lessonsOf(20_500, 60_400), "");
+  assert.match(lessonsOf(40_000, 60_400), /^proving that nodeB is dead took 40/);
+  assert.match(lessonsOf(20_500, 80_000), /^exec:padded took 19.7 s to start/);
+});
