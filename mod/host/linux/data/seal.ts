@@ -51,7 +51,7 @@ export async function registerSeals(paths: readonly string[]): Promise<void> {
   if (paths.length === 0 || !isThere(DPKG_HOOKS)) {
     return [HOOK, HOOK_SCRIPT].filter(isThere).forEach((path) => Deno.removeSync(path));
   }
-  const calls = paths.map((path) => `unseal ${shellWord(path)}\n`).join("");
+  const calls = paths.toSorted().map((path) => `unseal ${shellWord(path)}\n`).join("");
   Deno.mkdirSync(MOUNTS_FOLDER, { recursive: true });
   await replaceFile(HOOK_SCRIPT, `${FUNCTIONS}\ntouch ${DPKG_STAMP}\n${calls}`);
   const comment = "# Lets packages write to the directories that pentad has made immutable.";
