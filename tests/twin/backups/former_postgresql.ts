@@ -8,8 +8,9 @@ const PACKAGES = "postgresql-15 postgresql-client-15 libicu72 libldap-2.5-0 libl
 /** Uses lists of its own, and the root's keys, so this machine's release does not matter. */
 const DOWNLOAD = `work=$(mktemp -d "$1.XXXXXX"); trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/lists/partial" "$work/packages"; cd "$work/packages"
+mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep -m1 '/debian/$')
 echo "deb [signed-by=$2/usr/share/keyrings/debian-archive-keyring.gpg]" \\
-  "http://deb.debian.org/debian bookworm main" > ../sources.list
+  "$mirror bookworm main" > ../sources.list
 get() {
   apt-get -q -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::Cache=$work" \\
     -o "Dir::State::Lists=$work/lists" -o Dir::State::Status=/dev/null -o APT::Sandbox::User=root "$@"
