@@ -64,7 +64,7 @@ export function locateJobRecord(source: string): string {
   return `${JOBS_FOLDER}/${nameJob(source)}`;
 }
 
-/** What is damaged begins anew, which may skip a run but repeats none. */
+/** Drops damaged entries, which may skip a run but repeats none. */
 export function parseJobRecord(text: string): JobRecord {
   const isTime = (ms: number) => Number.isInteger(ms) && ms >= 0 && ms < 2 ** 47;
   try {

@@ -67,7 +67,7 @@ async function tryModule(): Promise<TrialFinding[]> {
 }
 
 async function tryVolume({ from, size }: NonNullable<Trial["volume"]>): Promise<TrialFinding[]> {
-  // Whoever plans the real volume reports a lack of room.
+  // The plan of the real volume reports a lack of room.
   const planned = isToBeMade(from) &&
     await planVolume(PLANNED, from, { size, begun: "" }).catch(() => null);
   if (!planned) return [];

@@ -242,7 +242,7 @@ export async function runLifeCycle(
       assert.equal(await b.sh('stat -c %u "$1"/.compose/volumes/project_fresh/file', ROOT), "472");
     },
   );
-  await must("a volume that its administrator has created anew comes into the store", async () => {
+  await must("a volume that its administrator has recreated comes into the store", async () => {
     assert.equal((await b.node.stop(ID, STOP_MS)).failure, null);
     plan = await workByHand(
       b,

@@ -142,7 +142,7 @@ function isProgram(path: string, { mode }: Deno.FileInfo): boolean {
   return ((mode ?? 0) & 0o111) !== 0 || /^\/etc\/cron\.|\.(sh|py|pl|php|rb)$/.test(path);
 }
 
-/** An unmount kills whoever has a file open there, and this daemon itself serves /etc/pve. */
+/** An unmount kills each process with a file open there, and this daemon itself serves /etc/pve. */
 async function statOwnFile(path: string, moving: readonly string[]): Promise<Deno.FileInfo | null> {
   const isShared = (file: string) =>
     [...moving, MOUNTS_FOLDER, "/etc/pve"].some((each) => isWithin(file, each));

@@ -269,7 +269,7 @@ case $version in *"Docker Compose"*) ! is_podman || compose ls >/dev/null 2>&1 |
 [ -z "$(members --filter status=running)" ] || echo running
 ${PRINT_MISSING}`;
 
-/** Takes the store, and the seconds for a stop. Stops the containers, whoever has created them. */
+/** Takes the store, and the seconds for a stop. Also stops containers that were started by hand. */
 export const HALT = `${IN_PROJECT}
 compose --project-name "$name" --file "$1/current/compose.json" stop -t "$2" >&2 || :
 running=$(members --filter status=running)
@@ -280,7 +280,7 @@ export const RESUME = `${IN_PROJECT}
 
 /**
  * Takes the root of the disk, a name for this run, and pairs of a volume's name in the store and in
- * the engine. A volume that the administrator has created anew is not bound, and has the present data.
+ * the engine. A volume that the administrator has recreated is not bound, and has the present data.
  */
 export const RECLAIM_VOLUMES = `${IN_STORE}
 ${COPY}
