@@ -30,6 +30,8 @@ export interface JobEntry {
   /** Every due time up to this one has had its run. */
   readonly claimedUntil: number;
   readonly isRequested?: true | undefined;
+  /** The line was edited or deleted during its run. If it returns, it has nothing to make up for. */
+  readonly isRemoved?: true | undefined;
   readonly run?: Run | undefined;
   readonly last?: Run & RunResult & { readonly endedAt: number } | undefined;
 }
@@ -90,7 +92,7 @@ export function reconcileRecord(record: JobRecord, view: JobView): JobRecord {
   const latest = Math.max(now, ...known.map((each) => each.claimedUntil));
   const entries = view.entries.map(({ key, schedule }): JobEntry => {
     const old = known.find((each) => each.key === key);
-    const isSame = old?.schedule === schedule && zone?.name === record.zone?.name;
+    const isSame = old?.schedule === schedule && !old.isRemoved && zone?.name === record.zone?.name;
     const claimedUntil = isSame && !view.wasReleased ? old.claimedUntil : latest;
     return {
       ...old,
@@ -98,12 +100,16 @@ export function reconcileRecord(record: JobRecord, view: JobView): JobRecord {
       schedule,
       claimedUntil,
       isRequested: record.isRequested ?? old?.isRequested,
+      isRemoved: undefined,
     };
   });
-  // A host that lacks the job keeps its entries, so that their runs are made up later.
+  // The runs of a line that this host cannot read are made up later, unless a new line may have
+  // taken its place.
+  const isEdited = fault === null ||
+    entries.some(({ key }) => !known.some((each) => each.key === key && !each.isRemoved));
   const kept = known.filter(({ key }) => !entries.some((each) => each.key === key))
-    .filter(({ run }) => run !== undefined || fault !== null)
-    .map((each) => ({ ...each, isRequested: undefined }));
+    .map((each) => ({ ...each, isRequested: undefined, isRemoved: isEdited || each.isRemoved }))
+    .filter(({ run, isRemoved }) => run !== undefined || !isRemoved);
   return { zone, fault: fault ?? undefined, entries: [...entries, ...kept] };
 }
 

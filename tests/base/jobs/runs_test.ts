@@ -12,6 +12,8 @@ class World {
   skew = 0;
   active = "a";
   keys = ["dump"];
+  /** What is wrong with another line of the file. */
+  fault: string | null = null;
   commit: "works" | "refused" | "unanswered" | "slow" = "works";
   record: JobRecord = { entries: [] };
   readonly running = new Set<string>();
@@ -37,7 +39,7 @@ class World {
       readJob: () =>
         Promise.resolve({
           entries,
-          fault: entries.length > 0 ? null : "missing",
+          fault: entries.length > 0 ? this.fault : "missing",
           files: [],
           commands: "",
         }),
@@ -87,15 +89,16 @@ Deno.test("no due time runs twice, whatever moves, commits, edits and clocks do"
     seconds: fc.integer({ min: -60, max: 100 }),
     move: fc.constantFrom(null, null, ...NODES),
     commit: fc.constantFrom("works", "works", "works", "refused", "unanswered", "slow"),
-    key: fc.constantFrom("dump", "dump", "dump", "dump", "edited"),
+    keys: fc.constantFrom(["dump"], ["dump"], ["dump"], ["edited"], ["edited"], []),
+    fault: fc.constantFrom(null, null, "a typo"),
   });
   const steps = fc.array(step, { minLength: 30, maxLength: 60 });
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: -300, max: 300 }), steps, async (skewS, steps) => {
       const world = new World();
       world.skew = 1000 * skewS;
-      for (const { seconds, move, commit, key } of steps) {
-        Object.assign(world, { time: world.time + 1000 * seconds, commit, keys: [key] });
+      for (const { seconds, move, commit, keys, fault } of steps) {
+        Object.assign(world, { time: world.time + 1000 * seconds, commit, keys, fault });
         if (move !== null) world.move(move);
         for (const node of NODES) await world.tend(node);
       }
@@ -103,6 +106,18 @@ Deno.test("no due time runs twice, whatever moves, commits, edits and clocks do"
       assert.deepEqual(minutes, [...new Set(minutes)]);
     }),
   );
+});
+
+Deno.test("a line whose edit is undone does not repeat the runs of its edited form", async () => {
+  for (const fault of [null, "a typo"]) {
+    const world = Object.assign(new World(), { fault });
+    const edits = [["dump", 0], ["dump", 1], ["edited", 0], ["edited", 1], ["dump", 0]] as const;
+    for (const [key, minutes] of edits) {
+      await Object.assign(world, { keys: [key], time: world.time + minutes * MINUTE }).tend("a");
+    }
+    assert.deepEqual(world.starts.map(({ key }) => key), ["dump", "edited"]);
+    assert.deepEqual([await world.pass(0), await world.pass(1)], ["", "dump"]);
+  }
 });
 
 Deno.test("missed runs are made up once and in turn, but not one that was cut off", async () => {
