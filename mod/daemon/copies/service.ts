@@ -18,6 +18,7 @@ import type { Fact } from "../../streams.ts";
 import type { DiskStatus } from "../../node/view.ts";
 import type { TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
+import { AttachBackoff } from "./attach_backoff.ts";
 import { Attention } from "./attention.ts";
 import { BlockWorks } from "./block_work.ts";
 import { diskStatus } from "./disk_status.ts";
@@ -63,6 +64,7 @@ export class ReplicatedDisks {
   readonly #records: CopyRecords;
   readonly #work: BlockWorks;
   readonly #attention: Attention;
+  readonly #backoff = new AttachBackoff();
   /** The status of the disks that are at rest. */
   readonly #resting = new Map<string, DiskStatus>();
   /**
@@ -222,6 +224,7 @@ export class ReplicatedDisks {
       this.#own.delete(name);
       this.#unfinished.delete(name);
       this.#failed.delete(name);
+      this.#backoff.forget(name);
       return await takeDownCopy(name, this.#places);
     }
     if (!this.#pairs.has(name)) {
@@ -279,6 +282,7 @@ export class ReplicatedDisks {
       state: () => states.of(name),
       secret,
       isRetry: this.#failed.has(name),
+      backoff: this.#backoff,
       isVolume: this.#parts.member.entry(volumePath(name)) !== null,
       giveUpCopy,
       onSeal: (boot) => this.#records.seals.noteSeal(name, boot),
@@ -362,7 +366,11 @@ export class ReplicatedDisks {
     }
     if (this.#events === null) return;
     const names = this.#attention.names.filter((name) => this.#own.has(name));
-    for (const name of names) this.#check(name);
+    for (const name of names) {
+      // DRBD never attaches a failed copy again, and the record of an old one does not change.
+      if (this.#records.states.of(name)?.own === "Diskless") this.#unfinished.add(name);
+      this.#check(name);
+    }
     await this.#records.answerAll();
     for (const name of names) {
       // Skip a disk whose other copy has just moved to a different node: DRBD may still be

@@ -19,6 +19,7 @@ import { adviseInstall } from "../../base/platform/distribution.ts";
 import { readDistribution } from "../../host/linux/footprint/distribution.ts";
 import type { Finding } from "../../base/requirements/requirement.ts";
 import { describeDispute } from "../../storage/mod.ts";
+import type { AttachBackoff } from "./attach_backoff.ts";
 import { answersPath } from "./helper.ts";
 import { identityOf, locate, signatureOf } from "./identity.ts";
 import type { PeerSecret } from "./peer_secret.ts";
@@ -121,6 +122,7 @@ export interface CopyParts extends MetadataParts {
   readonly secret: PeerSecret;
   /** True if the previous attempt failed, so DRBD may not have applied its file. */
   readonly isRetry: boolean;
+  readonly backoff: AttachBackoff;
   /** A volume resizes its disk itself, once both devices have grown. */
   readonly isVolume?: boolean;
 }
@@ -221,8 +223,22 @@ async function attach(
   // Only a disk with a resource file may take the number, because only that file gives it back.
   await takeMinor(name, disk.minor, parts.places);
   if (old === text && isAttached && !isAnew && !parts.isRetry) return;
+  if (isAnew) parts.backoff.forget(name);
+  if (old === text) refuseDuringBackoff(name, disk, parts);
   if (!isAttached || isAnew) await provideMetadata(name, { disk, copy, parts });
   await must("drbdadm", "adjust", name);
+  if (!isAttached) parts.backoff.noteAttachment(name, performance.now());
+}
+
+/** A copy waits only while the disk can do without it. */
+function refuseDuringBackoff(name: string, { current }: ReplicatedDisk, parts: CopyParts): void {
+  const { self, state, backoff } = parts;
+  const isSpare = current.length > 0 && !current.includes(self);
+  if (state()?.own !== "Diskless" || !isSpare || backoff.isDue(name, performance.now())) return;
+  throw new Error(
+    "DRBD has detached this copy, as it does after an I/O error (see dmesg); pentad keeps trying, " +
+      `so give a full pool room, or run pentad disk replace ${name} --on ${self}=DEVICE`,
+  );
 }
 
 /** Directs the queries in which DRBD names the disk by its minor number to the disk's pipe. */

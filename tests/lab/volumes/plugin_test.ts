@@ -1,5 +1,6 @@
 /** The storage plugin for Proxmox VE against real daemons, DRBD and thin pools. */
 import assert from "node:assert/strict";
+import { messageOf } from "../../../mod/base/problem/message_of.ts";
 import { DEVICE_PREFIX } from "../../../mod/base/volumes/volume.ts";
 import { MIGRATION_DIRECTORY } from "../../../mod/proxmox/guests/migration_calls.ts";
 import { VOLUME_FUNCTIONS } from "../../../mod/proxmox/storage/release_commands.ts";
@@ -25,7 +26,9 @@ Deno.test({
     Site.use(async (site) => {
       const storage = await LabStorage.create(site, 100);
       for (const step of STEPS) {
-        await step(storage, ...site.nodes);
+        await step(storage, ...site.nodes).catch((cause) => {
+          throw new Error(`${step.name}: ${messageOf(cause)}`, { cause });
+        });
         site.tell(step.name);
       }
     }),
@@ -127,6 +130,12 @@ async function fillPool(storage: LabStorage, first: LabNode, second: LabNode): P
   const written = await storage.write(first, 0, 16);
   await first.host.cut();
   await site.whole();
+  // The resynchronization fails too. After that, nothing announces that the pool has room again.
+  await until(
+    "status names the detached copy",
+    BEGIN_SECONDS,
+    async () => (await site.try(second, "pentad status")).out.includes("DRBD has detached"),
+  );
   await site.run(first, "lvremove -y pve/other");
   await storage.expectCopies(written);
 }

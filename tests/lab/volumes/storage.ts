@@ -1,5 +1,6 @@
 /** A lab pair with thin pools, on which the storage plugin is called as Proxmox VE calls it. @module */
 import assert from "node:assert/strict";
+import { messageOf } from "../../../mod/base/problem/message_of.ts";
 import { DEVICE_PREFIX } from "../../../mod/base/volumes/volume.ts";
 import { renderPlugin } from "../../../mod/proxmox/storage/plugin.ts";
 import { must, until } from "../../../scripts/lab/shell.ts";
@@ -73,10 +74,14 @@ lvcreate --type thin-pool -L ${poolMiB}M -n data pve; sync`;
   /** Waits until both copies are current, and checks that each has these contents. */
   async expectCopies(sum: string): Promise<void> {
     const [first] = this.site.nodes;
+    let seen = "";
     await until("both copies are current", BEGIN_SECONDS, async () => {
-      const { out } = await this.site.try(first, "drbdsetup dstate 200");
-      const { current } = await first.ask("GET", `/v1/disks/${VOLUME}`);
-      return out.trim() === "UpToDate/UpToDate" && current.length === 2;
+      const { out } = await this.site.try(first, "grep '^200:' /proc/drbd");
+      const { current, faults } = await first.ask("GET", `/v1/disks/${VOLUME}`);
+      seen = JSON.stringify({ drbd: out, current, faults });
+      return out.includes("ds:UpToDate/UpToDate") && current.length === 2;
+    }).catch((cause) => {
+      throw new Error(`${messageOf(cause)}; last seen: ${seen}`, { cause });
     });
     const [bytes] = await this.call(first, "volume_size_info", VOLUME);
     for (const node of this.site.nodes) {
