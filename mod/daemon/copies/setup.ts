@@ -236,8 +236,8 @@ function refuseDuringBackoff(name: string, { current }: ReplicatedDisk, parts: C
   const isSpare = current.length > 0 && !current.includes(self);
   if (state()?.own !== "Diskless" || !isSpare || backoff.isDue(name, performance.now())) return;
   throw new Error(
-    "DRBD has detached this copy, as it does after an I/O error (see dmesg); pentad keeps trying, " +
-      `so give a full pool room, or run pentad disk replace ${name} --on ${self}=DEVICE`,
+    "DRBD has detached this copy, as it does after an I/O error (see dmesg); " +
+      `if the device is broken, run pentad disk replace ${name} --on ${self}=DEVICE`,
   );
 }
 
