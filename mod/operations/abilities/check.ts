@@ -46,14 +46,7 @@ export function* checkAbilities(ground: Ground): Asking<Finding[]> {
   const passed = flows.filter((flow) => /^(open|unused)$/.test(trials.states.get(flow) ?? ""));
   const ports = new Set(passed.map(({ host, port }) => `${host} ${port}`)).size;
   return [
-    ...trials.findings.map(({ key, what, remedy }) =>
-      ill(
-        hasCopy && key.startsWith("module") ? "fail" : "warn",
-        key,
-        `for replicated disks: ${what}`,
-        remedy,
-      )
-    ),
+    ...trials.findings.map((finding) => gradeDiskFinding(finding, hasCopy)),
     ...closed.map(({ node, key, what, remedy, isMinor }) =>
       ill(isMinor ? "warn" : "fail", key, what, `on ${node}, ${remedy}`)
     ),
@@ -61,6 +54,13 @@ export function* checkAbilities(ground: Ground): Asking<Finding[]> {
       ? [well("port", `no firewall blocks the TCP ports that were tried (${ports})`)]
       : [],
   ];
+}
+
+/** A node without a disk may never get one, so what it lacks must not change the exit code. */
+function gradeDiskFinding({ key, what, remedy }: NodeFinding, hasCopy: boolean): Finding {
+  if (!hasCopy) return well(key, `only if you add a replicated disk: ${what}; ${remedy}`);
+  const level = key.startsWith("module") ? "fail" : "warn";
+  return ill(level, key, `for replicated disks: ${what}`, remedy);
 }
 
 /** UDP has no handshake to try. So a link without heartbeats is tried with TCP, by `flow`. */

@@ -23,10 +23,11 @@ interface Scene {
   readonly blocked?: string;
   readonly peer?: Partial<NodeStatus>;
   readonly silent?: string;
+  readonly lacksModule?: boolean;
 }
 
 /** nodeA has ufw, and nodeB firewalld. */
-function stage({ blocked, peer, silent }: Scene): FakeNode {
+function stage({ blocked, peer, silent, lacksModule }: Scene): FakeNode {
   const node = new FakeNode();
   const described = node.describe();
   const nodes = NODES.map((name, at) => ({
@@ -50,9 +51,12 @@ function stage({ blocked, peer, silent }: Scene): FakeNode {
       `${host}:${port}` === blocked ? "blocked" : "open"
     );
     const firewall = { kind: name === "nodeA" ? "ufw" : "firewalld", chains: [] };
+    const findings = lacksModule && call.trial.module
+      ? [{ key: "module", what: "no drbd", remedy: "install it" }]
+      : [];
     return Promise.resolve({
       outcome: "done",
-      text: JSON.stringify({ findings: [], states, firewall }),
+      text: JSON.stringify({ findings, states, firewall }),
     });
   };
   return node;
@@ -107,6 +111,20 @@ Deno.test("check tries the ports of disks and databases, on their own links", as
   ) {
     const node = stage({ blocked });
     const status = { ...node.document, disks: shop, databases: shop };
+    assert.match(format(await answerOf(node, checkAbilities({ files, status }))), expected);
+  }
+});
+
+Deno.test("a missing module counts only against a node that has a disk", async () => {
+  const files = new Draft({ entry: () => null, read: () => null, list: () => [] });
+  for (
+    const [disks, expected] of [
+      [[], /^ok: only if you add a replicated disk: no drbd; install it; \nok: /],
+      [[Object({ name: "shop", nodes: NODES })], /^fail: .*no drbd; install it\nok: /],
+    ] as const
+  ) {
+    const node = stage({ lacksModule: true });
+    const status = { ...node.document, resources: [], disks };
     assert.match(format(await answerOf(node, checkAbilities({ files, status }))), expected);
   }
 });
