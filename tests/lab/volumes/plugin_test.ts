@@ -130,7 +130,7 @@ async function fillPool(storage: LabStorage, first: LabNode, second: LabNode): P
   const written = await storage.write(first, 0, 16);
   await first.host.cut();
   await site.whole();
-  // The resynchronization fails too. After that, nothing announces that the pool has room again.
+  // The pool gets room only after the resynchronization has failed too.
   await until(
     "status names the detached copy",
     BEGIN_SECONDS,
