@@ -2,9 +2,10 @@
  * A compose project goes into a store, fails over, is updated and becomes a plain one again, on real
  * engines. PENTAD_SHAPES names the shapes to run, separated by commas.
  */
+import assert from "node:assert/strict";
 import { enginesMissing } from "../../support/container_engine.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
-import { runLifeCycle, withProject } from "./journeys.ts";
+import { recoverFromDamage, runLifeCycle, withProject } from "./journeys.ts";
 import { SHAPES } from "./shapes.ts";
 
 const ignore = isSkipped(
@@ -18,3 +19,9 @@ for (const shape of SHAPES.filter(({ name }) => WANTED.includes(name))) {
     await withProject(shape, [], (folder, hosts) => runLifeCycle(shape, folder, hosts, t));
   });
 }
+
+Deno.test("a project starts again although a container is damaged", { ignore }, async () => {
+  const shape = SHAPES.find(({ name }) => name === "application");
+  assert.ok(shape);
+  await withProject(shape, [], (folder, [host]) => recoverFromDamage(shape, folder, host));
+});

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { resourceId } from "../../../mod/base/id.ts";
-import { NOT_FOUND } from "../../../mod/ha/agents/agent_driver.ts";
+import { NOT_FOUND, UNABLE } from "../../../mod/ha/agents/agent_driver.ts";
 import type { ContainerAction } from "../../../mod/ha/agents/container/container.ts";
 import { readAction } from "../../../mod/ha/kinds.ts";
 import { Draft } from "../../../mod/operations/draft.ts";
@@ -89,6 +89,10 @@ function twice(tasks: readonly Task[]): readonly Task[] {
   return tasks.flatMap((each) => [each, each]);
 }
 
+function findComposeFile(shape: Shape, folder: string): string {
+  return `${folder}/${Object.keys(shape.files).find((path) => /compose\.ya?ml$/.test(path))}`;
+}
+
 async function inspect(host: ComposeHost, file: string): Promise<Plan<Details>> {
   const request = { service: file, data: [], config: [] };
   const service = await host.answer(COMPOSE_RECIPE.inspect(request, clusterOf(host)));
@@ -141,7 +145,7 @@ export async function runLifeCycle(
   [a, b]: readonly [ComposeHost, ComposeHost],
   t: Deno.TestContext,
 ) {
-  const file = `${folder}/${Object.keys(shape.files).find((path) => /compose\.ya?ml$/.test(path))}`;
+  const file = findComposeFile(shape, folder);
   // The standby has older images by the same names, to which the update goes back.
   await b.sh(BUILD_IMAGES, "two");
   await b.sh("for each in app db; do docker tag localhost/$each:1 localhost/$each:two; done");
@@ -268,6 +272,42 @@ export async function runLifeCycle(
     assert.match(await b.sh(POLICIES), /always|unless-stopped/);
     assert.equal(await inWeb(b, "cat /version"), "two");
   });
+}
+
+/** Makes podman's storage forget a container that its database has, as a power cut can. */
+const DAMAGE = `${INSIDE}
+root=$(docker info --format '{{.Store.GraphRoot}}')
+python3 -c 'import json, sys
+kept = [each for each in json.load(open(sys.argv[1])) if not each["id"].startswith(sys.argv[2])]
+json.dump(kept, open(sys.argv[1], "w"))' "$root/vfs-containers/containers.json" "$(of web)"
+! docker container inspect "$(of web)"`;
+
+/** A damaged container is replaced only if nothing runs, and if the data is in the store. */
+export async function recoverFromDamage(shape: Shape, folder: string, host: ComposeHost) {
+  const file = findComposeFile(shape, folder);
+  await host.sh(BUILD_IMAGES, "one");
+  await host.sh(`cd "$1/project"; ${shape.up}`, folder);
+  await mustHave(host, shape, "before");
+  const plan = await inspect(host, file);
+  await host.take(Object.values(protectTasks(plan)).flat(), clusterOf(host));
+  const stored = actionOf(plan);
+  const look = async (action: ContainerAction) => (await host.node.look(ID, action)).failure ?? "";
+  assert.equal((await host.node.start(ID, stored, START_MS)).failure, null);
+  assert.equal((await host.node.stop(ID, STOP_MS)).failure, null);
+  await host.sh(DAMAGE);
+
+  await host.sh(`${INSIDE}\ndocker start "$(of db)"`);
+  assert.match(await look(stored), /engine is not responding/);
+  await host.sh(`${INSIDE}\ndocker stop --time 0 "$(of db)"`);
+
+  const plain = { ...stored, runs: { compose: file } };
+  assert.ok((await look(plain)).startsWith(`${UNABLE}the engine cannot read`));
+  assert.match((await host.node.start(ID, plain, START_MS)).failure ?? "", /engine cannot read/);
+
+  assert.equal(await look(stored), NOT_FOUND);
+  assert.equal((await host.node.start(ID, stored, START_MS)).failure, null);
+  await mustHave(host, shape, "before after");
+  assert.equal((await host.node.stop(ID, STOP_MS)).failure, null);
 }
 
 /** It is protected on the first host, runs on both, and becomes a plain one on the second. */

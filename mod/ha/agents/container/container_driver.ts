@@ -21,6 +21,7 @@ import {
   type StartSpec,
   type StopSpec,
   takeOver,
+  UNABLE,
   unchecked,
 } from "../agent_driver.ts";
 import {
@@ -30,7 +31,7 @@ import {
   type StoredProject,
 } from "./container.ts";
 import { type Container, Engine, engineFailure, filterOf, healthOf } from "./engine.ts";
-import { readContainers, restartFault } from "./engine.ts";
+import { DAMAGED, readContainers, restartFault } from "./engine.ts";
 import { Images } from "./images.ts";
 import { haveAnonymousVolumes, inheritedVolumes, LocalVolumes } from "./local_volumes.ts";
 import { storeCall } from "./store.ts";
@@ -62,7 +63,7 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
   }
 
   start(spec: Starting<ContainerAction>, done: Done): void {
-    this.#list(spec, (containers) => {
+    this.#listFormer(spec, (containers) => {
       if ("why" in containers) return done(containers);
       const { runs } = spec.action;
       const isRunning = containers.some(({ running }) => running);
@@ -175,7 +176,8 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
   }
 
   find(spec: Starting<ContainerAction>, done: Done): void {
-    this.#list(spec, (containers) => {
+    this.#listFormer(spec, (containers) => {
+      if (containers === DAMAGED) return done(once(`${UNABLE}${DAMAGED.why}`));
       if ("why" in containers) return done(containers);
       if (!containers.some(({ running }) => running)) {
         return this.#images.lacking(
@@ -271,6 +273,14 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
     this.#engine.run({ id, words, timeoutMs: LOOK_MS, role: "look" }, (result) => {
       done(readContainers(result));
     });
+  }
+
+  /**
+   * Lists what is there before a start. A stored project gets new containers, so damaged ones do not
+   * count. Any other container may be the only record of which volumes hold its data.
+   */
+  #listFormer(spec: Spec, done: (containers: readonly Container[] | Unknown) => void): void {
+    this.#list(spec, (found) => done(found === DAMAGED && isStored(spec.action.runs) ? [] : found));
   }
 
   #hold(spec: Starting<ContainerAction>, start: () => void, done: Done): void {

@@ -21,6 +21,8 @@ export const STATUS = {
   unfit: 4,
   /** Neither docker nor podman is installed. */
   absent: 5,
+  /** None of the containers runs, and the engine cannot inspect them. */
+  damaged: 6,
 } as const;
 
 /** The labels by which the containers of a project with a store describe themselves. */
@@ -166,15 +168,18 @@ free)
 esac
 [ -n "$engines" ] || { echo "neither docker nor podman is installed"; exit ${STATUS.absent}; }
 if [ "$verb" = list ]; then
+  live= unread=0
   for engine in $engines; do
     all=$(ids "$1") || { idle || exit 1; }
-    all=$(printf '%s\\n' "$all" | cut -d' ' -f1)
     [ -n "$all" ] || continue
+    live=$live$(printf '%s\\n' "$all" | grep -Ev '^[^ ]+ (Created|Exited|Dead)')
+    all=$(printf '%s\\n' "$all" | cut -d' ' -f1)
     text=$("$engine" container inspect --format '${BRIEF}' $all) ||
-      text=$("$engine" container inspect $all) || exit
+      text=$("$engine" container inspect $all) || unread=$?
     printf '%s\\n' "$text"
   done
-  exit
+  [ $unread = 0 ] || [ -n "$live" ] || exit ${STATUS.damaged}
+  exit $unread
 fi
 for engine in $engines; do break; done
 case $verb in
@@ -292,12 +297,23 @@ export interface Container {
   readonly volumes: readonly { readonly name: string; readonly target: string }[];
 }
 
+/**
+ * podman syncs its list of containers, but not their files. After a power cut it may list a young
+ * container that it can only remove.
+ */
+export const DAMAGED: Failure = {
+  why: "the engine cannot read one of its stopped containers, as after a power cut; " +
+    "find it with podman ps --all or docker ps --all, and remove it",
+  scope: "node",
+};
+
 /** Returns a resource's containers, or why they are not known. */
 export function readContainers(
   { status, failure, output }: OperationResult,
 ): readonly Container[] | Failure {
   // If neither docker nor podman is installed, no container can be running here.
   if (status === STATUS.absent) return [];
+  if (status === STATUS.damaged) return DAMAGED;
   if (status !== 0) {
     const why = failure?.why ?? `it exited with ${status}`;
     return { why: `the container engine is not responding: ${why}`, scope: "once" };
