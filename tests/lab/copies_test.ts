@@ -176,7 +176,9 @@ lab(
     await a.host.must(`${GROUP} && sed -i '1a ${ACTIVATE}' /disk/boot.sh && sync`);
     const command = await commandOn(a, trio);
     assert.match(await command("disk add shop --size 24M --dry-run 2>&1"), /h1 .*group vg0: /);
-    await assert.rejects(command("disk add shop --size 1G --dry-run"), /"vg0" has room for 60 MiB/);
+    const tooLarge = "disk add shop --size 1G --dry-run";
+    await assert.rejects(command(tooLarge), /pentad-disks\/" has room for .* no volume group has/);
+    await assert.rejects(command(`${tooLarge} --from vg0`), /"vg0" has room for 60 MiB/);
     const device = await command("disk add shop --size 24M");
     await current(trio, "both", "shop");
     assert.match(await command("disk show shop"), /h1:\/dev\/vg0\/pentad-shop[^]*h2:.*shop\.img/);
