@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import {
   buildName,
   FIRST_RELEASE,
+  predates,
   type Release,
   RELEASES,
   SECOND_RELEASE,
@@ -87,7 +88,7 @@ for (const release of RELEASES) {
         await form(machines);
         await upgradeAll(machines, release, next);
         if (release === SECOND_RELEASE) await refusesControl(machines, next);
-        if (release === THIRD_RELEASE) await takesControl(machines);
+        if (!predates(release.version, THIRD_RELEASE.version)) await takesControl(machines);
         await goesBackIfPossible(machines, release);
       } finally {
         await machines.close();
