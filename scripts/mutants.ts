@@ -1,6 +1,6 @@
 /**
  * `deno task mutants [TEXT…]` runs all mutants, or those whose name contains one of the texts.
- * `--every N`: only every Nth mutant. The commit decides which ones; `--seed N` repeats a choice.
+ * `--every N`: only about one mutant in N; `--seed N` chooses another sample.
  * `--kind clocks`: only those whose test depends on real clocks; `--kind computing`: the others.
  * `--jobs N`: number of mutants that run at the same time (default 2).
  *

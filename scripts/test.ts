@@ -1,16 +1,17 @@
 /**
- * `deno task test [--slow]` runs one of two tiers, which together have all tests. The first has the
+ * `deno task test [--slow]` runs one of two tiers. The first has the
  * checks, the cores, the scenarios and the demo. `--slow` has the drivers, the API, the command line,
- * whole daemons, lab hosts, simulations, and a sample of the mutants; its long series take turns.
- * `--series` runs all long series instead, also those that are too long for a turn. That takes hours.
+ * whole daemons, lab hosts, simulations, and a sample of the mutants. Both are the same for every commit.
+ * `--series` is the run before a release: both tiers with a fresh seed, every mutant, and the long
+ * tests that the tiers leave out. That takes hours.
  *
  * Every failure is final, except for a timeout of a test's set-up. The last lines name what sat out,
  * and each retry, skip and failure; the very last is `N passed, N failed`, and `N skipped` if any are.
  *
- * `--only TEXT`: only the steps, of either tier and any turn, whose name or one of whose files contains
+ * `--only TEXT`: only the steps, of either tier and however long, whose name or one of whose files contains
  * the text. `--except TEXT`: not those steps. Both may be given several times.
  * `--list`: prints the steps instead of running them.
- * `--seed N`: repeats the seeds, mutants and turns of a run; by default, the commit decides them.
+ * `--seed N`: draws other random cases and mutants, or repeats those of a series.
  * `--seeds N`: number of seeds for the usual clusters (default 40).
  * `--lanes N`: number of steps with real clocks that run at the same time (default 2), besides one
  * that mostly waits.
@@ -21,11 +22,12 @@
  *
  * @module
  */
+import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { commitSeed, SEED_MAX, SEED_VARIABLE } from "../tests/support/seed.ts";
 import { BUILT_VARIABLE } from "./build/build_file.ts";
+import { SERIES_ONLY } from "./checks/long_tests.ts";
 import { killGroupsOnExit } from "./checks/process_group.ts";
-import { sitsOut } from "./checks/rotations.ts";
 import { runAndReport } from "./checks/run.ts";
 import { listSeries } from "./checks/series.ts";
 import type { Step } from "./checks/steps.ts";
@@ -47,9 +49,7 @@ const { values } = parseArguments({
 });
 const seeds = wholeArgument("seeds", values.seeds);
 const lanes = wholeArgument("lanes", values.lanes);
-const seed = values.seed === undefined
-  ? commitSeed()
-  : wholeArgument("seed", values.seed, SEED_MAX);
+const seed = chooseSeed();
 
 const folder = Deno.makeTempDirSync({ prefix: "pentad-test-" });
 killGroupsOnExit();
@@ -72,6 +72,11 @@ const passed = await runAndReport(steps, {
 });
 Deno.exit(passed ? 0 : 1);
 
+function chooseSeed(): number {
+  if (values.seed !== undefined) return wholeArgument("seed", values.seed, SEED_MAX);
+  return values.series ? randomInt(1, SEED_MAX) : commitSeed();
+}
+
 function chooseSteps(options: TierOptions): { steps: Step[]; omitted: string[] } {
   const { only = [], except = [], slow, series } = values;
   const [first, second, long] = [fastTier(options), slowTier(options), listSeries(options)];
@@ -79,10 +84,10 @@ function chooseSteps(options: TierOptions): { steps: Step[]; omitted: string[] }
   // Otherwise a misspelt name would look like a success.
   const unknown = [...only, ...except].find((text) => !all.some((step) => matches(step, [text])));
   if (unknown !== undefined) refuseArguments(`no step has "${unknown}" in its name or its files`);
-  const tier = slow ? second.filter((step) => !sitsOut(step, options.seed)) : first;
+  const tier = slow ? second.filter(({ name }) => !SERIES_ONLY.includes(name)) : first;
   const wanted = only.length > 0 ? all.filter((step) => matches(step, only)) : series ? long : tier;
   const resting = slow && wanted === tier
-    ? long.filter(({ name }) => !tier.some((step) => step.name === name))
+    ? long.filter(({ name }) => ![...first, ...tier].some((step) => step.name === name))
     : [];
   return {
     steps: wanted.filter((step) => !matches(step, except)),

@@ -1,13 +1,14 @@
 /** Which mutants a run takes. @module */
+import { crc32 } from "node:zlib";
 import type { Mutant } from "../mutants/mutant.ts";
 import { usesMachine } from "./steps.ts";
 
 /**
- * Returns every Nth mutant, from a place that the seed decides. Mutants of one core are next to each
- * other in the list, so a sample spreads over the cores, and N seeds in a row cover all mutants.
+ * Returns about one mutant in N; N seeds in a row cover all. Only a mutant's name and the seed decide,
+ * so a new mutant does not change which of the others run.
  */
 export function sampleOf(mutants: readonly Mutant[], every: number, seed: number): Mutant[] {
-  return mutants.filter((_, at) => at % every === seed % every);
+  return mutants.filter(({ name }) => crc32(name) % every === seed % every);
 }
 
 /** Tells whether a mutant's test depends on real clocks, so that it must not wait for a processor. */

@@ -1,9 +1,11 @@
-/** The long series of the slow tier. @module */
-import { takesTurns } from "./rotations.ts";
+/** The run before a release, which has everything that CI has no time for. @module */
 import { type Step, testStep } from "./steps.ts";
-import { slowTier, type TierOptions, withRealClocks } from "./tiers.ts";
+import { fastTier, slowTier, type TierOptions, withRealClocks } from "./tiers.ts";
 
-/** These are too long for a turn. */
+/** The number of plans that the twin draws. */
+const TWIN_PLANS = 5;
+
+/** These belong to no tier. */
 const LONGEST: readonly Step[] = [
   ...["protect/faults", "protect/databases", "replication/faults"]
     .map((name) => `tests/lab/${name}_main.ts`)
@@ -16,12 +18,16 @@ const LONGEST: readonly Step[] = [
     ...testStep(`the compose project "${shape}"`, "tests/lab/protect/compose_test.ts"),
     env: { PENTAD_LAB_PROJECTS: `${shape}=podman` },
   })),
-].map((step) => ({ ...step, heavy: true, show: true, minutesMax: 180 }));
+];
 
-/** `deno task test --series`: every step that a run of both tiers may leave out. */
+/** `deno task test --series`: both tiers with every long test and every mutant, and the longest runs. */
 export function listSeries(options: TierOptions): Step[] {
-  return [
-    ...slowTier(options).filter(({ name }) => takesTurns(name)),
-    ...LONGEST.map((step) => withRealClocks(step, options)),
-  ];
+  const plans = Array.from({ length: TWIN_PLANS }, (_, at) => ({
+    name: `the twin's drawn plan, ${at + 1} of ${TWIN_PLANS}`,
+    arguments: ["task", "twin", "--seed", String(options.seed + 1 + at)],
+  }));
+  const longest = [...plans, ...LONGEST]
+    .map((step) => withRealClocks({ ...step, heavy: true, show: true, minutesMax: 180 }, options));
+
+  return [...fastTier(options), ...slowTier(options, 1), ...longest];
 }

@@ -5,7 +5,7 @@
  * @module
  */
 import { BUILT_VARIABLE, UNPACKING } from "../build/build_file.ts";
-import { takesTurns } from "./rotations.ts";
+import { isLongTest } from "./long_tests.ts";
 import { furtherSeeds, usualSeeds } from "./seed_steps.ts";
 import {
   loadedStep,
@@ -30,6 +30,7 @@ export interface TierOptions {
 
 /** All mutants take as long as all other steps together, so a run takes one in this many. */
 const MUTANTS_EVERY = 24;
+const ALL_MUTANTS_MINUTES = 600;
 /**
  * The files of a step share one process, which loads the sources once. With few files, a step stays
  * far below its time limit on a busy machine too, so the limit ends only a step that hangs.
@@ -101,21 +102,22 @@ export function fastTier(options: TierOptions): Step[] {
   ];
 }
 
-/** `deno task test --slow`: all other tests, whether or not it is their turn (`rotations.ts`). */
-export function slowTier(options: TierOptions): Step[] {
+/** `deno task test --slow`: all other tests, including those that it leaves to the series. */
+export function slowTier(options: TierOptions, mutantsEvery = MUTANTS_EVERY): Step[] {
   const { seed, seeds } = options;
   const named = [...FIRST_DAEMONS, ...WAITING];
   const daemons = findTests(MACHINE_FOLDERS.daemons).filter((file) => !named.includes(file));
   const heavy = findTests([...HEAVY_LABS, ...MACHINE_FOLDERS.twin]);
   const simulations = [usualSeeds(seed, seeds), ...furtherSeeds(seed)];
   return [
-    ...[...UNIT_STEPS.slow, mutantStep(seed, "computing"), ...simulations].map(computing),
+    ...[...UNIT_STEPS.slow, mutantStep(seed, "computing", mutantsEvery), ...simulations]
+      .map(computing),
     ...[
       ...heavy.map((file) => inLab({ ...testStep(file, file), heavy: true })),
       ...labSteps(heavy),
       // Neither lane gets here much before the labs have ended.
       ...byDirectory(findTests(MACHINE_FOLDERS.drivers), FILES_MAX.other),
-      mutantStep(seed, "clocks"),
+      mutantStep(seed, "clocks", mutantsEvery),
       { name: "bare machine", arguments: script("blackbox.ts", "--quick"), show: true },
       ...daemonSteps(daemons, options),
       ...WAITING.map((file) => withExecutable({ ...testStep(file, file), waits: true }, options)),
@@ -130,7 +132,7 @@ function findTests(folders: readonly string[]): string[] {
 
 function computing(step: Step): Step {
   // It gets only the processor time that other steps leave, which may be little for a while.
-  return { ...step, computes: true, minutesMax: 60 };
+  return { minutesMax: 60, ...step, computes: true };
 }
 
 /** Gives a step the executable of the run, and a time limit. */
@@ -142,9 +144,10 @@ function script(file: string, ...words: readonly string[]): string[] {
   return ["run", "-A", "--no-check", `scripts/${file}`, ...words];
 }
 
-function mutantStep(seed: number, kind: "computing" | "clocks"): Step {
-  const words = `--every ${MUTANTS_EVERY} --seed ${seed} --kind ${kind} --jobs 1`.split(" ");
-  return { name: `mutants: ${kind}`, arguments: script("mutants.ts", ...words), show: true };
+function mutantStep(seed: number, kind: "computing" | "clocks", every: number): Step {
+  const words = `--every ${every} --seed ${seed} --kind ${kind} --jobs 1`.split(" ");
+  const step = { name: `mutants: ${kind}`, arguments: script("mutants.ts", ...words), show: true };
+  return every === 1 ? { ...step, minutesMax: ALL_MUTANTS_MINUTES } : step;
 }
 
 function labSteps(heavy: readonly string[]): Step[] {
@@ -171,13 +174,13 @@ function withExecutable(step: Step, { folder }: TierOptions): Step {
 }
 
 /**
- * Divides test files into steps that each have at most `filesMax` files of one directory. A file that
- * takes turns is a step of its own.
+ * Divides test files into steps that each have at most `filesMax` files of one directory. A long test
+ * is a step of its own.
  */
 function byDirectory(all: readonly string[], filesMax: number): Step[] {
   const directories = Map.groupBy(
     all,
-    (file) => takesTurns(file) ? file : file.slice(0, file.lastIndexOf("/")),
+    (file) => isLongTest(file) ? file : file.slice(0, file.lastIndexOf("/")),
   );
   return [...directories].flatMap(([directory, files]) => {
     const count = Math.ceil(files.length / filesMax);

@@ -1,9 +1,13 @@
 /** Complete daemons in their own processes, as an administrator uses them. */
 import assert from "node:assert/strict";
+import { Prng } from "../../mod/base/prng.ts";
 import { timingOf } from "../../mod/base/timing.ts";
 import { until } from "../../scripts/lab/shell.ts";
 import { LocalCluster, type LocalNode, pause } from "../support/local_cluster.ts";
 import { promised } from "../support/promised.ts";
+import { commitSeed } from "../support/seed.ts";
+
+const prng = new Prng(commitSeed());
 
 const timing = timingOf("fast");
 
@@ -48,7 +52,7 @@ Deno.test("every acknowledged transaction is on both nodes exactly once, despite
         // Spread the kills over the run by progress, not by time.
         const from = written;
         while (busy && written < from + 60) await pause(5);
-        const node = victims[Math.floor(Math.random() * 2)] as LocalNode;
+        const node = victims[prng.between(0, 1)] as LocalNode;
         await node.crash();
         kills++;
         await node.start();

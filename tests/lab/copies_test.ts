@@ -4,9 +4,11 @@
  * order that PENTAD_SEED or PENTAD_TEST_SEED determines.
  */
 import assert from "node:assert/strict";
+import { Prng } from "../../mod/base/prng.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
 import { redisMissing } from "../daemon/databases/redis_world.ts";
+import { commitSeed } from "../support/seed.ts";
 import { playAccidents } from "./drbd/accidents.ts";
 import {
   BACK_SECONDS,
@@ -22,6 +24,8 @@ import { BEGIN_SECONDS } from "./forming.ts";
 import { LabNode } from "./lab_node.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { LATE_SECONDS, ROUNDS, TIMING, type Trio, trioTests } from "./trio.ts";
+
+const prng = new Prng(commitSeed());
 
 const hasDrbd = await Deno.stat("/sbin/drbdadm").then(() => true, () => false);
 const missing = labMissing() ?? (hasDrbd ? null : "there is no drbdadm (drbd-utils)");
@@ -141,9 +145,9 @@ lab(
     for (let round = 1; round <= ROUNDS; round++) {
       const { host } = await ledger.goesOn(BACK_SECONDS);
       const owner = trio.nodes.find(({ name }) => name === host) ?? trio.nodes[0];
-      const random = FAILURES[Math.floor(Math.random() * FAILURES.length)] ?? POWER_CUT;
+      const random = prng.pick(FAILURES) ?? POWER_CUT;
       const [what, fail] = round === 1 ? POWER_CUT : random;
-      await new Promise((done) => setTimeout(done, Math.random() * 2 * TIMING.beatMs));
+      await new Promise((done) => setTimeout(done, prng.fraction() * 2 * TIMING.beatMs));
       await fail(trio, owner);
       // A real host restarts after a watchdog reset, but a lab host must be booted explicitly.
       const on = trio.nodes.filter((node) => node.host.pid() !== null);

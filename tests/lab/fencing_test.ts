@@ -3,9 +3,11 @@
  * `fence_ipmilan` proves a node dead long before its lease and watchdog expire.
  */
 import assert from "node:assert/strict";
+import { Prng } from "../../mod/base/prng.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
 import { boardMissing } from "../host/ipmi_board.ts";
+import { commitSeed } from "../support/seed.ts";
 import { Boards, boardState } from "./boards.ts";
 import { BEGIN_SECONDS } from "./forming.ts";
 import type { LabNode } from "./lab_node.ts";
@@ -20,6 +22,8 @@ import {
   trioTests,
 } from "./trio.ts";
 
+const prng = new Prng(commitSeed());
+
 const lab = trioTests("two machines with management boards", labMissing() ?? boardMissing());
 
 const boards = new Boards();
@@ -33,7 +37,7 @@ async function takeover(trio: Trio, fail: (owner: LabNode) => Promise<void>): Pr
   const knows = async () => await boardState(heir, owner.name) === "on";
   await until(`${heir.name} knows the other board`, BEGIN_SECONDS + LATE_SECONDS, knows);
   const earlier = await takeoversOf(heir);
-  await new Promise((done) => setTimeout(done, Math.random() * 2 * TIMING.beatMs));
+  await new Promise((done) => setTimeout(done, prng.fraction() * 2 * TIMING.beatMs));
   const at = Date.now();
   await fail(owner);
   assert.equal(await trio.serving(at), heir);

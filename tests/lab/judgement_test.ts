@@ -6,12 +6,16 @@
  * target hangs; PENTAD_LAB_ROUNDS: how often both network and disk are cut.
  */
 import assert from "node:assert/strict";
+import { Prng } from "../../mod/base/prng.ts";
 import type { Millis } from "../../mod/base/time.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
+import { commitSeed } from "../support/seed.ts";
 import { type LabNode, LUN } from "./lab_node.ts";
 import { Pair, TIMING, WRITERS } from "./pair.ts";
 import { newest, said } from "./records.ts";
+
+const prng = new Prng(commitSeed());
 
 const CUT_SECONDS = numberOf("PENTAD_LAB_CUT_SECONDS", 30);
 const ROUNDS = numberOf("PENTAD_LAB_ROUNDS", 1);
@@ -135,9 +139,9 @@ for (let round = 1; round <= ROUNDS; round++) {
     const { owner, other } = await pair.gathered();
     // Which node loses its disk, and how long after the network: immediately, during the tie-break,
     // or long after it.
-    const loser = Math.random() < 0.5 ? owner : other;
+    const loser = prng.chance(0.5) ? owner : other;
     const winner = loser === owner ? other : owner;
-    const pauseMs = Math.floor(Math.random() * 2 * TIMING.leaseMs);
+    const pauseMs = Math.floor(prng.fraction() * 2 * TIMING.leaseMs);
     const what = loser === owner ? "where both ran" : "where nothing ran";
     console.log(`${loser.name}, ${what}, loses its disk ${pauseMs} ms after the network`);
     const before = tenures(pair);

@@ -3,8 +3,10 @@
  * kernel. Whatever fails, the service runs on one of the two nodes, and never on both.
  */
 import assert from "node:assert/strict";
+import { Prng } from "../../mod/base/prng.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
+import { commitSeed } from "../support/seed.ts";
 import { failHolders } from "./addresses/faults.ts";
 import { BEGIN_SECONDS, serveWitness } from "./forming.ts";
 import type { LabNode } from "./lab_node.ts";
@@ -18,6 +20,8 @@ import {
   type Trio,
   trioTests,
 } from "./trio.ts";
+
+const prng = new Prng(commitSeed());
 
 const lab = trioTests("two machines and a witness", labMissing());
 
@@ -45,7 +49,7 @@ async function takeOver(trio: Trio, fail: (owner: LabNode) => Promise<void>): Pr
     }
     const owner = await trio.serving();
     const earlier = await takeoversOf(trio.other(owner));
-    await new Promise((done) => setTimeout(done, Math.random() * 2 * TIMING.beatMs));
+    await new Promise((done) => setTimeout(done, prng.fraction() * 2 * TIMING.beatMs));
     const at = Date.now();
     await fail(owner);
     const heir = await trio.serving(at);

@@ -1,15 +1,14 @@
-/** The two tiers leave nothing out, and the commit decides their seeds and mutants. */
+/** The two tiers are the same for every commit, and the series has all that they leave out. */
 import assert from "node:assert/strict";
 import manifest from "../../../deno.json" with { type: "json" };
 import { listSources } from "../../../scripts/checks/imports.ts";
 import { sampleOf } from "../../../scripts/checks/mutant_sample.ts";
-import { ROTATIONS, sitsOut } from "../../../scripts/checks/rotations.ts";
+import { LONG_TESTS, SERIES_ONLY } from "../../../scripts/checks/long_tests.ts";
 import { listSeries } from "../../../scripts/checks/series.ts";
 import { fastTier, slowTier, WAITING } from "../../../scripts/checks/tiers.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { MUTANTS } from "../../../scripts/mutants/list.ts";
 import fastCrypto from "../../../scripts/sim/fast_crypto.json" with { type: "json" };
-import { seedOfSources } from "../../support/seed.ts";
 
 const OPTIONS = { seed: 4711, seeds: 40, folder: "/nowhere" };
 const STEPS = [...fastTier(OPTIONS), ...slowTier(OPTIONS)];
@@ -28,29 +27,28 @@ Deno.test("each test that mostly waits has a step of its own, and uses the profi
   }
 });
 
-Deno.test("each long series is one step, and has its turn within six seeds", () => {
-  const series = listSeries(OPTIONS).map(({ name }) => name);
-  for (const turns of ROTATIONS) {
-    for (const name of turns.flat()) {
-      const [step, ...namesakes] = STEPS.filter((each) => each.name === name);
-      assert.ok(step && namesakes.length === 0 && series.includes(name), name);
-      const seeds = turns.map((_, at) => 4711 + at).filter((seed) => !sitsOut(step, seed));
-      assert.ok(seeds.length === 1 && turns.length <= 6, name);
-    }
+Deno.test("each long test is listed once, and is one step", () => {
+  const listed = [...LONG_TESTS, ...SERIES_ONLY];
+  const steps = STEPS.map(({ name }) => name).filter((name) => listed.includes(name));
+  assert.deepEqual(steps.sort(), listed.sort());
+});
+
+Deno.test("the series has every step of both tiers, and every mutant", () => {
+  const series = new Map(listSeries(OPTIONS).map((step) => [step.name, step.arguments.join(" ")]));
+  assert.deepEqual(STEPS.filter(({ name }) => !series.has(name)), []);
+  for (const kind of ["computing", "clocks"]) {
+    assert.match(series.get(`mutants: ${kind}`) ?? "", / --every 1 /);
   }
 });
 
-Deno.test("every run has README's commands on DRBD, and NFS and compose take turns", () => {
-  const runs = [0, 1, 2, 3].map((seed) =>
-    STEPS.filter((step) => step.heavy && !sitsOut(step, seed))
-      .flatMap(({ name }) => /lab\/protect\/(\w+)_test/.exec(name)?.[1] ?? []).join()
-  );
-  assert.deepEqual(runs, [
-    "readme,services,thin_pool",
-    "readme,wireguard",
-    "compose,readme,reboot",
-    "readme",
-  ]);
+Deno.test("the slow tier has the same steps with any seed, among them README's and the upgrade", async () => {
+  const list = (seed: string) =>
+    must(Deno.execPath(), "run", "-A", "scripts/test.ts", "--slow", "--list", "--seed", seed);
+  const listed = await list("1");
+  assert.equal(await list("2"), listed);
+  for (const name of ["lab/protect/readme", "twin/twin", "twin/upgrade", "daemon/upgrade"]) {
+    assert.ok(listed.split("\n").includes(`tests/${name}_test.ts`), name);
+  }
 });
 
 Deno.test("no test returns early with a notice of a skip, which would count as a pass", () => {
@@ -73,31 +71,10 @@ Deno.test("the samples of sixteen seeds in a row have each mutant once", () => {
   assert.deepEqual(new Set(samples.flat()), new Set(MUTANTS));
 });
 
-Deno.test("the seed follows the commit, or the sources where there is no repository", async () => {
-  const root = Deno.makeTempDirSync({ prefix: "pentad-seed-" });
-  const git = (...words: readonly string[]) =>
-    must("git", "-C", root, "-c", "user.name=a", "-c", "user.email=a@b", ...words);
-  const seeds = new Set<number>();
-  const mustBeNew = () => {
-    const seed = seedOfSources(root);
-    assert.equal(seedOfSources(root), seed);
-    assert.ok(Number.isInteger(seed) && !seeds.has(seed));
-    seeds.add(seed);
-  };
-  try {
-    Deno.mkdirSync(`${root}/mod/base`, { recursive: true });
-    for (const text of ["one", "two"]) {
-      Deno.writeTextFileSync(`${root}/mod/base/a.ts`, text);
-      mustBeNew();
-    }
-    await git("init");
-    for (const subject of ["one", "two"]) {
-      await git("commit", "--allow-empty", "--no-gpg-sign", "--message", subject);
-      mustBeNew();
-    }
-  } finally {
-    Deno.removeSync(root, { recursive: true });
-  }
+Deno.test("a new mutant does not change which of the others are in a sample", () => {
+  const [added, ...others] = MUTANTS;
+  const sample = sampleOf(MUTANTS, 16, 4711).filter((mutant) => mutant !== added);
+  assert.deepEqual(sample, sampleOf(others, 16, 4711));
 });
 
 Deno.test("the import map of simulations, which hides deno.json's, names the same packages", () => {

@@ -1,0 +1,39 @@
+/**
+ * The long tests do not all fit into CI's time. These two lists divide them once and for all commits,
+ * so that an author can run exactly what CI will run.
+ *
+ * @module
+ */
+
+/** The long tests of every run. Each is a step of its own. */
+export const LONG_TESTS: readonly string[] = [
+  ...nameTests("daemon", "upgrade", "systemd", "files/mount", "operations/killed"),
+  ...nameTests("daemon/databases", "accidents", "cluster", "protect"),
+  ...nameTests("host", "compose/compose"),
+];
+
+/** The steps that only `deno task test --series` runs. */
+export const SERIES_ONLY: readonly string[] = [
+  ...nameTests("lab", "machines", "san", "thin_copies", "judgement"),
+  ...nameTests("lab", "upgrade/upgrade", "replace/replace"),
+  ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
+  ...nameTests("twin", "routed/provider", "routed/balancer", "abilities"),
+  ...nameTests("twin", "programs/programs", "programs/life"),
+  ...nameTests("twin/backups", "pgbackrest", "restic", "major_version", "mariadb", "redis"),
+  ...nameTests("daemon", "demo", "readiness/truth", "failures/full_disk"),
+  ...nameTests("daemon", "monitoring/console", "network/database_link"),
+  ...nameTests("daemon/members", "members", "deploy", "ssh_cut", "ssh_rounds", "renewal_rounds"),
+  ...nameTests("daemon/shadow", "adopt_units", "proxmox_host"),
+  ...nameTests("daemon/proxmox", "moves", "hand_over"),
+  ...nameTests("cli", "install_cut"),
+  ...nameTests("host", "compose/engines"),
+];
+
+/** Tells whether a test file is too long to share a step with others. */
+export function isLongTest(file: string): boolean {
+  return LONG_TESTS.includes(file) || SERIES_ONLY.includes(file);
+}
+
+function nameTests(folder: string, ...names: readonly string[]): string[] {
+  return names.map((name) => `tests/${folder}/${name}_test.ts`);
+}
