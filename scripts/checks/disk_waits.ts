@@ -27,7 +27,11 @@ export const BLOCKING: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The files that implement the safe ways to do what the rule refuses elsewhere. */
-const SAFE_WAYS: readonly string[] = ["host/linux/fs/off_thread.ts", "host/ffi/priority.ts"];
+const SAFE_WAYS: readonly string[] = [
+  "host/linux/fs/off_thread.ts",
+  "host/linux/fs/resolver.ts",
+  "host/ffi/priority.ts",
+];
 
 /** The file calls of `Deno` that wait on one of the runtime's few blocking threads. */
 const POOLED: ReadonlySet<string> = new Set([

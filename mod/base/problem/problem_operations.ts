@@ -81,6 +81,13 @@ export const OPERATION_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.untrusted-link": {
+    title: "Cannot follow a link as root",
+    remedy: "put the real file or directory in its place, or let only root write to the " +
+      "directories above the link",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.task-failed": {
     title: "Cannot complete the change to the service",
     remedy: "remove the cause, and run the command again; the service is as it was before",

@@ -54,6 +54,10 @@ export const OPERATIONS: Explanations = {
     "the service started on the standby, but was not the same there, and has moved back",
     "the hosts differ in something that the inspection does not see, such as a firewall",
   ],
+  "ha.untrusted-link": [
+    "the link could lead root to files that are not the service's, so pentad leaves the path alone",
+    "a symbolic link below a directory that a user other than root owns, or can write to",
+  ],
   "ha.task-failed": [
     "a step of pentad protect or unprotect failed, and the steps before it were taken back",
     "a disk is full, another program writes to the data, or the service does not start",

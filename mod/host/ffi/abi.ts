@@ -14,6 +14,7 @@ const COMMON = {
   O_NONBLOCK: 0o4000,
   O_DSYNC: 0o10000,
   O_CLOEXEC: 0o2000000,
+  O_PATH: 0o10000000,
   // unistd.h
   SEEK_END: 2,
   // asm-generic/unistd.h; system call numbers from 424 up are the same on x86-64.
@@ -140,9 +141,9 @@ const COMMON = {
 /** All constants, keyed by the runtime's name for the architecture. */
 export const ABI = {
   // arch/x86 uses asm-generic/fcntl.h unchanged.
-  x86_64: { ...COMMON, O_DIRECT: 0o40000 },
+  x86_64: { ...COMMON, O_DIRECT: 0o40000, O_DIRECTORY: 0o200000, O_NOFOLLOW: 0o400000 },
   // arch/arm64/include/uapi/asm/fcntl.h
-  aarch64: { ...COMMON, O_DIRECT: 0o200000 },
+  aarch64: { ...COMMON, O_DIRECT: 0o200000, O_DIRECTORY: 0o40000, O_NOFOLLOW: 0o100000 },
 } as const;
 
 /** The constants of the architecture on which this process runs. */
