@@ -43,7 +43,7 @@ import type { NewContainer } from "../operations/files/new_container.ts";
 import { prepareContainer } from "./prepare_container.ts";
 import { checkAddressRequest } from "./protect/check_address.ts";
 import { HostJobs, lookAtHost } from "./protect/host_jobs.ts";
-import type { Job } from "../operations/protect/host_calls.ts";
+import type { HostJob } from "../operations/protect/host_calls.ts";
 import type { Description } from "../join/mod.ts";
 import {
   answerOf,
@@ -357,7 +357,7 @@ export class Daemon implements RunningNode {
     prepareContainer(this.#reader().ports.process, container);
   readonly lookAtHost = lookAtHost;
   readonly #jobs = new HostJobs();
-  readonly runOnHost = (job: Job) =>
+  readonly runOnHost = (job: HostJob) =>
     this.#running?.databases.isReleasing
       ? Promise.resolve({ progress: "waiting for the daemon to let go of the server" })
       : this.#jobs.run(job);

@@ -13,10 +13,10 @@ import type { MemberCall, MemberQuestion } from "./control/calls.ts";
 import type { NewContainer, Prepared } from "./files/new_container.ts";
 import type {
   AddressRequest,
-  Job,
+  HostCommand,
+  HostJob,
   JobState,
   Lack,
-  Script,
   ScriptResult,
   Watch,
 } from "./protect/host_calls.ts";
@@ -70,7 +70,7 @@ export interface NodeQuestions {
   /** Has these members try their hosts, all at once. One that does not answer is left out. */
   tryHosts(trials: ReadonlyMap<string, Trial>): ReadonlyMap<string, TrialReport>;
   /** Runs a script that changes nothing. */
-  lookAtHost(script: Script): ScriptResult;
+  lookAtHost(command: HostCommand): ScriptResult;
   /** Connects to the ports of a protected service, which takes seconds. */
   probePorts(address: string, ports: readonly string[]): Answers;
   /** `protect/outline.ts` has the typed form. */
@@ -96,7 +96,7 @@ export interface NodeActions {
   powerCycle(devices: readonly FenceDevice[]): readonly CycledDevice[];
   switchPower(device: FenceDevice, action: FenceAction): DeviceAnswer;
   /** Starts a job unless it runs already, and waits a moment for its end. */
-  runOnHost(job: Job): JobState;
+  runOnHost(job: HostJob): JobState;
   /** Has this node observe a service that is about to be recorded. */
   expectService(watch: Watch): void;
 }

@@ -16,10 +16,10 @@ import type { MemberCall } from "../../operations/control/calls.ts";
 import type { NewContainer, Prepared } from "../../operations/files/new_container.ts";
 import type {
   AddressRequest,
-  Job,
+  HostCommand,
+  HostJob,
   JobState,
   Lack,
-  Script,
   ScriptResult,
   Watch,
 } from "../../operations/protect/host_calls.ts";
@@ -346,9 +346,9 @@ export interface RunningNode {
   /** Checks a new container on this node, and looks up the digest of its image. */
   prepareContainer(container: NewContainer): Promise<Prepared>;
   /** Runs a script that changes nothing on this host. */
-  lookAtHost(script: Script): Promise<ScriptResult>;
+  lookAtHost(command: HostCommand): Promise<ScriptResult>;
   /** Starts a job on this host unless it runs already, and waits a moment for its end. */
-  runOnHost(job: Job): Promise<JobState>;
+  runOnHost(job: HostJob): Promise<JobState>;
   /** Has this host's inspector look at a service, or at the host. */
   askInspector(question: InspectorQuestion): Promise<unknown>;
   /** Has this node observe a service that is about to be recorded. */

@@ -1,10 +1,16 @@
-/** Runs the scripts of `protect` and `unprotect` on this host. @module */
+/** Runs operations' scripts and calls of the data worker on this host. @module */
 import { messageOf } from "../../base/problem/message_of.ts";
+import { type Invocation, prepareWorkerCall } from "../../host/linux/data/worker_call.ts";
 import { workerEnvironment } from "../../host/linux/data/worker_command.ts";
 import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
 import { startTied } from "../../host/linux/process/tied_command.ts";
 import { resultOf } from "../../host/linux/system/command.ts";
-import type { Job, JobState, Script, ScriptResult } from "../../operations/protect/host_calls.ts";
+import type {
+  HostCommand,
+  HostJob,
+  JobState,
+  ScriptResult,
+} from "../../operations/protect/host_calls.ts";
 
 const ENVIRONMENT = { LC_ALL: "C", SYSTEMD_PAGER: "", SYSTEMD_COLORS: "0" };
 /** Long enough to count some millions of files. */
@@ -16,10 +22,11 @@ const ANSWER_MS = 1000;
 const ABANDONED_MS = 60_000;
 const TAIL_CHARACTERS = 4096;
 
-/** Runs a script that changes nothing. */
-export async function lookAtHost({ script, args, env }: Script): Promise<ScriptResult> {
-  const bounds = { limitMs: LOOK_MS, bytesMax: LOOK_BYTES_MAX, env: extendEnvironment(env) };
-  return await resultOf(["sh", "-c", `${AS_ORDINARY}; set -eu\n${script}`, "sh", ...args], bounds)
+/** Runs a command that changes nothing. */
+export async function lookAtHost(given: HostCommand): Promise<ScriptResult> {
+  const { command, env } = prepare(given);
+  const bounds = { limitMs: LOOK_MS, bytesMax: LOOK_BYTES_MAX, env };
+  return await resultOf(["sh", "-c", `${AS_ORDINARY}; exec "$@"`, "sh", ...command], bounds)
     .catch((error) => ({ code: 1, out: "", err: messageOf(error) }));
 }
 
@@ -29,7 +36,7 @@ export class HostJobs {
   #abandon: ReturnType<typeof setTimeout> | undefined;
 
   /** Starts the job unless it runs already. Its end is reported once; a later call repeats it. */
-  async run(job: Job): Promise<JobState> {
+  async run(job: HostJob): Promise<JobState> {
     clearTimeout(this.#abandon);
     const former = this.#current;
     if (former !== null && (former.name !== job.name || former.isKilled)) {
@@ -56,12 +63,10 @@ class RunningJob {
   readonly #tails = { out: "", err: "" };
   readonly #ended: Promise<number>;
 
-  constructor({ name, script, args, env }: Job) {
-    this.name = name;
-    this.#child = startTied(["sh", "-euc", script, "sh", ...args], {
-      env: extendEnvironment(env),
-      stderr: "piped",
-    });
+  constructor(job: HostJob) {
+    const { command, env } = prepare(job);
+    this.name = job.name;
+    this.#child = startTied(command, { env, stderr: "piped" });
     this.#ended = this.#watch();
   }
 
@@ -104,8 +109,10 @@ class RunningJob {
   }
 }
 
-function extendEnvironment(own: Script["env"]): Record<string, string> {
-  return { ...ENVIRONMENT, ...workerEnvironment(), ...own };
+function prepare(given: HostCommand): Invocation {
+  const env = { ...ENVIRONMENT, ...workerEnvironment(), ...given.env };
+  if ("verb" in given) return prepareWorkerCall({ ...given, env });
+  return { command: ["sh", "-euc", given.script, "sh", ...given.args], env };
 }
 
 async function within<Value>(ms: number, promise: Promise<Value>): Promise<Value | null> {

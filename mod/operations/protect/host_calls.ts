@@ -1,5 +1,6 @@
 /** What a step may have done on the host of its node. Pure. @module */
 import type { Outline } from "../../base/requirements/inspector_calls.ts";
+import type { WorkerCall } from "../../base/shell/data_verbs.ts";
 
 /** A program for `sh -eu`, which runs as root. Users' text belongs in `args`, secrets in `env`. */
 export interface Script {
@@ -19,6 +20,11 @@ export interface Job extends Script {
   /** A job with the same name continues the one that runs; any other ends it first. */
   readonly name: string;
 }
+
+/** What a host can run. Work on users' data is a call of the data worker. */
+export type HostCommand = Script | WorkerCall;
+/** Either kind of command, run like a {@link Job}. */
+export type HostJob = HostCommand & Pick<Job, "name">;
 
 export type JobState =
   /** `progress` is the last line that the job has printed. */

@@ -5,10 +5,17 @@ import {
   parseDistribution,
 } from "../../base/platform/distribution.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import {
+  type DataRequest,
+  type DataResult,
+  type DataVerb,
+  parseDataResult,
+  type WorkerCall,
+} from "../../base/shell/data_verbs.ts";
 import { TRY_AGAIN } from "../../base/shell/data_worker.ts";
 import { ask, type Asking } from "../calls.ts";
 import { type Cluster, type Stepping, type Wait, waitOrFail } from "../operation.ts";
-import type { Job, Script, ScriptResult } from "./host_calls.ts";
+import type { HostCommand, HostJob, ScriptResult } from "./host_calls.ts";
 import type { Plan } from "./plan.ts";
 
 export const DONE = { isDone: true } as const;
@@ -45,7 +52,19 @@ export interface Task {
 
 /** Runs a script that changes nothing on this node's host, and returns its output. */
 export function* look(script: string, ...args: readonly string[]): Asking<string> {
-  const result = yield* ask("lookAtHost", { script, args });
+  return yield* readOutput({ script, args });
+}
+
+/** Calls a verb of the data worker that changes nothing on this node's host. */
+export function* askDataWorker<Verb extends DataVerb>(
+  verb: Verb,
+  request: DataRequest<Verb>,
+): Asking<DataResult<Verb>> {
+  return parseDataResult<Verb>(yield* readOutput({ verb, request } as WorkerCall));
+}
+
+function* readOutput(command: HostCommand): Asking<string> {
+  const result = yield* ask("lookAtHost", command);
   if (result.code === 0) return result.out;
   throw new ProblemError("ha.task-failed", `inspecting the host: ${errorOf(result)}`);
 }
@@ -62,7 +81,7 @@ export function* lookAtDistribution(): Asking<Distribution> {
 /** Starts a job on this node's host, or looks after the one that runs. There is no time limit. */
 export function* runJob(
   { service }: { readonly service: { readonly name: string } },
-  job: Job,
+  job: HostJob,
   cluster: Cluster,
 ): Asking<TaskStep> {
   const state = yield* ask("runOnHost", { ...job, name: `${service.name}: ${job.name}` });
@@ -82,8 +101,8 @@ export function* runJob(
 interface HostWork {
   readonly name: string;
   readonly node: string;
-  readonly run: Script;
-  readonly undo?: Script;
+  readonly run: HostCommand;
+  readonly undo?: HostCommand;
 }
 
 /** A task that consists of one job. Even without an `undo`, undoing it ends that job. */

@@ -8,9 +8,10 @@ import type {
 } from "../../../mod/base/requirements/inspector_calls.ts";
 import { readLines } from "../../../mod/base/text/lines.ts";
 import type { Stepping } from "../../../mod/operations/operation.ts";
-import type { Script } from "../../../mod/operations/protect/host_calls.ts";
+import type { HostCommand } from "../../../mod/operations/protect/host_calls.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { SystemdHost } from "../../support/systemd_host.ts";
+import { asScript } from "../../support/as_script.ts";
 
 const DENO = "/given/deno run -A --no-check";
 const MAINS = {
@@ -83,7 +84,8 @@ export class InspectedHost implements AsyncDisposable {
     if (!(Symbol.iterator in step)) return step;
     let next = step.next();
     while (!next.done) {
-      const call = next.value?.args[0] as Script | InspectorQuestion;
+      const given = next.value?.args[0] as HostCommand | InspectorQuestion;
+      const call = "verb" in given ? asScript(given) : given;
       const worker = `PENTAD_DATA_WORKER=${DENO} /given/worker.js`;
       next = step.next(
         "script" in call

@@ -12,12 +12,13 @@ import { HostJobs, lookAtHost } from "../../../mod/daemon/protect/host_jobs.ts";
 import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import type { Asking } from "../../../mod/operations/calls.ts";
 import type { Cluster, Stepping } from "../../../mod/operations/operation.ts";
-import type { Job, Script } from "../../../mod/operations/protect/host_calls.ts";
+import type { HostJob, Script } from "../../../mod/operations/protect/host_calls.ts";
 import type { Task } from "../../../mod/operations/protect/task.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { ContainerEngine } from "../../support/container_engine.ts";
 import { provideDebianRoot } from "../../twin/bed/debian_root.ts";
 import { AgentNode } from "../agent_world.ts";
+import { asScript } from "../../support/as_script.ts";
 
 /** Nothing renews it, and it must outlast a test on a busy machine. */
 const LEASE_MS = 3_600_000;
@@ -155,7 +156,8 @@ export class ComposeHost {
     for (let next = asking.next();;) {
       if (next.done) return next.value;
       const { name, args: [given] } = next.value ?? { name: "", args: [] };
-      const script = this.#inside(given as Job);
+      const job = given as HostJob;
+      const script = this.#inside({ ...asScript(job), name: job.name });
       next = asking.next(
         await (name === "runOnHost" ? this.#jobs.run(script) : lookAtHost(script)),
       );

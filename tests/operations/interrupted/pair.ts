@@ -6,7 +6,7 @@
 import { createApp } from "../../../mod/api/mod.ts";
 import { OperationRunner } from "../../../mod/api/operations/runner.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
-import type { Script } from "../../../mod/operations/protect/host_calls.ts";
+import type { HostCommand } from "../../../mod/operations/protect/host_calls.ts";
 import { FakeNode } from "../../api/fakes/fake_node.ts";
 import { obeyCommands, restart, setNode } from "./manager.ts";
 
@@ -113,7 +113,7 @@ export class Pair {
 }
 
 /** Tells a fake host which of the two it is. */
-function onHost<Given extends Script>(name: Name, script: Given): Given {
+function onHost<Given extends HostCommand>(name: Name, script: Given): Given {
   return { ...script, env: { ...script.env, HOSTNAME: name } };
 }
 

@@ -14,6 +14,7 @@ import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { manage, withHosts } from "../protect/world.ts";
 import { Pair } from "./pair.ts";
 import type { Row } from "./row.ts";
+import { asScript } from "../../support/as_script.ts";
 
 const PROTECT = ["POST", "/v1/protect", { service: "mariadb", address: "192.0.2.13/24" }] as const;
 const UNPROTECT = ["POST", "/v1/unprotect", { service: "mariadb" }] as const;
@@ -49,7 +50,8 @@ function withServers(node: FakeNode, done: readonly string[] = []): void {
   }
   const effects = new Set(done);
   DONE.set(node, effects);
-  node.runOnHost = ({ script, env }) => {
+  node.runOnHost = (job) => {
+    const { script, env } = asScript(job);
     const [, effect, isDone] = EFFECTS.find(([end]) => script.endsWith(end)) ?? [];
     const database = parseDatabase(node.read(RECORD) ?? new Uint8Array());
     const isManaged = database !== null && !notesOf(database, env?.HOSTNAME ?? "nodeA").isUnmanaged;

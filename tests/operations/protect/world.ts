@@ -15,11 +15,12 @@ import { parseSections, propertiesOf, RESOURCES_FILE } from "../../../mod/ha/mod
 import { idOf } from "../../../mod/operations/files/resource_edits.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
 import * as SCRIPTS from "../../../mod/operations/protect/group/scripts.ts";
-import type { Job, Script } from "../../../mod/operations/protect/host_calls.ts";
+import type { Script } from "../../../mod/operations/protect/host_calls.ts";
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { BARE_HOST } from "../../base/requirements/bare_host.ts";
 import { diskOn, putDisk } from "../disks/world.ts";
+import { asScript } from "../../support/as_script.ts";
 
 export const REQUEST = { service: "nginx", data: ["/var/www"], address: "192.0.2.10/24" } as const;
 
@@ -89,14 +90,14 @@ export function withHosts(node: FakeNode): World {
   const hostOf = ({ env }: Pick<Script, "env">) =>
     (env?.HOSTNAME ?? node.stamp().node) === "nodeB" ? hosts.nodeB : hosts.nodeA;
   node.lookAtHost = (script) =>
-    Promise.resolve({ code: 0, out: answer(hostOf(script), script), err: "" });
+    Promise.resolve({ code: 0, out: answer(hostOf(script), asScript(script)), err: "" });
   node.askInspector = (question) =>
     Promise.resolve(
       Reflect.apply(playInspector(hostOf(Object(question)))[question.name], null, question.args),
     );
   node.runOnHost = (job) => {
     const isFailing = world.failing !== null && job.name === `nginx: ${world.failing}`;
-    const code = isFailing ? 1 : run(node, hostOf(job), job);
+    const code = isFailing ? 1 : run(node, hostOf(job), asScript(job));
     return Promise.resolve({ code, err: code === 0 ? "" : "No space left on device" });
   };
   const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.3.0" }));
@@ -162,7 +163,7 @@ function answer(host: FakeHost, { script, args }: Script): string {
 }
 
 /** Returns the exit status. */
-function run(node: FakeNode, host: FakeHost, { script, args }: Job): number {
+function run(node: FakeNode, host: FakeHost, { script, args }: Script): number {
   const world = worldOf(node);
   const { directories } = host;
   const move = (from: string, to: string) => {

@@ -6,6 +6,7 @@ import type { Script } from "../../../mod/operations/protect/host_calls.ts";
 import { REFRESH_LISTS, SIMULATE_UPGRADE } from "../../../mod/operations/update/scripts.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { withoutSimulator } from "../interrupted/cluster.ts";
+import { asScript } from "../../support/as_script.ts";
 
 export class PlayedHosts {
   /** The installations and moves, in order. */
@@ -30,8 +31,10 @@ export class PlayedHosts {
     node.document = { ...node.document, resources };
     const sections = resources.map(({ id }) => `${id.replace(":", ": ")}\n\tcommand a\n`);
     node.put("ha/resources.cfg", sections.join("\n"));
-    node.lookAtHost = (script) => Promise.resolve({ code: 0, out: this.#look(script), err: "" });
-    node.runOnHost = (job) => Promise.resolve({ code: this.#run(job), err: "E: dpkg has failed" });
+    node.lookAtHost = (script) =>
+      Promise.resolve({ code: 0, out: this.#look(asScript(script)), err: "" });
+    node.runOnHost = (job) =>
+      Promise.resolve({ code: this.#run(asScript(job)), err: "E: dpkg has failed" });
   }
 
   readonly manage = (): void => {

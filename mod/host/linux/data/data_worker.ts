@@ -5,6 +5,14 @@
  * @module
  */
 import { messageOf } from "../../../base/problem/message_of.ts";
+import { ProblemError, PROBLEMS } from "../../../base/problem/problem.ts";
+import {
+  type DataRequest,
+  type DataResult,
+  type DataVerb,
+  REQUEST_VARIABLE,
+  RESULT_PREFIX,
+} from "../../../base/shell/data_verbs.ts";
 import { NO_ROOM, TRY_AGAIN } from "../../../base/shell/data_worker.ts";
 import { mustFitInto, mustHaveRoom, NoRoomError } from "./room.ts";
 import {
@@ -17,8 +25,21 @@ import {
 } from "./set_aside.ts";
 import { findUsers } from "./users.ts";
 import { StillMountedError } from "./volumes.ts";
+import { DataWorkerError } from "./worker_call.ts";
 
+type VerbHandlers = {
+  readonly [Verb in DataVerb]: (
+    request: DataRequest<Verb>,
+  ) => DataResult<Verb> | Promise<DataResult<Verb>>;
+};
+
+const HANDLERS: VerbHandlers = {
+  "list-users": ({ paths, scope }) => findUsers(paths, { scope }),
+};
+
+/** The verbs that take words, for scripts. */
 const VERBS: Readonly<Record<string, (...args: string[]) => Promise<void> | void>> = {
+  "call": handleCall,
   "set-aside": setAside,
   "set-entries-aside": (directory, folder, ...tests) => setEntriesAside(directory, folder, tests),
   "reuse-volume": reuseVolume,
@@ -44,11 +65,30 @@ export async function runDataWorker([verb = "", ...args]: readonly string[]): Pr
     await work(...args);
     return 0;
   } catch (error) {
-    console.error(messageOf(error));
+    console.error(describeFailure(error));
+    if (error instanceof DataWorkerError) return error.exitCode;
     return error instanceof NoRoomError
       ? NO_ROOM
       : error instanceof StillMountedError
       ? TRY_AGAIN
       : 1;
   }
+}
+
+async function handleCall(verb: string): Promise<void> {
+  const request = Deno.env.get(REQUEST_VARIABLE);
+  if (request === undefined || !Object.hasOwn(HANDLERS, verb)) {
+    throw new Error(`invalid call of "${verb}"`);
+  }
+  // The request may hold a secret, which the programs of a service's user must not inherit.
+  Deno.env.delete(REQUEST_VARIABLE);
+
+  const result: unknown = await HANDLERS[verb as DataVerb](JSON.parse(request));
+  if (result !== undefined) console.log(RESULT_PREFIX + JSON.stringify(result));
+}
+
+function describeFailure(error: unknown): string {
+  if (!(error instanceof ProblemError)) return messageOf(error);
+  const { why, code } = error.problem;
+  return `${why}; ${PROBLEMS[code].remedy} (${code})`;
 }
