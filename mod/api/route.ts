@@ -157,6 +157,7 @@ export const DONE = z.strictObject({
   schema: z.literal("pentad.done/1"),
   done: z.literal(true),
   warnings: WARNINGS.optional(),
+  operation: z.string().optional().describe("The operation in which a move waits for running jobs"),
 });
 
 /**

@@ -36,6 +36,10 @@ const STORED = z.lazy(() =>
     started_at: z.number().min(0).max(8e15),
     ended_at: z.number().min(0).max(8e15).nullable(),
     timeout_s: z.number(),
+    /** Present if the request has set the limit, which then also holds for running jobs. */
+    job_timeout_s: z.number().optional(),
+    paused_jobs: z.array(z.object({ name: z.string(), node: z.string().nullable() })).readonly()
+      .optional(),
     progress: z.string(),
     notes: z.array(z.string()),
     state: z.unknown(),

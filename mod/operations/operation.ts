@@ -25,6 +25,8 @@ export interface Cluster {
    * accepted it has it, so it is absent once the operation has been resumed.
    */
   readonly request?: { readonly input: unknown; readonly author: string } | undefined;
+  /** The jobs that this operation keeps from starting. */
+  readonly pausedJobs?: readonly JobPause[] | undefined;
   /** Adds a sentence for the user, which is kept if the step is committed. */
   note(text: string): void;
   /** Formats a time for such a sentence, in the node's time zone. */
@@ -57,6 +59,17 @@ export interface Finish<Result> {
 /** Nothing to do yet; `wait` says what is missing. The step must not have written anything. */
 export interface Wait {
   readonly wait: string;
+  /** Present in a wait for jobs, which the runner limits. It first stores `pauses`, if there are any. */
+  readonly jobs?: {
+    readonly pauses: readonly JobPause[] | null;
+    readonly notes: readonly string[];
+  };
+}
+
+/** A job that starts no run on `node`, or on any node if that is null. */
+export interface JobPause {
+  readonly name: string;
+  readonly node: string | null;
 }
 
 /** Ends the operation with a problem, without calling `undo`. The step's writes are committed. */

@@ -15,7 +15,10 @@ export { statusOf };
 
 const REASON_CHARACTERS_MAX = 200;
 
-type Circumstances = Pick<Cluster, "waitedMs" | "isOverdue" | "isRepeat" | "isDryRun" | "request">;
+type Circumstances = Pick<
+  Cluster,
+  "waitedMs" | "isOverdue" | "isRepeat" | "isDryRun" | "request" | "pausedJobs"
+>;
 type Method = (node: RunningNode, ...args: readonly unknown[]) => Promise<unknown>;
 
 /** Returns a draft of the node's tree in which the folders of records can be listed. */

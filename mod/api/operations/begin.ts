@@ -19,13 +19,15 @@ import { mustHaveQuorum, mustOwn, tryId, UPDATE_TRIES_MAX } from "../transact.ts
 import { Attempt, commit, draftOf } from "./attempt.ts";
 import { documentOf, type OperationDocument } from "./document.ts";
 
+const TIMEOUT_S = 60;
+
 type AnyCall = Call<unknown, unknown>;
 
 export interface OperationRequest {
   readonly kind: AnyOperation;
   readonly input: Record<string, unknown>;
   readonly isDryRun: boolean;
-  readonly timeoutS: number;
+  readonly timeoutS: number | undefined;
 }
 
 /** Takes the first step. If more follow, this node takes them in the background. */
@@ -108,7 +110,8 @@ function newOperation(
     status: "running",
     started_at: now,
     ended_at: null,
-    timeout_s: timeoutS,
+    timeout_s: timeoutS ?? kind.timeoutS ?? TIMEOUT_S,
+    job_timeout_s: timeoutS,
     progress: "",
     notes: [],
     state: null,

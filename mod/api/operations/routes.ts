@@ -14,7 +14,6 @@ import { type Call, json, type Route, route } from "../route.ts";
 import { beginOperation, cancelOperation, mustExist } from "./begin.ts";
 import { documentOf, type OperationDocument, operationSchema } from "./document.ts";
 
-const TIMEOUT_S = 60;
 const DRY_RUN = { description: "Only check the request, and say what it would change" };
 const TIMEOUT = {
   description: "How long a step may wait for other nodes before the operation fails",
@@ -87,7 +86,7 @@ function shown({ shared }: Call<unknown, unknown>, stored: StoredOperation): Ope
 
 /** The input is in the body; a DELETE request has none, so there it is in the query. */
 export function routeOf(kind: AnyOperation): Route {
-  const { method, path, summary, problems, steps, timeoutS: usualS = TIMEOUT_S } = kind;
+  const { method, path, summary, problems, steps } = kind;
   const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
   const fields = (isInPath: boolean) =>
     Object.fromEntries(
@@ -114,7 +113,7 @@ export function routeOf(kind: AnyOperation): Route {
     },
     problems: [...new Set([...problems, ...COMMON_PROBLEMS])],
     async handle(call) {
-      const { dry_run: isDryRun = false, timeout_s: timeoutS = usualS, ...rest } =
+      const { dry_run: isDryRun = false, timeout_s: timeoutS, ...rest } =
         (isInQuery ? call.query : call.body) as z.infer<typeof given>;
       const named = parameters.safeParse(call.parameters);
       if (!named.success) {

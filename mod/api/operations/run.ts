@@ -19,6 +19,7 @@ import {
 import { problemOf } from "../http/problem_json.ts";
 import type { RunningNode } from "../node/running_node.ts";
 import { Attempt, commit, draftOf } from "./attempt.ts";
+import { JOB_WAIT_S } from "../../base/jobs/source.ts";
 
 /** A waiting operation looks again after a quarter of the time so far, within these bounds. */
 const PAUSE_MS = { min: 20, max: 500 } as const;
@@ -97,7 +98,7 @@ export class Run {
     const isOverdue = waitedMs > stored.timeout_s * 1000;
     const isRepeat = !this.#isFresh;
     const circumstances = { waitedMs, isOverdue, isRepeat, isDryRun: false, request };
-    const attempt = await Attempt.start(node, circumstances);
+    const attempt = await Attempt.start(node, { ...circumstances, pausedJobs: stored.paused_jobs });
     if (!this.#isCurrent(attempt.cluster.files)) return true;
     this.#isFresh = false;
     try {
@@ -130,6 +131,16 @@ export class Run {
   ): Promise<void> {
     if ("wait" in step) {
       assert(cluster.files.changed().length === 0, "A step that waits writes nothing");
+      if (step.jobs?.pauses) {
+        const fresh = step.jobs.notes.filter((note) => !before.notes.includes(note));
+        const notes = [...before.notes, ...fresh].slice(0, NOTES_MAX);
+        const paused = { ...before, notes, paused_jobs: step.jobs.pauses };
+        await this.#store(cluster.files, paused, { detail: "pausing the jobs", hasActed });
+        return;
+      }
+      if (step.jobs && cluster.waitedMs > 1000 * (before.job_timeout_s ?? JOB_WAIT_S)) {
+        throw new OverdueError(step.wait);
+      }
       this.waiting = step.wait;
       return await this.#pause(
         Math.min(PAUSE_MS.max, Math.max(PAUSE_MS.min, cluster.waitedMs / 4)),

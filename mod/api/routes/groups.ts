@@ -181,8 +181,7 @@ export const groupRoutes: readonly Route[] = [
       // that must run on the same node.
       const moved = members.find(({ wanted }) => wanted === "started") ??
         members.find(({ id }) => isGuestId(id)) ?? members[0];
-      if (moved !== undefined) await moveResource(call, moved.id);
-      return done(202);
+      return moved === undefined ? done(202) : await moveResource(call, moved.id);
     },
   }),
 ];

@@ -50,6 +50,7 @@ import { ETAG, IF_MATCH, preconditionOn, tagOf } from "../http/definition_tag.ts
 import { DRY, memberNamed } from "./node_orders.ts";
 import { withDigest } from "../new_container.ts";
 import { readText, removeOnce, updateFile } from "../transact.ts";
+import { answerMove, JOB_TIMEOUT, orderMove } from "../operations/moves.ts";
 
 const ADDED_KINDS = KINDS.filter(({ hasOwnCommand }) => !hasOwnCommand);
 const ID = z.string().refine(
@@ -102,6 +103,7 @@ export const MOVE = z.strictObject({
     "Stop and start the resource, even if a live migration is possible",
   ),
   dry_run: DRY,
+  timeout_s: JOB_TIMEOUT,
 });
 
 export const haRoutes: readonly Route[] = [
@@ -309,8 +311,7 @@ export const haRoutes: readonly Route[] = [
     answer: { status: 202, content: DONE },
     problems: [...MOVE_PROBLEMS, ...RESOURCE_PROBLEMS],
     async handle(call) {
-      await moveResource(call, idOf(call));
-      return done(202);
+      return await moveResource(call, idOf(call));
     },
   }),
 ];
@@ -321,7 +322,7 @@ type AnyCall = Call<unknown, unknown>;
 export async function moveResource(
   call: Call<unknown, z.infer<typeof MOVE>>,
   id: string,
-): Promise<void> {
+): Promise<Response> {
   mustBeArmed(call);
   const now = await show(call, id);
   const target = memberNamed(call, call.body.node);
@@ -330,8 +331,9 @@ export async function moveResource(
   mustBeMovable(now, target.name, rules);
   mustBeReady(now, target.name);
   mustSuitLeaders(id, target.name, { rules, placeOf: (each) => call.node.resource(each) });
-  if (call.body.dry_run === true) return;
-  await order(call, `migrate ${id} ${target.name}${call.body.cold === true ? " cold" : ""}`);
+  if (call.body.dry_run === true) return done(202);
+  const command = `migrate ${id} ${target.name}${call.body.cold === true ? " cold" : ""}`;
+  return answerMove(await orderMove(call, command, call.body.timeout_s));
 }
 
 /** True if a resource has failed on every node, and this change may let it start. */

@@ -5,10 +5,11 @@ import { nodeNamed } from "../../explain/stopping.ts";
 import type { NodeStatus } from "../../node/view.ts";
 import { POWER_FILE, withPower } from "../../ha/mod.ts";
 import { rebootCommand } from "../../operations/cluster/reboot.ts";
-import { doneWithWarnings, stopWarnings } from "../operations/warnings.ts";
+import { stopWarnings } from "../operations/warnings.ts";
 import { updateFile } from "../transact.ts";
 import { type Call, DONE, done, NOTHING, type Route, route } from "../route.ts";
-import { isQueueEmpty, mustBeArmed, order } from "./ha_mode.ts";
+import { isQueueEmpty, mustBeArmed } from "./ha_mode.ts";
+import { answerMove, JOB_TIMEOUT, orderMove } from "../operations/moves.ts";
 
 /** The field that requests a dry run, which only checks whether a command is possible. */
 export const DRY: z.ZodOptional<z.ZodBoolean> = z.boolean().optional().describe(
@@ -26,6 +27,7 @@ export const nodeOrderRoutes: readonly Route[] = [
       "run there",
     body: z.strictObject({
       on: z.boolean(),
+      timeout_s: JOB_TIMEOUT,
       stay: z.boolean().optional()
         .describe(
           "When maintenance ends, do not move resources back to this node",
@@ -38,9 +40,10 @@ export const nodeOrderRoutes: readonly Route[] = [
       const { name, state } = memberNamed(call, call.parameters.name ?? "");
       const { on, stay = false } = call.body;
       const isSo = state === (on ? "maintenance" : "online") && isQueueEmpty(call);
-      await order(call, `maintenance ${name} ${on ? "on" : stay ? "off stay" : "off"}`);
+      const command = `maintenance ${name} ${on ? "on" : stay ? "off stay" : "off"}`;
+      const operation = await orderMove(call, command, call.body.timeout_s);
       call.effect.changed = !isSo;
-      return done(202);
+      return answerMove(operation);
     },
   }),
   route({
@@ -76,8 +79,7 @@ export const nodeOrderRoutes: readonly Route[] = [
       const member = memberNamed(call, call.parameters.name ?? "");
       const command = rebootCommand(member);
       const warnings = await stopWarnings(call.node, member.name);
-      await order(call, command);
-      return doneWithWarnings(warnings, 202);
+      return answerMove(await orderMove(call, command), warnings);
     },
   }),
   route({

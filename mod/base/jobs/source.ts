@@ -8,6 +8,8 @@ const KINDS = [
 ] as const;
 
 export const JOBS_MAX = 32;
+/** A planned move waits this long for running jobs, unless the request has its own limit. */
+export const JOB_WAIT_S = 3600;
 
 /** Returns null for anything that cannot follow a service. */
 export function classifySource(source: string): (typeof KINDS)[number][0] | null {
@@ -17,6 +19,11 @@ export function classifySource(source: string): (typeof KINDS)[number][0] | null
 /** Unique in the cluster. */
 export function nameJob(source: string): string {
   return source.slice(source.lastIndexOf("/") + 1);
+}
+
+/** Returns the job's name as it appears in the IDs and units of its runs. */
+export function nameRunPrefix(source: string): string {
+  return nameJob(source).replace(/\W/g, "-").replace(/^_/, "0").slice(0, 48);
 }
 
 /** Says how to make a job follow a service. A crontab also has the host's own jobs, so it never does. */

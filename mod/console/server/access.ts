@@ -64,6 +64,7 @@ const CHANGE = `
   POST /v1/ha/groups-preview
   GET PATCH DELETE /v1/ha/groups/{name}
   POST /v1/ha/groups/{name}/migrate
+  POST /v1/ha/deferred-moves
   POST /v1/ha/groups/{name}/remove
   GET POST /v1/ha/rules
   POST /v1/ha/rules-preview

@@ -2,7 +2,7 @@
 import { JOB_PREFIX, type ResourceId, resourceId } from "../../base/id.ts";
 import { parseRunResult } from "../../base/jobs/run_script.ts";
 import type { JobEntry, RunResult } from "../../base/jobs/runs.ts";
-import { nameJob } from "../../base/jobs/source.ts";
+import { nameJob, nameRunPrefix } from "../../base/jobs/source.ts";
 import { describeJobRun } from "../../ha/ownership/job_runs.ts";
 import {
   listFolder,
@@ -122,7 +122,7 @@ export class Launcher {
 }
 
 function identifyRun(source: string, { key }: JobEntry): ResourceId {
-  const name = nameJob(source).replace(/\W/g, "-").replace(/^_/, "0").slice(0, 48);
+  const name = nameRunPrefix(source);
   return resourceId(`${JOB_PREFIX}${name}-${hashText(`${source} ${key}`).slice(0, 8)}`);
 }
 

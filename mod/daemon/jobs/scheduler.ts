@@ -28,6 +28,8 @@ export interface SchedulerParts {
   readonly replace: (before: JobRecord, next: JobRecord, reason: string) => Promise<boolean>;
   /** True while all of the service runs on this node, under its lease. */
   readonly isActive: () => boolean;
+  /** True while a planned move waits for the job, or is about to begin. */
+  readonly isPaused: () => boolean;
 }
 
 export class Scheduler {
@@ -43,7 +45,7 @@ export class Scheduler {
 
   /** Must be called about once a second. A run ends before any of `resources` stops. */
   async tend(node: string, resources: readonly ResourceId[]): Promise<void> {
-    const { source, launcher, now, read, replace, isActive, readTimeZone } = this.#parts;
+    const { source, launcher, now, read, replace, isActive, isPaused, readTimeZone } = this.#parts;
     await this.#recordResults(node);
     while (isActive()) {
       const before = read();
@@ -60,7 +62,7 @@ export class Scheduler {
         record = { ...record, fault: messageOf(error) };
         return new Map<string, number>();
       });
-      const claim = claimRun(record, dueAt, view);
+      const claim = isPaused() ? null : claimRun(record, dueAt, view);
       const reason = `job ${nameJob(source)}: ${node} ${claim ? "starts a run" : "has read it"}`;
       if (
         !isActive() || !await replace(before, claim ? replaceEntry(record, claim) : record, reason)
@@ -68,7 +70,11 @@ export class Scheduler {
       const definition = job.entries.find(({ key }) => key === claim?.key);
       this.wasReleased = false;
       if (claim === null || definition === undefined) return;
-      if (await launcher.start({ source, claim, definition, resources, isActive })) continue;
+      // A pause may have been committed just before the claim.
+      const mayStart = () => isActive() && !isPaused();
+      if (await launcher.start({ source, claim, definition, resources, isActive: mayStart })) {
+        continue;
+      }
       const unclaimed = record.entries.find(({ key }) => key === claim.key) ?? claim;
       return await this.#settle(claim, () => unclaimed, `${node} leaves a run to the next host`);
     }

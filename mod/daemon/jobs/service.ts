@@ -3,13 +3,14 @@ import { databasePath, parseDatabase } from "../../base/cluster/replicated_datab
 import { diskPath, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { type JobRecord, locateJobRecord, parseJobRecord } from "../../base/jobs/runs.ts";
-import { classifySource } from "../../base/jobs/source.ts";
+import { classifySource, nameJob } from "../../base/jobs/source.ts";
 import type { JobFinding, JobStatus } from "../../base/jobs/status.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { REQUIREMENTS_FOLDER } from "../../base/requirements/record.ts";
 import type { Settings } from "../../base/settings.ts";
 import type { Millis } from "../../base/time.ts";
 import {
+  COMMANDS_FILE,
   DATABASES_FOLDER,
   DISKS_FOLDER,
   JOBS_FOLDER,
@@ -36,6 +37,8 @@ import {
   surveyHost,
 } from "./reports.ts";
 import { Scheduler } from "./scheduler.ts";
+import { isJobPaused } from "../../operations/jobs/waiting.ts";
+import { openOperations } from "../../operations/journal.ts";
 
 const TICK_MS: Millis = 1000;
 const SURVEY_MS: Millis = 20_000;
@@ -203,6 +206,7 @@ export class Jobs {
         return !this.#isClosed && service !== undefined && this.#findHost(service) === this.#self &&
           ha.restartProgress(ha.listMembers(service.resource)).outcome === "done";
       },
+      isPaused: () => this.#isPaused(source),
       replace: async (before, next, reason) => {
         const [old, text] = [JSON.stringify(before), JSON.stringify(next)];
         let isCurrent = false;
@@ -220,6 +224,15 @@ export class Jobs {
         return isCurrent;
       },
     });
+  }
+
+  /** A deferred move ends with its command, so the pause lasts until the manager has read that. */
+  #isPaused(source: string): boolean {
+    const pauses = openOperations(this.#parts.runtime.node.config).flatMap((each) =>
+      each.paused_jobs ?? []
+    );
+    return isJobPaused(pauses, { name: nameJob(source), node: this.#self }) ||
+      this.#readText(COMMANDS_FILE).trim() !== "";
   }
 
   async #survey(): Promise<void> {

@@ -5,7 +5,8 @@ import { nodeNamed, whyNotEmpty, whyUnready } from "../../explain/stopping.ts";
 import { type Cluster, type Finish, operation, UNDONE, waitOrGiveUp } from "../operation.ts";
 import { mustBeArmed } from "./ha_mode.ts";
 import {
-  enterMaintenance,
+  beginMaintenance,
+  enterAfterJobs,
   leaveMaintenance,
   type Maintenance,
   maintenanceLock,
@@ -27,12 +28,14 @@ export const NODE_DRAIN = operation({
     const node = nodeNamed(cluster.status, name).name;
     const why = whyUnready(cluster.status, node);
     if (why !== null) throw new ProblemError("ha.not-ready", why);
-    const state = enterMaintenance(cluster, node);
+    const state = beginMaintenance(cluster, node);
+    if (state.isDeferred) return { state, progress: "waiting for jobs" };
     if (whyNotDrained(state, cluster) === null) return drained(state, cluster);
     return { state, progress: `moving the resources away from "${state.node}"` };
   },
   steps: {
     next(state: Maintenance, cluster) {
+      if (state.isDeferred) return enterAfterJobs(state, cluster);
       const why = whyNotDrained(state, cluster);
       // After a timeout the node stays in maintenance: moving everything back would help nobody.
       return why === null ? drained(state, cluster) : waitOrGiveUp(cluster, why);

@@ -27,7 +27,8 @@ import {
   waitOrFail,
 } from "../operation.ts";
 import {
-  enterMaintenance,
+  beginMaintenance,
+  enterAfterJobs,
   leaveMaintenance,
   type Maintenance,
   maintenanceLock,
@@ -107,7 +108,7 @@ export const FENCE_TEST = operation({
       throw new ProblemError("ha.needs-consent", `"${node.name}" would lose power ${times}`);
     }
     const state: Test = {
-      ...enterMaintenance(cluster, node.name),
+      ...beginMaintenance(cluster, node.name),
       acceptsRisk: risk !== undefined,
       levels,
       devices: [],
@@ -119,6 +120,7 @@ export const FENCE_TEST = operation({
 });
 
 function* next(state: Test, cluster: Cluster): Asking<Step<Test, Tested>> {
+  if (state.isDeferred) return enterAfterJobs(state, cluster);
   const { phase, node, devices } = state;
   switch (phase.name) {
     case "emptying":

@@ -8,11 +8,14 @@ import { pendingCommands } from "../files/commands.ts";
 import { orderManager } from "../files/definitions.ts";
 import type { Advance, Cluster, Wait } from "../operation.ts";
 import { isDisarmed, mustBeArmed } from "./ha_mode.ts";
+import { awaitJobs, noteRunningJobs } from "../jobs/waiting.ts";
 
 export interface Maintenance {
   readonly node: string;
   /** False if the node was in maintenance before, in which case it stays there. */
   readonly isOwn: boolean;
+  /** True until the jobs on the node have ended; the manager has no command yet. */
+  readonly isDeferred?: boolean;
 }
 
 export function maintenanceLock(node: string): string {
@@ -24,6 +27,24 @@ export function enterMaintenance(cluster: Cluster, node: string): Maintenance {
   mustBeArmed(cluster);
   orderManager(cluster, `maintenance ${node} on`);
   return { node, isOwn: true };
+}
+
+/** Enters maintenance in a first step, or defers that if a job is running on the node. */
+export function beginMaintenance(cluster: Cluster, node: string): Maintenance {
+  if (!noteRunningJobs(cluster, { node })) return enterMaintenance(cluster, node);
+  return { node, isOwn: false, isDeferred: true };
+}
+
+/** Enters a deferred maintenance as soon as the jobs have ended. */
+export function enterAfterJobs<State extends Maintenance>(
+  state: State,
+  cluster: Cluster,
+): Advance<State, never> | Wait {
+  const { node } = state;
+  return awaitJobs(cluster, { node }) ?? {
+    state: { ...state, ...enterMaintenance(cluster, node), isDeferred: false },
+    progress: `moving the resources away from "${node}"`,
+  };
 }
 
 /** Returns null once the node accepts no resources. Throws if it will go on accepting them. */

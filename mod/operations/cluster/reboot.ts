@@ -29,6 +29,7 @@ import {
   mustNotBeNeeded,
   NODE_OUTAGE_LOCK,
 } from "./ok_to_stop.ts";
+import { awaitJobs, noteRunningJobs } from "../jobs/waiting.ts";
 
 export interface Rolling {
   readonly requested: readonly string[];
@@ -72,6 +73,7 @@ export const ROLLING_REBOOT = operation({
     mustBeArmed(cluster);
     rebootCommand(nodeNamed(status, first));
     if (risk === undefined && cluster.isDryRun) yield* mustBeOkToStop(first);
+    for (const node of remaining) noteRunningJobs(cluster, { node });
     const state = planReboots(remaining, risk !== undefined);
     return { state, progress: `checking "${first}"`, preview: { requested: [] } };
   },
@@ -104,6 +106,8 @@ export function* continueReboots(
   }
   if (name === undefined) return { result: { requested: state.requested } };
   if (outage !== null) return { state: { ...state, outage: null }, progress: `checking "${name}"` };
+  const wait = awaitJobs(cluster, { node: name }, { isReturning: true });
+  if (wait !== null) return wait;
   if (!state.acceptsRisk) yield* mustBeOkToStop(name);
   // The simulation may have taken minutes.
   const status = yield* ask("settledStatus");

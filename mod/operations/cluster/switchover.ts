@@ -9,15 +9,16 @@ import { nodeNamed } from "../../explain/stopping.ts";
 import { readRules, RuleBook, RULES_FILE } from "../../ha/mod.ts";
 import { databaseName } from "../databases/definition.ts";
 import { databaseIn } from "../databases/stored.ts";
-import { orderManager, recordIn, resourceIn } from "../files/definitions.ts";
+import { recordIn, resourceIn } from "../files/definitions.ts";
 import {
   mustAcceptResources,
   mustBeMovable,
   mustBeReady,
   mustSuitLeaders,
 } from "../files/move_checks.ts";
-import { operation } from "../operation.ts";
+import { operation, UNDONE } from "../operation.ts";
 import { mustBeArmed } from "./ha_mode.ts";
+import { beginMove, continueMove } from "../jobs/deferred_move.ts";
 
 export const SWITCHOVER = operation({
   name: "ha switchover",
@@ -60,11 +61,11 @@ export const SWITCHOVER = operation({
     mustBeReady(now, node);
     const placeOf = (other: string) => status.resources.find((each) => each.id === other);
     mustSuitLeaders(id, node, { rules, placeOf });
-    if (node !== now.node || now.state !== "started") {
-      orderManager(cluster, `migrate ${id} ${node} cold`);
-    }
-    return { result: { node }, did: `to ${node}` };
+    const finish = { result: { node }, did: `to ${node}` };
+    if (node === now.node && now.state === "started") return finish;
+    return beginMove({ ...finish, command: `migrate ${id} ${node} cold` }, cluster);
   },
+  steps: { next: continueMove<{ node: string }>, undo: () => UNDONE },
 });
 
 /** Why a follower cannot become the writer now; null if it can. */

@@ -7,6 +7,7 @@ import { type Cluster, operation, type Step, UNDONE, waitOrFail } from "../opera
 import { PROTECT_LOCK } from "../protect/plan.ts";
 import { isThere } from "../../node/votes.ts";
 import { mustBeManaged, plansIn, writeRecord } from "../protect/record.ts";
+import { DEFERRED_MOVE } from "./deferred_move.ts";
 
 interface Job {
   readonly name: string;
@@ -91,7 +92,7 @@ const REMOVE = operation({
   },
 });
 
-export const JOB_OPERATIONS = [RUN, REMOVE];
+export const JOB_OPERATIONS = [RUN, REMOVE, DEFERRED_MOVE];
 
 function findJob(given: string, { files }: Cluster) {
   const all = plansIn(files).flatMap((plan) =>

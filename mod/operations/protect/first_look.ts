@@ -18,11 +18,19 @@ import {
 import { addLink } from "./link.ts";
 import { describeRecovery } from "./group/recovery.ts";
 import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
-import { applyChange, pickRouting, type Plan, type ProtectRequest, SEVERAL_UNITS } from "./plan.ts";
+import {
+  applyChange,
+  isRestarting,
+  pickRouting,
+  type Plan,
+  type ProtectRequest,
+  SEVERAL_UNITS,
+} from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeFor } from "./recipes.ts";
 import { look } from "./task.ts";
 import { planJobs } from "../jobs/plan.ts";
+import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
 
 /** Returns a plan without hosts. `others` are the plans of the protected services. */
 export function* firstLook(
@@ -70,6 +78,7 @@ export function* addNeeds(
     ...yield* describeVolumes(plan.service, "protect"),
     ...describeGaps(needs, plan),
     ...yield* planJobs(applyChange(plan), plan.before ? [] : plan.request.jobs ?? [], cluster),
+    ...isRestarting(plan) ? describeRunningJobs(status, { service: plan.service.name }) : [],
     ...plan.before === undefined ? describeRecovery(plan, plan.request.recover_on, cluster) : [],
   ];
   const accounts = needs.requirements?.filter(({ kind }) => kind === "account") ?? [];

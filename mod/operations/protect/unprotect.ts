@@ -33,6 +33,7 @@ import {
   runTasks,
   undoTasks,
 } from "./task_list.ts";
+import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
 
 type State = GuestState | { readonly plan: Plan; readonly position: Position };
 
@@ -73,7 +74,9 @@ export const UNPROTECT = operation({
     const plan = cluster.status.node?.name === recorded.source
       ? yield* inspect(recorded)
       : recorded;
-    const [tasks, preview] = [tasksOf(plan), outcome(plan)];
+    const tasks = tasksOf(plan);
+    const running = describeRunningJobs(cluster.status, { service: plan.service.name });
+    const preview = outcomeOf(plan, [...unprotectLines(plan), ...running], null);
     if (isPlanOnly) return { result: preview };
     if (agreed === undefined) preview.plan.forEach((line) => cluster.note(line));
     else if (agreed !== preview.plan_id) throw refusal("it has moved since the plan was shown");

@@ -10,11 +10,12 @@ const NODES = ["a", "b"] as const;
 class World {
   time = 1000 * MINUTE;
   skew = 0;
+  isPaused = false;
   active = "a";
   keys = ["dump"];
   /** What is wrong with another line of the file. */
   fault: string | null = null;
-  commit: "works" | "refused" | "unanswered" | "slow" = "works";
+  commit: "works" | "refused" | "unanswered" | "slow" | "overtaken" = "works";
   record: JobRecord = { entries: [] };
   readonly running = new Set<string>();
   readonly starts: { node: string; key: string; minute: number }[] = [];
@@ -45,11 +46,13 @@ class World {
         }),
       readTimeZone: () => Promise.resolve(`zone of ${node}`),
       isActive: () => this.active === node,
+      isPaused: () => this.isPaused,
       replace: (_before, next) => {
         const { commit } = this;
         this.commit = "works";
         if (commit === "refused") return Promise.resolve(false);
         this.record = parseJobRecord(JSON.stringify(next));
+        if (commit === "overtaken") this.isPaused = true;
         if (commit === "slow") this.move("");
         return commit === "unanswered" ? Promise.reject(commit) : Promise.resolve(true);
       },
@@ -138,12 +141,17 @@ Deno.test("missed runs are made up once and in turn, but not one that was cut of
 });
 
 Deno.test("a run that a host could not begin is left to the next", async () => {
-  for (const trouble of [{ commit: "slow" }, { keys: [] }]) {
+  for (
+    const trouble of [{ commit: "slow" }, { keys: [] }, { isPaused: true }, { commit: "overtaken" }]
+  ) {
     const world = new World();
     await world.pass(0);
     Object.assign(world, trouble);
     assert.equal(await world.pass(1), "");
-    assert.equal(await Object.assign(world, { keys: ["dump"] }).pass(0, "b"), "dump");
+    assert.equal(
+      await Object.assign(world, { keys: ["dump"], isPaused: false }).pass(0, "b"),
+      "dump",
+    );
   }
 });
 

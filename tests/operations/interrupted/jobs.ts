@@ -3,9 +3,14 @@ import { parseJobRecord } from "../../../mod/base/jobs/runs.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { withProtected } from "./protect.ts";
 import type { Row } from "./row.ts";
+import { openOperations } from "../../../mod/operations/journal.ts";
 
 const RECORD = "ha/jobs/certbot.timer";
-const IDLE = JSON.stringify({ entries: [{ key: "timer", schedule: "daily", claimedUntil: 0 }] });
+const ENTRY = { key: "timer", schedule: "daily", claimedUntil: 0 };
+const IDLE = JSON.stringify({ entries: [ENTRY] });
+const RUNNING = JSON.stringify({
+  entries: [{ ...ENTRY, run: { node: "nodeA", startedAt: 0, cause: "due" } }],
+});
 
 function prepare(node: FakeNode): void {
   withProtected(node);
@@ -15,7 +20,44 @@ function prepare(node: FakeNode): void {
   node.put(RECORD, IDLE);
 }
 
+/** Sets up a protected nginx on nodeA, with a job that is running. */
+export function withRunningJob(node: FakeNode): void {
+  prepare(node);
+  node.put(RECORD, RUNNING);
+
+  const name = "certbot.timer";
+  const entries = [{ schedule: "daily", running_since: node.document.at, last: null }];
+  node.document = {
+    ...node.document,
+    jobs: [{ name, source: name, service: "nginx", node: "nodeA", fault: null, entries }],
+    services: [{
+      name: "nginx",
+      resource: "group:nginx",
+      members: ["systemd:nginx"],
+      directories: [],
+      inspected_by: [],
+      findings: [],
+    }],
+  };
+}
+
+/** Ends that run. */
+export function endJob(node: FakeNode): void {
+  node.put(RECORD, IDLE);
+}
+
 export const JOB_ROWS: readonly Row[] = [
+  {
+    kind: "deferred move",
+    request: ["POST", "/v1/ha/deferred-moves", { command: "migrate systemd:nginx nodeB" }],
+    prepare: withRunningJob,
+    react(node) {
+      // The run ends once it is awaited, and the next one begins after the operation.
+      const [open] = openOperations(node);
+      if (open === undefined) node.put(RECORD, RUNNING);
+      else if (open.paused_jobs) endJob(node);
+    },
+  },
   {
     kind: "job run",
     request: ["POST", "/v1/jobs/certbot/run", {}],

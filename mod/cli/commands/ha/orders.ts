@@ -19,6 +19,12 @@ import { configAddress } from "../../client/client.ts";
 import { type Look, lookAt, untilDone, untilMode, untilSettled } from "../../client/outcome.ts";
 import { safeText } from "../../output/print.ts";
 import { dryRun } from "../simulate.ts";
+import {
+  extendJobWait,
+  followDeferredMove,
+  type MoveAnswer,
+  tellRunningJobs,
+} from "../../ahead/jobs.ts";
 
 export const RESOURCES = "/v1/ha/resources";
 export const GROUPS = "/v1/ha/groups";
@@ -108,10 +114,11 @@ export async function moveResource(
     const dry = { json: { ...json, dry_run: true } };
     await cli.client.change("POST", path, dry);
     for (const line of lines) cli.print.note(line);
+    if (!there) await tellRunningJobs(cli, { resources: ids });
     return await dryRun(cli, ids.slice(0, 1).map((each) => ({ event: "migrate", id: each, node })));
   }
   const since = await indexBeforeMove(cli);
-  await send(cli, "POST", { path, json });
+  await send(cli, "POST", { path, json: { ...json, ...await extendJobWait(cli) } });
   for (const line of lines) cli.print.note(line);
   await reportMove(cli, { id, ids, node, since, runs }, there);
 }
@@ -272,12 +279,17 @@ export async function send(
   { path, json }: { readonly path: string; readonly json?: unknown },
 ): Promise<boolean> {
   const ask = json === undefined ? {} : { json };
-  const answer = await cli.client.change<Warned & { readonly changed?: boolean }>(method, path, {
-    ...ask,
-    limitMs: cli.waitMs,
-  });
+  const answer = await cli.client.change<Warned & MoveAnswer & { readonly changed?: boolean }>(
+    method,
+    path,
+    {
+      ...ask,
+      limitMs: cli.waitMs,
+    },
+  );
   if (cli.print.format === "json") cli.print.json(answer);
   tellWarnings(cli, answer);
+  await followDeferredMove(cli, answer);
   return answer.changed !== false;
 }
 

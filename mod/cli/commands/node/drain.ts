@@ -18,6 +18,7 @@ import { untilDone } from "../../client/outcome.ts";
 import { DRY_RUN } from "../ha/orders.ts";
 import { dryRun } from "../simulate.ts";
 import { rebootInTurn } from "./released_reboot.ts";
+import { tellRunningJobs } from "../../ahead/jobs.ts";
 
 const RISK = "not-ok-to-stop";
 /** The daemon first waits until it is clear which nodes are alive. */
@@ -58,6 +59,7 @@ export function drainCommand(cli: Cli): CommandUnknownOpts {
         const busy = names.find((each) =>
           status.nodes.some(({ name, resources }) => name === each && resources.length > 0)
         );
+        await tellRunningJobs(cli, ...names.map((node) => ({ node })));
         return await dryRun(cli, [{ event: "maintenance", node: busy ?? node, to: "on" }]);
       }
       if (reboot === true) {

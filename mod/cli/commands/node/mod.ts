@@ -6,13 +6,14 @@ import type { NodeStatus, StatusDocument } from "../../../node/view.ts";
 import { tellEmptied, tellReturning } from "../../ahead/maintenance.ts";
 import type { Cli } from "../../cli.ts";
 import { fenceDeviceCommand } from "./fence_device.ts";
-import { DRY_RUN } from "../ha/orders.ts";
+import { DRY_RUN, send } from "../ha/orders.ts";
 import { drainCommand, pathOf, untilEmpty, untilMaintained } from "./drain.ts";
 import { nameCommands } from "./name.ts";
 import { leaseText, tellSilent } from "../../output/outlook.ts";
 import { mustBeOffered, SIMULATION_MS } from "../../client/operation.ts";
 import { dryRun, printSimulation } from "../simulate.ts";
 import { nodeTable } from "../../output/status.ts";
+import { extendJobWait, tellRunningJobs } from "../../ahead/jobs.ts";
 
 /**
  * In a dry run of `confirm-dead`, the simulated time between a node's failure and the confirmation.
@@ -45,10 +46,11 @@ export function nodeCommand(cli: Cli): CommandUnknownOpts {
       if (to === "on") await tellEmptied(cli, node);
       else await tellReturning(cli, { node, stay });
       if (dry === true) {
+        if (!stay) await tellRunningJobs(cli, to === "on" ? { node } : { home: node });
         return await dryRun(cli, [{ event: "maintenance", node, to, ...(stay && { stay }) }]);
       }
-      const json = { on: to === "on", ...(stay && { stay }) };
-      await post(cli, node, { verb: "maintenance", json });
+      const json = { on: to === "on", ...(stay && { stay }), ...await extendJobWait(cli) };
+      await send(cli, "POST", { path: pathOf(node, "maintenance"), json });
       cli.print.note(`requested: maintenance ${wanted} for "${node}"; see pentad status`);
       if (cli.waits) await untilMaintained(cli, node, to === "on");
     });

@@ -20,6 +20,7 @@ import {
   REFUSES,
   type Sighting as PortSighting,
 } from "../../../explain/services/answers.ts";
+import { extendJobWait, followDeferredMove, type MoveAnswer } from "../../ahead/jobs.ts";
 
 const LOOK_MS = 250;
 const RECORDED_MAX = 5;
@@ -158,7 +159,9 @@ async function move(cli: Cli, id: string, node: string): Promise<void> {
   const ids = resourcesIn(await settled(cli, id)).map((each) => resourceId(each.id));
   const since = (await cli.client.get<StatusDocument>("/v1/status")).config.index;
   cli.print.note(`moving ${id} to ${node}`);
-  await cli.client.change("POST", `${addressOf(id)}/migrate`, { json: { node } });
+  const json = { node, ...await extendJobWait(cli) };
+  const answer = await cli.client.change<MoveAnswer>("POST", `${addressOf(id)}/migrate`, { json });
+  await followDeferredMove(cli, answer, true);
   const quietUntil = performance.now() + (cli.waits ? 0 : QUIET_MS);
   await untilDone(cli, async () => {
     const look = await lookAtMove(cli, { id, ids, node, since, runs: true });

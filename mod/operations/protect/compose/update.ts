@@ -42,6 +42,7 @@ import {
   storeOf,
   updateContainer,
 } from "./tasks.ts";
+import { planJobWait } from "../../jobs/waiting.ts";
 
 type ComposePlan = Plan<Details>;
 
@@ -229,6 +230,7 @@ function noteChanges({ layout: before }: Details, { layout }: Details, { note }:
 function tasksOf(plan: ComposePlan): readonly Task[] {
   const { id } = containerOf(plan);
   const restarts: Task[] = [
+    ...planJobWait(plan),
     { name: "stopping the project", run: (cluster) => stopAll(cluster, [id]) },
     {
       name: "starting the project",

@@ -21,6 +21,7 @@ import { POSTGRESQL } from "./postgresql.ts";
 import { REDIS } from "./redis.ts";
 import * as scripts from "./scripts.ts";
 import { addTasks, removeTasks, setDeferredJob } from "./tasks.ts";
+import { planJobWait } from "../../jobs/waiting.ts";
 
 export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB, REDIS]
   .map((engine) =>
@@ -127,6 +128,7 @@ function unprotect(engine: DatabaseEngine, plan: Plan<Facts>): readonly Task[] {
   const task = (name: string, node: string, script: string) =>
     hostTask(plan, { name, node, run: scriptFor(engine, plan, script) });
   return [
+    ...planJobWait(plan),
     ...removeTasks(plan, () => inspectWayBack(engine, plan)),
     task("handing the server back to systemd", plan.source, scripts.RELEASE),
     {

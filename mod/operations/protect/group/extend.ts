@@ -25,6 +25,7 @@ import {
 import { copyTask, type GroupRecipe, recordService, setAside } from "./protect.ts";
 import { readRecovery, setRecovery } from "./recovery.ts";
 import { DROP_COPIES, RESIZE } from "./scripts.ts";
+import { planJobWait } from "../../jobs/waiting.ts";
 
 /** The service keeps running. A disk that has grown stays so, also if the change is taken back. */
 export function growDisk(plan: Plan): readonly Task[] {
@@ -75,6 +76,7 @@ export function extendGroup(plan: Plan, recipe: GroupRecipe): Task[] {
         return runJob(plan, { name: "deleting the copies", script: DROP_COPIES, args }, cluster);
       },
     },
+    ...planJobWait(plan),
     endWithPreflight(copyTask(plan, "copying what has changed", "live"), preflight),
     ...prepare,
     {

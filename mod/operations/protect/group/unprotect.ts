@@ -22,6 +22,7 @@ import {
 } from "./members.ts";
 import { dropMembers } from "./protect.ts";
 import { COPY_FROM_DISK, DROP_STAGED, USE_STAGED } from "./scripts.ts";
+import { planJobWait } from "../../jobs/waiting.ts";
 
 export interface UngroupRecipe {
   /** As given to `protectAsGroup`. */
@@ -40,7 +41,9 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
   const { members, prepare = [], stopped = [], start } = recipe;
   const ids = [...mountsOf(plan), ...members].map(({ id }) => id);
   const [stop, remove] = [stopTask(plan, ids, recipe.preflight), removeTask(plan, ids)];
-  if (plan.disk === null) return [...prepare, stop, ...stopped, remove, goneTask(ids), ...start];
+  if (plan.disk === null) {
+    return [...prepare, ...planJobWait(plan), stop, ...stopped, remove, goneTask(ids), ...start];
+  }
   const node = plan.source;
   const directories = plan.service.directories;
   const paths = directories.map(({ path }) => path);
@@ -55,6 +58,7 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
     ...plan.isOrphaned ? [...expectUnitsDown(plan, "looking"), ...remountDisk(plan)] : [],
     hostTask(plan, { name: "copying the files", node, run: copy("live"), undo }),
     ...prepare,
+    ...planJobWait(plan),
     hostTask(plan, { name: "copying what has changed", node, run: copy("live") }),
     stop,
     ...stopped,

@@ -29,6 +29,7 @@ import {
   type Transfer,
 } from "./handover.ts";
 import { recordState } from "./tasks.ts";
+import { noteRunningJobs, planJobWait } from "../../jobs/waiting.ts";
 
 interface State {
   readonly transfer: Transfer;
@@ -81,6 +82,7 @@ export const UNMANAGE = operation({
     const options = { isRunning, isMoving, wantsCopy: copy && !transfer.plan.unmanaged.kept };
     const tasks = listTasks({ transfer, options });
     checkTasks(tasks, cluster);
+    noteRunningJobs(cluster, { service: plan.service.name });
     const { position, progress } = moveTo(tasks[0] as Task);
     return {
       state: { transfer, options, position },
@@ -129,7 +131,7 @@ function listTasks({ transfer, options }: Omit<State, "position">): readonly Tas
   const { source, unmanaged, service: { name } } = transfer.plan;
   const { handover } = recipeOf(transfer.plan);
   const kept = handover.describeKept(transfer, options) ?? unmanaged.kept;
-  return [...handover.unmanage(transfer, options), {
+  return [...planJobWait(transfer.plan), ...handover.unmanage(transfer, options), {
     name: "recording the hand-over",
     run(cluster) {
       recordState(transfer, { ...unmanaged, kept, isComplete: true }, cluster);
