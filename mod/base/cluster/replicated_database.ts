@@ -34,6 +34,9 @@ export const INSTANCES_MAX = 8;
  */
 export const DURABLE = "durable";
 
+/** The key of the finding that `database compare` leaves if the copies differ. */
+export const DIFFERENCE_KEY = "copies-differ";
+
 /** Maximum file size to read; a valid file is smaller. */
 const BYTES_MAX = 8192;
 /** Maximum length of a text in the record. */

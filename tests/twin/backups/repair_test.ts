@@ -25,7 +25,7 @@ function repair(deb: string): Promise<void> {
     assert.match(await web.run("pentad service manage nginx"), PROTECTED);
     await web.expectRows(1);
 
-    await unmanage(database, "postgresql");
+    await unmanage(database, "postgresql --no-copy");
     const start = `mv /root/pg_control ${CONTROL}; systemctl start postgresql`;
     await database.run(start);
     await database.write(2);

@@ -18,7 +18,7 @@ export function serviceCommand(cli: Cli): CommandUnknownOpts {
   service.command("unmanage")
     .description("hand a service to you where it runs; this restarts it")
     .argument("<name>", NAME_HELP)
-    .option("--no-copy", "keep no copy of the files on its replicated disk")
+    .option("--no-copy", "go on without a copy of its present data")
     .option("--on <node>", "go on with the data on this node instead")
     .option("--accept-loss", "give up what only its present host has")
     .action(async (name, { copy, on: node, acceptLoss }) => {

@@ -7,6 +7,7 @@
 import { notesOf, withNotes } from "../../../base/cluster/database_lineage.ts";
 import {
   databasePath,
+  DIFFERENCE_KEY,
   newDatabase,
   printDatabase,
   type ReplicatedDatabase,
@@ -16,6 +17,7 @@ import {
 import type { ResourceId } from "../../../base/id.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import {
+  listFindings,
   NO_REQUIREMENTS,
   printRequirements,
   requirementsPath,
@@ -35,11 +37,12 @@ import {
 import {
   awaitSupports,
   pinService,
+  recordState,
   releasePrograms,
   startByHand,
   startPrograms,
 } from "../handover/tasks.ts";
-import { readRequirements } from "../outline.ts";
+import { listLivePlans, readRequirements } from "../outline.ts";
 import type { Plan, Service } from "../plan.ts";
 import { DONE, hostTask, runJob, type Task, type TaskStep } from "../task.ts";
 import { taken } from "../task_list.ts";
@@ -52,8 +55,9 @@ import { formatParameters, resourcesOf, setDeferredJob, untilProtected } from ".
 export function handOverDatabase(engine: DatabaseEngine): Handover<Facts> {
   return {
     locate: locateDatabase,
-    describeKept: ({ plan: { standby, service } }) =>
-      `${standby} keeps its copy as it is, in ${service.details.data}; its server is stopped`,
+    describeKept: ({ plan }, _, { files }) =>
+      listLivePlans(files).find(({ service }) => service.name === plan.service.name)?.unmanaged
+        ?.kept ?? null,
     unmanage: (transfer, options) => listReleaseTasks(engine, transfer, options),
     *inspect({ plan, stamp }, { note }): Asking<Service<Facts>> {
       const { unit, data, port } = plan.service.details;
@@ -93,7 +97,7 @@ function locateDatabase({ service: { name }, source }: Plan, cluster: Cluster): 
 function listReleaseTasks(
   engine: DatabaseEngine,
   transfer: Transfer<Facts>,
-  { isRunning, isMoving }: ReleaseOptions,
+  { isRunning, isMoving, wantsCopy }: ReleaseOptions,
 ): readonly Task[] {
   const { plan } = transfer;
   const { source, standby, service: { name } } = plan;
@@ -102,6 +106,13 @@ function listReleaseTasks(
   const check = (cluster: Cluster) => {
     if (notesOf(databaseIn(cluster.files, name), source).isPartial) {
       throw cannotHandOver(`the data on ${source} is half overwritten`);
+    }
+    const lack = wantsCopy && !isMoving ? findStandbyLack(plan, cluster) : null;
+    if (lack !== null) {
+      throw cannotHandOver(
+        `the copy on ${standby} ${lack}, so your work would change the only complete one; wait ` +
+          "until the database is protected, or make a backup and add --no-copy",
+      );
     }
     if (isMoving || transfer.found.plan.unmanaged !== undefined) return;
     if (locateDatabase(plan, cluster).host !== source) throw cannotHandOver("it has just moved");
@@ -117,6 +128,9 @@ function listReleaseTasks(
         const step = yield* taken(release.run(cluster));
         if ("wait" in step) return step;
         check(cluster);
+        // The reset erases what the record knows about the standby, so the plan keeps that.
+        const kept = describeStandby(plan, isMoving, cluster);
+        recordState(transfer, { ...plan.unmanaged, kept }, cluster);
         resetRecord(plan, [source, standby], cluster);
         setDeferredJob(cluster, name, null);
         return DONE;
@@ -127,6 +141,32 @@ function listReleaseTasks(
     ...isRunning ? [startByHand(transfer, scriptFor(engine, plan, scripts.START))] : [],
     awaitSupports(transfer),
   ];
+}
+
+/** Says why the standby's copy cannot stand for the present data; null if it can. */
+function findStandbyLack({ standby, service }: Plan, { files, localDate }: Cluster): string | null {
+  const database = databaseIn(files, service.name);
+  if (notesOf(database, standby).isPartial) return "is half overwritten";
+  if (!trustedNodes(database).includes(standby)) {
+    return `has been outdated since ${localDate(database.at)} or longer`;
+  }
+  if (database.checks[standby]) return `has a fault (${database.checks[standby]})`;
+
+  const findings = listFindings(readRequirements(files, service.resource), [standby]);
+  const differs = findings.some(({ key, waived }) => key === DIFFERENCE_KEY && !waived);
+  return differs ? "differs from the writer's" : null;
+}
+
+/** Says what the standby keeps. A repeated hand-over says what the first one has found. */
+function describeStandby(plan: Plan<Facts>, isMoving: boolean, cluster: Cluster): string {
+  const { standby, unmanaged, service: { details: { data } } } = plan;
+  if (isMoving) return `${standby} keeps the data that you give up, in ${data}`;
+  if (unmanaged?.kept) return unmanaged.kept;
+
+  const lack = findStandbyLack(plan, cluster);
+  return lack === null
+    ? `${standby} keeps its copy as it is, in ${data}; its server is stopped`
+    : `no copy of its present state is kept: the one on ${standby} ${lack}`;
 }
 
 /**

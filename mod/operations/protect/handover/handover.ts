@@ -55,7 +55,11 @@ export interface ReleaseOptions {
 export interface Handover<Details> {
   locate(plan: Plan<Details>, cluster: Cluster): Layout;
   /** Says what is kept of the present state, and where; null if nothing. */
-  describeKept(transfer: Transfer<Details>, options: ReleaseOptions): string | null;
+  describeKept(
+    transfer: Transfer<Details>,
+    options: ReleaseOptions,
+    cluster: Cluster,
+  ): string | null;
   unmanage(transfer: Transfer<Details>, options: ReleaseOptions): readonly Task[];
   /** Runs on the host, and changes nothing. Returns the service as it is now. */
   inspect(transfer: Transfer<Details>, cluster: Cluster): Asking<Service<Details>>;

@@ -45,7 +45,7 @@ export const UNMANAGE = operation({
   input: () => ({
     name: z.string().min(1).max(100),
     copy: z.boolean().default(true).meta({
-      description: "False keeps no copy of the files on a replicated disk",
+      description: "False goes on without a copy of the present data",
     }),
     node: nodeName().optional().meta({ description: "Go on with the data on this node instead" }),
     accept_loss: z.boolean().default(false).meta({
@@ -130,10 +130,10 @@ function checkMove(
 function listTasks({ transfer, options }: Omit<State, "position">): readonly Task[] {
   const { source, unmanaged, service: { name } } = transfer.plan;
   const { handover } = recipeOf(transfer.plan);
-  const kept = handover.describeKept(transfer, options) ?? unmanaged.kept;
   return [...planJobWait(transfer.plan), ...handover.unmanage(transfer, options), {
     name: "recording the hand-over",
     run(cluster) {
+      const kept = handover.describeKept(transfer, options, cluster) ?? unmanaged.kept;
       recordState(transfer, { ...unmanaged, kept, isComplete: true }, cluster);
       cluster.note(kept ?? "no copy of its present state is kept");
       cluster.note(
