@@ -5,6 +5,7 @@
  * @module
  */
 import type { DatabaseNeed } from "../../api/node/membership_node.ts";
+import { findPackageUnit } from "../../base/cluster/database_units.ts";
 import { DATA_WORKER } from "../../base/shell/data_worker.ts";
 import { END_SERVER, HAS_DATA } from "../../base/shell/database_functions.ts";
 import { script } from "./host_script.ts";
@@ -88,13 +89,6 @@ const MARIADB_STOP = `${END_SERVER}
   systemctl disable --now mariadb >&2
 end_server "$pid" mariadbd TERM`;
 
-/** Returns the package's unit for a database that `protect` has made; otherwise an empty text. */
-function findUnit({ shared_config: folder = "" }: DatabaseNeed["parameters"]): string {
-  const [, version, cluster] = /^\/etc\/postgresql\/([^/]+)\/([^/]+)$/.exec(folder) ?? [];
-  if (version !== undefined) return `postgresql@${version}-${cluster}`;
-  return folder === "/etc/mysql" ? "mariadb" : folder === "/etc/redis" ? "redis-server" : "";
-}
-
 export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseScripts {
   switch (engine) {
     case "postgresql":
@@ -109,7 +103,7 @@ export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseS
 function mariadbScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { datadir: data = "/var/lib/mysql", config = "/etc/mysql/my.cnf" } = parameters;
   const { pid = "/var/run/mysqld/mysqld.pid" } = parameters;
-  const values = { data, config, pid, unit: findUnit(parameters) };
+  const values = { data, config, pid, unit: findPackageUnit(parameters) ?? "" };
   return {
     check: script(values, MARIADB_CHECK),
     setUp: {
@@ -122,7 +116,7 @@ function mariadbScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts
 function postgresqlScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { system_user: user = "", bindir: bin = "", pgdata: home = "" } = parameters;
   const { datadir: data = home, start_opts: options = "" } = parameters;
-  const values = { user, bin, home, data, options, unit: findUnit(parameters) };
+  const values = { user, bin, home, data, options, unit: findPackageUnit(parameters) ?? "" };
   return {
     check: script(values, POSTGRESQL_CHECK),
     setUp: {
@@ -144,7 +138,7 @@ function postgresqlScripts(parameters: DatabaseNeed["parameters"]): DatabaseScri
 function redisScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { bin = "/usr/bin/redis-server", client_bin: client = "/usr/bin/redis-cli" } = parameters;
   const { config = "/etc/redis/redis.conf", port = "6379" } = parameters;
-  const values = { bin, client, config, port, unit: findUnit(parameters) };
+  const values = { bin, client, config, port, unit: findPackageUnit(parameters) ?? "" };
   return {
     check: script(values, REDIS_CHECK),
     setUp: {

@@ -9,6 +9,7 @@ import { parseAddress } from "../../base/address.ts";
 import { SECOND_RELEASE } from "../../base/build/build.ts";
 import { nameOf } from "../../base/cluster/cluster.ts";
 import { notesOf } from "../../base/cluster/database_lineage.ts";
+import { findPackageUnit } from "../../base/cluster/database_units.ts";
 import {
   databaseAt,
   databasePath,
@@ -58,11 +59,16 @@ import { Redis } from "./redis/server.ts";
 import type { DatabaseServer } from "./server.ts";
 import { SharedConfig } from "./shared_config.ts";
 import { databaseStatus } from "./status.ts";
+import { findEnvironment } from "./unit/environment.ts";
+import { canUseUnits } from "./unit/server_unit.ts";
+import { StandIns } from "./unit/stand_ins.ts";
 
 /** How often a keeper gets the chance to work when no query or change of its record wakes it. */
 const TICK_MS = 200;
 const LEAVE_LOOK_MS = 20;
 const CLOSE_MS = 1000;
+/** How often the stand-ins are checked while the databases stay the same. */
+const GUARD_MS: Millis = 10_000;
 /** A keeper that takes longer for its last step is making a copy, or hangs. */
 const RELEASE_MS: Millis = 120_000;
 
@@ -87,7 +93,7 @@ export class ReplicatedDatabases {
   readonly #parts: DatabasesParts;
   readonly #folder: string;
   readonly #kept = new Map<string, Kept>();
-  /** One for each removed database whose keeper is still at work. */
+  /** One for each keeper or stand-in of a removed database that may still be there. */
   readonly #releases = new Set<{ readonly until: number }>();
   readonly #packages = new Packages();
   readonly #peers: Peers;
@@ -97,6 +103,9 @@ export class ReplicatedDatabases {
     versions: "",
     actions: new Map(),
   };
+  #standIns = canUseUnits() ? new StandIns() : null;
+  #guarded = { databases: "", until: -Infinity };
+  #isLeaving = false;
   #timer: ReturnType<typeof setInterval> | undefined;
 
   constructor(parts: DatabasesParts) {
@@ -120,6 +129,7 @@ export class ReplicatedDatabases {
       // The keeper may change the record, which must wait until the runtime has finished its step.
       queueMicrotask(() => this.#work(name));
     }
+    this.#guardUnits();
   }
 
   /** Answers the resource driver, whose words are an event and the name of a database. */
@@ -175,6 +185,7 @@ export class ReplicatedDatabases {
   /** Has the writers release this host's followers, while this node still votes. Never rejects. */
   async leave(): Promise<void> {
     const { config, ha } = this.#parts.runtime.node;
+    this.#isLeaving = true;
     let awaited = [...this.#kept];
     for (const [name, { keeper }] of awaited) {
       keeper.leave();
@@ -196,6 +207,9 @@ export class ReplicatedDatabases {
   async close(): Promise<void> {
     clearInterval(this.#timer);
     const work = [...this.#kept.values()].map(({ keeper }) => keeper.close());
+    // The next daemon may be of a version that could not remove the stand-ins.
+    if (!this.#isLeaving && this.#standIns) work.push(this.#standIns.keep([]).catch(() => {}));
+    this.#standIns = null;
     if (work.length > 0) await Promise.race([Promise.all(work), pause(CLOSE_MS)]);
   }
 
@@ -206,10 +220,7 @@ export class ReplicatedDatabases {
     // Keep managing the database if its record exists but cannot be parsed.
     if (isHere === this.#kept.has(name) || (database === null && version > 0)) return;
     if (!isHere) {
-      const release = { until: performance.now() + RELEASE_MS };
-      this.#releases.add(release);
-      this.#kept.get(name)?.keeper.close().catch((error) => this.#faults.report(error))
-        .finally(() => this.#releases.delete(release));
+      this.#releaseAfter(this.#kept.get(name)?.keeper.close());
       this.#kept.delete(name);
       return;
     }
@@ -229,7 +240,34 @@ export class ReplicatedDatabases {
     });
     this.#kept.set(name, { keeper, inspector, questions, local: null });
     inMemory(this.#folder, (path) => Deno.mkdirSync(path, { recursive: true, mode: 0o700 }));
-    this.#timer ??= setInterval(() => this.#kept.forEach((_, each) => this.#work(each)), TICK_MS);
+    this.#timer ??= setInterval(() => {
+      this.#kept.forEach((_, each) => this.#work(each));
+      this.#guardUnits();
+    }, TICK_MS);
+  }
+
+  /** Holds this host's tasks back until `work` has ended, because they may need the server's unit. */
+  #releaseAfter(work: Promise<void> | undefined): void {
+    const release = { until: performance.now() + RELEASE_MS };
+    this.#releases.add(release);
+    Promise.resolve(work).catch((error) => this.#faults.report(error))
+      .finally(() => this.#releases.delete(release));
+  }
+
+  /** Gives stand-ins to the units of the databases that this host keeps, and to no others. */
+  #guardUnits(): void {
+    if (this.#standIns === null) return;
+    const wanted = [...this.#kept.keys()].sort().flatMap((name) => {
+      const unit = findPackageUnit(this.#actions().get(name)?.parameters ?? {});
+      return unit === null ? [] : [{ name, unit }];
+    });
+    const databases = JSON.stringify(wanted);
+    const isChanged = databases !== this.#guarded.databases;
+    if (!isChanged && performance.now() < this.#guarded.until) return;
+
+    this.#guarded = { databases, until: performance.now() + GUARD_MS };
+    const work = this.#standIns.keep(wanted).catch((error) => this.#faults.report(error));
+    if (isChanged) this.#releaseAfter(work);
   }
 
   #isOwn(database: ReplicatedDatabase): boolean {
@@ -272,6 +310,7 @@ export class ReplicatedDatabases {
       backups: `${CONFIG_BACKUPS}/${name}`,
       server,
       agent,
+      environment: findEnvironment(agent),
       version: () => member.entry(path)?.version ?? 0,
       read: () => runtime.node.config.read(path),
       write: (bytes, version) => replaceFile(this.#parts, path, { bytes, version, reason }),

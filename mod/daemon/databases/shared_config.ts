@@ -18,6 +18,7 @@ import type { DatabaseAgent } from "./agent.ts";
 import { type LocalConfig, type Moment, reasonOf } from "./parts.ts";
 import { runScript } from "./script.ts";
 import type { DatabaseServer } from "./server.ts";
+import type { ServerEnvironment } from "./unit/environment.ts";
 
 const LOOK_MS: Millis = 10_000;
 const SCRIPT_MS: Millis = 60_000;
@@ -43,6 +44,8 @@ interface Version {
   readonly digest: string;
   /** See {@link DatabaseServer.storedSettings}. */
   readonly settings: string;
+  /** The value of the {@link ServerEnvironment}. Version 0.3.0 stores none, and ignores it. */
+  readonly environment?: string | undefined;
 }
 
 interface Stored extends Version {
@@ -56,6 +59,7 @@ export interface SharedConfigParts {
   readonly backups: string;
   readonly server: DatabaseServer;
   readonly agent: DatabaseAgent;
+  readonly environment?: ServerEnvironment | undefined;
   /** Returns the version of the file in the tree; 0 if there is none. */
   readonly version: () => number;
   readonly read: () => Uint8Array | null;
@@ -118,11 +122,13 @@ export class SharedConfig implements LocalConfig {
     const own = {
       digest: await this.#run(DIGEST),
       settings: await server.storedSettings?.() ?? "",
+      environment: await this.#parts.environment?.refresh(),
     };
     if (stored === null) return isSource ? await this.#store(own) : undefined;
     if (isSame(own, stored)) {
       this.#had = own;
-      if (isSource && stored.from !== node) await this.#store(own);
+      const isOwn = stored.from === node && stored.environment === own.environment;
+      if (isSource && !isOwn) await this.#store(own);
       return;
     }
     if (isSource && (stored.from === node || isSame(this.#had, stored))) {
@@ -147,6 +153,7 @@ export class SharedConfig implements LocalConfig {
   async #install(stored: Stored, own: Version): Promise<void> {
     const { folder, server, say, agent } = this.#parts;
     if (own.settings !== stored.settings) await server.storeSettings?.(stored.settings);
+    if (stored.environment) await this.#parts.environment?.adopt(stored.environment);
     let { digest } = own;
     if (digest === stored.digest) this.#outdated = await this.#runOfServer();
     else if (this.#futile !== `${digest} ${stored.digest}`) {
@@ -201,15 +208,18 @@ export class SharedConfig implements LocalConfig {
 }
 
 function isSame(one: Version | null, other: Version): boolean {
-  return one?.digest === other.digest && one.settings === other.settings;
+  return one?.digest === other.digest && one.settings === other.settings &&
+    (!one.environment || !other.environment || one.environment === other.environment);
 }
 
 function parseStored(bytes: Uint8Array | null): Stored | null {
   if (bytes === null) return null;
   try {
-    const { from, digest, settings, archive } = JSON.parse(decodeText(bytes) ?? "");
-    const isWhole = [from, digest, settings, archive].every((each) => typeof each === "string");
-    return isWhole ? { from, digest, settings, archive } : null;
+    const { from, digest, settings, archive, environment } = JSON.parse(decodeText(bytes) ?? "");
+    const isWhole = [from, digest, settings, archive, environment ?? ""].every((each) =>
+      typeof each === "string"
+    );
+    return isWhole ? { from, digest, settings, archive, environment } : null;
   } catch {
     // The writer replaces a file that is damaged.
     return null;

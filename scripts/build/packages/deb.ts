@@ -80,6 +80,8 @@ fi
   postrm: `#!/bin/sh
 set -e
 if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
+  find /run/systemd/system.control '(' -name 'use--pentad-*' -o -lname 'use--pentad-*' ')' -delete 2> /dev/null || true
+  if grep -qs '^# Written by pentad' /usr/sbin/policy-rc.d; then rm /usr/sbin/policy-rc.d; fi
   systemctl --system daemon-reload > /dev/null || true
 fi
 if [ "$1" = purge ]; then

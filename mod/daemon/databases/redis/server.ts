@@ -27,6 +27,7 @@ import {
   runOf,
   UNMARKED,
 } from "../server.ts";
+import { findEnvironment } from "../unit/environment.ts";
 import { type Accounts, deriveAccounts, formatCreation, hasAccount } from "./accounts.ts";
 import { readConfig, type RedisConfig } from "./config.ts";
 import { askOnce, isError, RedisError, textsOf } from "./connection.ts";
@@ -191,7 +192,8 @@ export class Redis implements DatabaseServer {
   }
 
   async inspect(role: "writer" | "follower"): Promise<readonly Requirement[]> {
-    if (role !== "writer") return [];
+    const collation = await findEnvironment(this.#agent)?.inspect(this.#agent) ?? [];
+    if (role !== "writer") return collation;
     const config = await this.#readConfig();
     const { view } = this.#settings;
     if (view === null) throw new Error("Its settings cannot be read");
@@ -206,7 +208,7 @@ export class Redis implements DatabaseServer {
         ? null
         : await this.#findConfigFault(config),
       areAccountsSaved: this.#areAccountsSaved,
-    });
+    }).concat(collation);
   }
 
   async checkConfig(): Promise<void> {

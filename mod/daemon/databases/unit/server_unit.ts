@@ -4,6 +4,8 @@
  *
  * @module
  */
+import { ENVIRONMENT_DROP_IN } from "../../../base/cluster/database_units.ts";
+import { messageOf } from "../../../base/problem/message_of.ts";
 import type { Millis } from "../../../base/time.ts";
 import {
   listFolder,
@@ -17,10 +19,12 @@ import { readableText } from "../../../host/linux/fs/readable.ts";
 import { readProcFile } from "../../../host/linux/process/proc_file.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import { systemdRuns } from "../../../host/linux/system/systemd.ts";
-import { formatServerUnit, formatStartFile, type ServerCommand } from "./unit_text.ts";
+import { formatServerUnit, formatStartFile, nameStandIn, type ServerCommand } from "./unit_text.ts";
 
-const ADMIN_UNITS = "/etc/systemd/system";
+export const ADMIN_UNITS = "/etc/systemd/system";
 const RUNTIME_UNITS = "/run/systemd/system";
+/** A unit in this directory takes precedence over a mask. */
+export const RUNTIME_OVERRIDES = `${RUNTIME_UNITS}.control`;
 /** Where systemd looks for a unit's files; of two with the same name, the first counts. */
 const UNIT_FOLDERS = [
   `${ADMIN_UNITS}.control`,
@@ -64,7 +68,7 @@ export async function startServerUnit(
   const unit = nameServerUnit(name);
   const path = `${RUNTIME_UNITS}/${unit}`;
   const startFile = `${log}.start`;
-  const files = await findPackageFiles(server.packageUnit);
+  const files = await findPackageFiles(name, server.packageUnit);
   const sources = await Promise.all(files.map(async (file) => await readSmallText(file) ?? ""));
   const text = formatServerUnit(server, { name, sources, log, startFile });
   const before = await readSmallText(path);
@@ -78,17 +82,19 @@ export async function startServerUnit(
   try {
     // systemd may not have noticed yet that the previous server has exited.
     await runSystemctl("restart", unit);
+  } catch (error) {
+    throw new Error(`Its server does not start: ${messageOf(error)}`);
   } finally {
     await removePath(startFile);
   }
   return Number(await runSystemctl("show", "--value", "--property=MainPID", unit));
 }
 
-/** Returns the drop-ins that apply to a server which runs in its unit. */
+/** Returns the administrator's drop-ins that apply to a server which runs in its unit. */
 export async function findDropIns(name: string): Promise<string[]> {
   const text = await readSmallText(`${RUNTIME_UNITS}/${nameServerUnit(name)}`) ?? "";
-  const files = await findPackageFiles(/^X-PackageUnit=(.+)$/m.exec(text)?.[1] ?? null);
-  return files.filter((file) => file.endsWith(".conf"));
+  const files = await findPackageFiles(name, /^X-PackageUnit=(.+)$/m.exec(text)?.[1] ?? null);
+  return files.filter((file) => file.endsWith(".conf") && !file.endsWith(ENVIRONMENT_DROP_IN));
 }
 
 /** True for a server that an older version has started, and that a restart would put in a unit. */
@@ -101,9 +107,8 @@ export async function runsOutsideUnit(name: string, pid: string): Promise<boolea
  * Returns the package's unit file and its drop-ins, if `protect` has masked that unit. A server
  * that was added by hand may never have run in its sandbox.
  */
-async function findPackageFiles(unit: string | null): Promise<string[]> {
-  const link = unit && await offThread(`${ADMIN_UNITS}/${unit}`, Deno.readLink).catch(() => null);
-  if (unit === null || link !== "/dev/null") return [];
+async function findPackageFiles(database: string, unit: string | null): Promise<string[]> {
+  if (unit === null || !await isMasked(unit)) return [];
   const names = [...new Set([unit, unit.replace(/@.*\./, "@.")])];
   const places = UNIT_FOLDERS.flatMap((folder) => names.map((name) => `${folder}/${name}`));
   const dropIns = new Map<string, string>();
@@ -113,7 +118,14 @@ async function findPackageFiles(unit: string | null): Promise<string[]> {
     }
   }
   const ordered = [...dropIns.keys()].sort().flatMap((name) => dropIns.get(name) ?? []);
+  // `systemctl edit` follows the alias to the stand-in.
+  ordered.push(`${ADMIN_UNITS}/${nameStandIn(database, unit)}.d/override.conf`);
   return [...(await keepFiles(places)).slice(0, 1), ...await keepFiles(ordered)];
+}
+
+/** True if the unit has a permanent mask. */
+export async function isMasked(unit: string): Promise<boolean> {
+  return await offThread(`${ADMIN_UNITS}/${unit}`, Deno.readLink).catch(() => null) === "/dev/null";
 }
 
 /** Leaves out what is missing or masked. */
@@ -122,9 +134,10 @@ async function keepFiles(paths: readonly string[]): Promise<string[]> {
   return paths.filter((_, at) => infos[at]?.isFile);
 }
 
-async function runSystemctl(...words: readonly string[]): Promise<string> {
+/** Returns the output of systemctl, and throws its complaint if it fails. */
+export async function runSystemctl(...words: readonly string[]): Promise<string> {
   const bounds = { limitMs: SYSTEMCTL_MS, bytesMax: 4096 };
   const { code, out, err } = await resultOf(["systemctl", ...words], bounds);
   if (code === 0) return out.trim();
-  throw new Error(`Its server does not start: ${err.trim().replaceAll("\n", " ")}`);
+  throw new Error(`systemctl ${words[0]} fails: ${err.trim().replaceAll("\n", " ")}`);
 }

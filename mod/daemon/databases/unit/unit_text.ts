@@ -81,6 +81,15 @@ export function formatStartFile({ command, environment }: ServerCommand): string
   return Object.entries(variables).map(([key, value]) => `${key}=${quoteWord(value)}\n`).join("");
 }
 
+/** Begins the name of each unit that `stand_ins.ts` makes. */
+export const STAND_IN_PREFIX = "use--pentad-";
+
+/** Returns the name of a unit's stand-in. An instance can only be an alias of the same instance. */
+export function nameStandIn(database: string, unit: string): string {
+  const commands = `ha-restart-ocf:${database}--or--pentad-service-unmanage-${database}`;
+  return `${STAND_IN_PREFIX}${commands}${/@.*/.exec(unit)?.[0] ?? ".service"}`;
+}
+
 function parseSettings(text: string): { section: string; key: string; value: string }[] {
   const lines = text.split("\n").map((line) => line.trim()).filter((line) => !/^[#;]/.test(line));
   let section = "";

@@ -169,7 +169,7 @@ check_standby() {
     [ "$its_port" != "$port" ] || [ "$its_version-$its_name" = "$version-$cluster" ] ||
       [ "postgresql@$its_version-$its_name" = "$former_unit" ] ||
       lack "the cluster $its_version/$its_name uses the port $port" \\
-        "run pg_conftool $its_version $its_name set port $((port + 10)) && systemctl try-restart postgresql"
+        "run pg_conftool $its_version $its_name set port $((port + 10)) && systemctl try-restart postgresql@$its_version-$its_name"
   done
   each "$locales" need_locale; each "$tablespaces" need_tablespace; each "$files" need_copy_of
 }

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { ENVIRONMENT_DROP_IN } from "../../../base/cluster/database_units.ts";
 import { DATA_WORKER } from "../../../base/shell/data_worker.ts";
 import {
   CONFIG_BACKUPS,
@@ -29,7 +30,7 @@ refuse_foreign() {
 }
 must_have() { command -v dpkg-query >/dev/null && command -v "$1" >/dev/null || refuse_foreign "$2"; }
 must_run() {
-  systemctl -q is-active "$1" || [ "$(systemctl is-enabled "$1")" != masked ] ||
+  systemctl -q is-active "$1" || [ ! "/etc/systemd/system/$1.service" -ef /dev/null ] ||
     refuse "$1 is masked on this host: see whether pentad database list has it already"
   systemctl -q is-active "$1" || refuse "$1 is not running on this host: run systemctl start $1"
 }
@@ -84,6 +85,10 @@ leave_boot() {
   stop_server
   systemctl -q mask "$unit"; sync -f /etc/systemd
 }
+drop_environment() {
+  rm -f "/etc/systemd/system/$unit.service.d/${ENVIRONMENT_DROP_IN}"
+  rmdir "/etc/systemd/system/$unit.service.d" 2>/dev/null || :
+}
 restore_state() {
   unpack_config <"$saved/config.tar.gz"
   [ "$(cat "$saved/boot")" = masked ] || systemctl -q --no-reload unmask "$unit"
@@ -128,7 +133,7 @@ if [ -e "$saved/cleared" ]; then
   stop_server; data_worker set-entries-aside "$data" "$aside.copy"; unmark cleared
 fi
 data_worker set-entries-aside "$aside" "$data"; [ ! -d "$aside" ] || rmdir "$aside"
-restore_state; rm -r "$saved"`,
+drop_environment; restore_state; rm -r "$saved"`,
 } as const;
 
 /** After a power cut, pentad may be back before the server is. */
@@ -162,7 +167,7 @@ export const RETIRE = `[ ! -d "$data" ] || { exec 9<"$data"; flock 9; }
 stop_server
 why=$(data_worker set-entries-aside "$data" "$(readlink -m "$data").unprotected.$stamp" 2>&1) ||
   printf '${NOTE}%s\\n' "the standby's outdated copy stays in $data, to be moved or deleted by you: $why" >&2
-make_plain`;
+drop_environment; make_plain`;
 
 /** By then, the administrator may have put that server to another use. */
 export const RETIRE_LATER = `[ "$(systemctl is-enabled "$unit")" = masked ] || exit 0\n${RETIRE}`;
