@@ -4,7 +4,8 @@
  *
  * @module
  */
-import { COPY_TO_DISK } from "../../mod/operations/protect/group/scripts.ts";
+import type { CopyPass } from "../../mod/base/shell/data_verbs.ts";
+import { prepareWorkerCall } from "../../mod/host/linux/data/worker_call.ts";
 import { HostJobs } from "../../mod/daemon/protect/host_jobs.ts";
 import { must } from "../lab/shell.ts";
 import { percentile, row } from "./machine_limits.ts";
@@ -45,7 +46,12 @@ async function measure(bytes: number): Promise<Record<"rsync" | "first" | "last"
   const times = { rsync: [] as number[], first: [] as number[], last: [] as number[] };
   // A new file, because the kernel may still be unmounting the previous one.
   const format = () => must("sh", "-c", 'rm -f "$0"; mkfs.ext4 -q "$0" 1G', `${folder}/disk.img`);
-  const copy = (when: string) => timed(folder, COPY_TO_DISK, [when, disk, data, "data"]);
+  const copy = (pass: CopyPass) => {
+    const request = { root: disk, directories: [{ path: data, place: "data" }], pass };
+    const { command, env } = prepareWorkerCall({ verb: "copy-to-disk", request });
+    const variables = Object.entries(env).map((pair) => pair.join("="));
+    return timed(folder, 'exec env "$@"', [...variables, ...command]);
+  };
   try {
     await must("mkdir", data, disk);
     await must(

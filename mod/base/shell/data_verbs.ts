@@ -6,8 +6,57 @@
  */
 import type { DataUser, ServiceScope } from "./data_worker.ts";
 
+/** During a `live` pass the service runs, so files may vanish. Nothing may write during the `last`. */
+export type CopyPass = "live" | "last";
+
+/** One pass between directories of the host and the disk that is mounted at `root`. */
+export interface DiskCopy {
+  readonly root: string;
+  /** `place` is relative to the root of the disk. */
+  readonly directories: readonly { readonly path: string; readonly place: string }[];
+  readonly pass: CopyPass;
+}
+
+/** Files or directories, each with the name that it has while it is set aside. */
+export interface Originals {
+  readonly originals: readonly { readonly path: string; readonly kept: string }[];
+}
+
+/** A compose project, whose store is on the disk that is mounted at `root`. */
+export interface ProjectStore {
+  readonly engine: string;
+  readonly project: string;
+  readonly root: string;
+}
+
+/** Volumes of a project, each with its `name` in the store and its `source` in the engine. */
+export interface ProjectVolumes extends ProjectStore {
+  readonly volumes: readonly { readonly name: string; readonly source: string }[];
+}
+
+/** `real` is null if the path is no directory. A `refusal` names a link that root does not follow. */
+export type ResolvedDirectory = { readonly real: string | null } | { readonly refusal: string };
+
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
 export interface DataVerbs {
+  "format-disk"(request: { device: string; inodes: number }): void;
+  "grow-file-system"(request: { root: string; device: string }): void;
+  "delete-volume"(request: { disk: string; volume: string; root: string }): void;
+  "copy-to-disk"(request: DiskCopy): void;
+  "drop-copies"(request: { root: string; places: readonly string[] }): void;
+  "keep-disk"(request: { root: string; copy: string; pass: CopyPass }): void;
+  "drop-kept-disk"(request: { copy: string }): void;
+  "stage-from-disk"(request: DiskCopy): void;
+  "drop-staged"(request: { paths: readonly string[] }): void;
+  "use-staged"(request: { paths: readonly string[] }): void;
+  "copy-volumes"(request: ProjectVolumes & { originals: string; pass: CopyPass }): void;
+  "adopt-volumes"(request: ProjectStore & { names: readonly string[] }): void;
+  "reclaim-volumes"(request: ProjectVolumes & { stamp: string }): void;
+  "stage-volumes"(request: ProjectStore & { pass: CopyPass }): void;
+  "drop-staged-volumes"(request: ProjectStore): void;
+  "set-aside"(request: Originals): void;
+  "put-back"(request: Originals): void;
+  "resolve-directories"(request: { paths: readonly string[] }): readonly ResolvedDirectory[];
   "list-users"(request: { paths: readonly string[]; scope: ServiceScope }): readonly DataUser[];
 }
 

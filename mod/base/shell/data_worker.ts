@@ -18,6 +18,11 @@ export function workerVariables(pentad: readonly string[]): Readonly<Record<stri
 export const NO_ROOM = 73;
 /** The exit status with which a script asks to be run again: EX_TEMPFAIL. */
 export const TRY_AGAIN = 75;
+/** Begins a line on the standard error that a job which succeeds wants the user to see. */
+export const NOTE = "pentad-note: ";
+
+/** The name of a compose project's store in the root of its disk. */
+export const STORE = ".compose";
 
 /** What belongs to a service, and ends when it stops. */
 export interface ServiceScope {

@@ -1,5 +1,6 @@
 /** Checks and measures the directories that go onto a replicated disk. Pure. @module */
 import { isToBeMade } from "../../base/cluster/disk_place.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
 import { HOST_OWN, isWithin, UNMOUNTABLE } from "../../base/requirements/places.ts";
 import { formatBytes, parseSize } from "../../base/size.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
@@ -10,7 +11,7 @@ import type { Lack } from "./host_calls.ts";
 import { type Directory, type DiskPlan, originalOf, type Plan, type Service } from "./plan.ts";
 import type { Direction } from "./preflight.ts";
 import { cannotProtect } from "./recipe.ts";
-import { look, lookForLines } from "./task.ts";
+import { askDataWorker, lookForLines } from "./task.ts";
 
 export const GIB = 1024 ** 3;
 /** ext4 gets an inode for so many bytes. */
@@ -18,9 +19,6 @@ export const BYTES_PER_INODE = 16_384;
 /** What ext4 leaves of a small disk, after its journal and its tables. */
 export const USABLE = 0.8;
 const DIRECTORIES_MAX = 32;
-
-/** Prints the real path, or nothing if that is not a directory. */
-const RESOLVE = `[ ! -d "$1" ] || realpath -- "$1"`;
 
 /**
  * Prints the bytes, the number of files and the bytes of the files that were written in the last ten
@@ -47,10 +45,10 @@ done`;
 /** Returns the directories by their real paths, without those inside another. Throws if one is unfit. */
 export function* resolveDirectories(given: readonly Directory[]): Asking<readonly Directory[]> {
   const all: Directory[] = [];
-  for (const directory of given) {
-    const real = (yield* look(RESOLVE, directory.path)).replace(/\n$/, "");
-    const path = real === "" && directory.mayBeMissing ? directory.path : real;
-    if (path === "") throw cannotProtect(`"${directory.path}" is not a directory on this host`);
+  const reals = yield* findRealPaths(given.map(({ path }) => path));
+  for (const [at, directory] of given.entries()) {
+    const path = reals[at] ?? (directory.mayBeMissing ? directory.path : null);
+    if (path === null) throw cannotProtect(`"${directory.path}" is not a directory on this host`);
     mustBeMountable(path);
     all.push({ ...directory, path });
   }
@@ -59,6 +57,19 @@ export function* resolveDirectories(given: readonly Directory[]): Asking<readonl
   );
   mustBeFew(outermost);
   return outermost;
+}
+
+/**
+ * Returns the real path of each directory, or null for anything else. Throws if a user's link leads
+ * to what that user does not own, because the user would then choose what moves.
+ */
+export function* findRealPaths(paths: readonly string[]): Asking<readonly (string | null)[]> {
+  if (paths.length === 0) return [];
+  return (yield* askDataWorker("resolve-directories", { paths })).map((found) => {
+    if ("real" in found) return found.real;
+    const remedy = "if its target belongs to the service, name that instead";
+    throw new ProblemError("ha.untrusted-link", `${found.refusal}; ${remedy}`);
+  });
 }
 
 export function mustBeFew(directories: readonly Directory[]): void {

@@ -1,6 +1,5 @@
 /** Who else uses a service's directories, and what follows from that. Pure. @module */
 import {
-  DATA_WORKER,
   type DataUser,
   describeUser,
   isInTheWay,
@@ -8,9 +7,8 @@ import {
 } from "../../base/shell/data_worker.ts";
 import type { Asking } from "../calls.ts";
 import type { Direction, Preflight } from "./preflight.ts";
-import { lookForLines } from "./task.ts";
+import { askDataWorker } from "./task.ts";
 
-const LIST_USERS = `${DATA_WORKER}\ndata_worker list-users "$@"`;
 const NAMED_MAX = 5;
 
 export function* listUsers(
@@ -18,8 +16,7 @@ export function* listUsers(
   scope: ServiceScope,
 ): Asking<readonly DataUser[]> {
   if (paths.length === 0) return [];
-  const lines = yield* lookForLines(LIST_USERS, JSON.stringify(scope), ...paths);
-  return lines.map((line) => JSON.parse(line));
+  return yield* askDataWorker("list-users", { paths, scope });
 }
 
 /** Names each user once, with the most harmful thing that it does. */

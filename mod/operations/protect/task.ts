@@ -12,7 +12,7 @@ import {
   parseDataResult,
   type WorkerCall,
 } from "../../base/shell/data_verbs.ts";
-import { TRY_AGAIN } from "../../base/shell/data_worker.ts";
+import { NOTE, TRY_AGAIN } from "../../base/shell/data_worker.ts";
 import { ask, type Asking } from "../calls.ts";
 import { type Cluster, type Stepping, type Wait, waitOrFail } from "../operation.ts";
 import type { HostCommand, HostJob, ScriptResult } from "./host_calls.ts";
@@ -21,9 +21,7 @@ import type { Plan } from "./plan.ts";
 export const DONE = { isDone: true } as const;
 export type TaskStep = Wait | typeof DONE;
 
-export { TRY_AGAIN };
-/** Begins a line on the standard error that a job which succeeds wants the user to see. */
-export const NOTE = "pentad-note: ";
+export { NOTE, TRY_AGAIN };
 const ERROR_LINES = 3;
 const ERROR_CHARACTERS_MAX = 600;
 

@@ -1,7 +1,7 @@
-/** The scripts that inspect and move directories, with real rsync and ext4 in a mount namespace. */
+/** The scripts and verbs that inspect and move directories, with real rsync and ext4 in a mount namespace. */
 import assert from "node:assert/strict";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
-import { DATA_WORKER, type DataUser } from "../../../mod/base/shell/data_worker.ts";
+import { type CopyPass, parseDataResult } from "../../../mod/base/shell/data_verbs.ts";
 import { workerEnvironment } from "../../../mod/host/linux/data/worker_command.ts";
 import type { Asking } from "../../../mod/operations/calls.ts";
 import type { Cluster } from "../../../mod/operations/operation.ts";
@@ -11,13 +11,13 @@ import {
   measureTree,
   resolveDirectories,
 } from "../../../mod/operations/protect/directories.ts";
-import * as SCRIPTS from "../../../mod/operations/protect/group/scripts.ts";
-import type { Script } from "../../../mod/operations/protect/host_calls.ts";
+import type { HostCommand } from "../../../mod/operations/protect/host_calls.ts";
 import type { Plan } from "../../../mod/operations/protect/plan.ts";
 import { outcomeOf } from "../../../mod/operations/protect/plan_text.ts";
 import { recipeFor } from "../../../mod/operations/protect/recipes.ts";
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import { type Ran, ran } from "../../../scripts/lab/shell.ts";
+import { asScript } from "../../support/as_script.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 
 const missing = Deno.uid() === 0
@@ -28,7 +28,7 @@ const DATA = "/mnt/host/my site";
 const DISK = "/mnt/disk";
 const COPY = `${DISK}/site`;
 /** Two small file systems. The namespace and its loop devices go when the input is closed. */
-const HOST = `mount -t tmpfs tmpfs /mnt; cd /mnt
+const HOST = `mount -t tmpfs -o mode=755 tmpfs /mnt; cd /mnt
 for each in host disk; do
   truncate -s 32M $each.img; mkfs.ext4 -q $each.img; mkdir $each; mount -o loop $each.img $each
 done
@@ -45,6 +45,19 @@ setfattr -n trusted.mark -v 1 .`;
 const PICTURE = `cd "$1"; find . -printf '%p %y %m %U:%G %n %l %T@\\n' | sort
 find . -type f -size -2M -exec sha256sum {} + | sort
 find . -print0 | sort -z | xargs -0 getfattr -hdm- -e hex`;
+
+const LIST_USERS = asScript({ verb: "list-users", request: { paths: [DATA], scope: {} } }).script;
+const USE_STAGED = asScript({ verb: "use-staged", request: { paths: [DATA] } }).script;
+const DROP_STAGED = asScript({ verb: "drop-staged", request: { paths: [DATA] } }).script;
+
+function copy(verb: "copy-to-disk" | "stage-from-disk", pass: CopyPass, path = DATA): string {
+  const request = { root: DISK, directories: [{ path, place: "site" }], pass };
+  return asScript({ verb, request }).script;
+}
+
+function rename(verb: "set-aside" | "put-back", kept = `${DATA}.old`): string {
+  return asScript({ verb, request: { originals: [{ path: DATA, kept }] } }).script;
+}
 
 class Host {
   readonly #pid: number;
@@ -79,14 +92,14 @@ class Host {
     return out;
   }
 
-  toDisk(when: string): Promise<Ran> {
-    return this.run(SCRIPTS.COPY_TO_DISK, when, DISK, DATA, "site");
+  toDisk(when: CopyPass): Promise<Ran> {
+    return this.run(copy("copy-to-disk", when));
   }
 
   async answer<Result>(asking: Asking<Result>): Promise<Result> {
     let next = asking.next();
     while (!next.done) {
-      const { script, args } = next.value?.args[0] as Script;
+      const { script, args } = asScript(next.value?.args[0] as HostCommand);
       next = asking.next(await this.run(script, ...args));
     }
     return next.value;
@@ -116,15 +129,15 @@ test("files reach the disk and come back with all their attributes", async (host
     `cd "${DATA}"; echo two >> 'a file'; rm broken pipe; mkdir pipe; echo new > pipe/new`,
   );
   const original = await host.must(PICTURE, DATA);
-  for (const _ of ["once", "again"]) await host.must(SCRIPTS.SET_ASIDE, DATA, `${DATA}.old`);
-  await host.must(SCRIPTS.COPY_TO_DISK, "last", DISK, `${DATA}.old`, "site");
+  for (const _ of ["once", "again"]) await host.must(rename("set-aside"));
+  await host.must(copy("copy-to-disk", "last", `${DATA}.old`));
   assert.equal(await host.must(PICTURE, COPY), original);
   assert.equal(await host.must(`tail -c 4 ${COPY}/sparse`), "end\n");
   await host.must(`mkdir "${DATA}"; echo stray > "${DATA}/stray"`);
-  for (const when of ["live", "last"]) {
-    await host.must(SCRIPTS.COPY_FROM_DISK, when, DISK, DATA, "site");
+  for (const when of ["live", "last"] as const) {
+    await host.must(copy("stage-from-disk", when));
   }
-  for (const _ of ["once", "again"]) await host.must(SCRIPTS.USE_STAGED, DATA);
+  for (const _ of ["once", "again"]) await host.must(USE_STAGED);
   assert.equal(await host.must(PICTURE, DATA), original);
   assert.equal(await host.must(PICTURE, `${DATA}.old`), original);
   assert.equal(await host.must(`cat "${DATA}.set-aside/stray"`), "stray\n");
@@ -135,10 +148,10 @@ test("the last copy finds changes that keep a file's size and time", async (host
   const mapped = `import mmap, os, subprocess, sys
 with open("${DATA}/mapped", "r+b") as file, mmap.mmap(file.fileno(), 0) as page:
     page[:3] = b"mid"
-    subprocess.run(["sh", "-euc", sys.argv[1], "sh", "live", "${DISK}", "${DATA}", "site"], check=True)
+    subprocess.run(["sh", "-euc", sys.argv[1]], check=True)
     page[:3] = b"new"`;
   await host.must(`cd "${DATA}"; echo old > mapped; echo old > dated; touch -d @1000 dated`);
-  await host.must('python3 -c "$1" "$2"', mapped, SCRIPTS.COPY_TO_DISK);
+  await host.must('python3 -c "$1" "$2"', mapped, copy("copy-to-disk", "live"));
   await host.must(`cd "${DATA}"; echo new > dated; touch -d @1000 dated`);
   assert.equal((await host.toDisk("last")).code, 0);
   assert.equal(await host.must(`cat ${COPY}/mapped ${COPY}/dated`), "new\nnew\n");
@@ -167,18 +180,14 @@ test("a copy fails without room, next to a writer, and without the disk", async 
   await host.must(`head -c 8M /dev/urandom > "${DATA}/large"`);
   const original = await host.must(PICTURE, DATA);
   const writing = await host.run(
-    `exec 7>> "${DATA}/large"; ${SCRIPTS.COPY_TO_DISK}`,
-    "last",
-    DISK,
-    DATA,
-    "site",
+    `exec 7>> "${DATA}/large"; ${copy("copy-to-disk", "last")}`,
   );
   assert.match(writing.err, /\(process \d+.*\) writes to \/mnt\/host\/my site/);
   await host.must(`fallocate -l 20M ${DISK}/ballast`);
   const full = await host.toDisk("live");
   assert.deepEqual([full.code, /No space left/.test(full.err)], [1, true], full.err);
   await host.must(`mv ${DISK}/ballast ${COPY}/`);
-  const back = await host.run(SCRIPTS.COPY_FROM_DISK, "live", DISK, DATA, "site");
+  const back = await host.run(copy("stage-from-disk", "live"));
   assert.match(back.err, /my site needs [\d.]+ MiB in \/mnt\/host/);
   await host.must(`umount --lazy ${DISK}`);
   assert.equal((await host.toDisk("live")).code, TRY_AGAIN);
@@ -188,13 +197,12 @@ test("a copy fails without room, next to a writer, and without the disk", async 
 
 test("an original is put back, whether or not it was set aside", async (host) => {
   await host.must(`echo mine > "${DATA}/file"`);
-  const args = [DATA, `${DATA}.old`];
-  await host.must(SCRIPTS.PUT_BACK, ...args);
-  await host.must(SCRIPTS.SET_ASIDE, ...args);
+  await host.must(rename("put-back"));
+  await host.must(rename("set-aside"));
   await host.must(`mkdir "${DATA}"; mount --bind ${DISK} "${DATA}"`);
-  assert.equal((await host.run(SCRIPTS.PUT_BACK, ...args)).code, TRY_AGAIN);
+  assert.equal((await host.run(rename("put-back"))).code, TRY_AGAIN);
   await host.must(`umount "${DATA}"`);
-  for (const _ of ["once", "again"]) await host.must(SCRIPTS.PUT_BACK, ...args);
+  for (const _ of ["once", "again"]) await host.must(rename("put-back"));
   assert.equal(await host.must(`cd /mnt/host; ls; cat */file`), "lost+found\nmy site\nmine\n");
 });
 
@@ -268,7 +276,7 @@ open("/proc/self/comm", "w").write("mapper")
 os.write(8, b"\\n"); os.read(9, 1)`;
 
 test("other users are found by device and inode, in every mount namespace", async (host) => {
-  const scene = `${DATA_WORKER}\n${START}
+  const scene = `${START}
     start writer 'mount --bind "$DATA" inside; exec 3>> inside/file; umount --lazy inside; hold'
     start worker 'cd "$DATA/sub"; hold'
     start reader 'exec 3< "$DATA/file"; hold'
@@ -280,10 +288,8 @@ test("other users are found by device and inode, in every mount namespace", asyn
     start namesake 'mount -t tmpfs none "$DATA"; cd "$DATA"; exec 3> file; hold'
     mount --make-shared host
     start follower 'mount --bind host root/data; contain'
-    data_worker list-users {} "$DATA"`;
-  const users: DataUser[] = (await host.must(scene, MAP)).trim().split("\n").map((line) =>
-    JSON.parse(line)
-  );
+    ${LIST_USERS}`;
+  const users = parseDataResult<"list-users">(await host.must(scene, MAP));
   assert.deepEqual(users.map(({ name, usage }) => `${name.split(" ")[0]} ${usage}`).toSorted(), [
     "backup views",
     "idle mounts",
@@ -299,8 +305,8 @@ test("a directory with other writers is not set aside", async (host) => {
   const scene = `${START}
     start container 'mount --bind "$DATA" inside; exec 3>> inside/db; hold'
     start uploader 'cd "$DATA"; hold'
-    ${SCRIPTS.SET_ASIDE}`;
-  const { code, err } = await host.run(scene, DATA, `${DATA}.old`);
+    ${rename("set-aside")}`;
+  const { code, err } = await host.run(scene);
   assert.equal(code, 1);
   assert.match(
     err,
@@ -310,17 +316,17 @@ test("a directory with other writers is not set aside", async (host) => {
 });
 
 test("the administrator's shell, the command itself and a sandbox are in nobody's way", async (host) => {
-  const scene = `${DATA_WORKER}\n${START}
+  const scene = `${START}
     mount --make-shared host; mkfifo go
     start sandbox 'mount --bind "$DATA" "$DATA"; echo >&8; read _ < go; echo new > "$DATA/late"; echo >&8'
     start command 'cd "$DATA"; sh -c "echo >&8; read _ <&9" pentad protect | cat'
     start terminal '{ echo "cd \\"$DATA\\"; echo > /mnt/ready"; read _ <&9; } |
       python3 -c "import pty; pty.spawn([\\"sh\\", \\"-i\\"])"'
-    data_worker list-users {} "$DATA"
-    ${SCRIPTS.SET_ASIDE}
+    ${LIST_USERS}
+    ${rename("set-aside")}
     mkdir "$DATA"; mount --bind disk "$DATA"; { echo > go; read _; } < ready`;
-  const { usage } = JSON.parse(await host.must(scene, DATA, `${DATA}.old`));
-  assert.equal(usage, "visits");
+  const users = parseDataResult<"list-users">(await host.must(scene));
+  assert.deepEqual(users.map(({ usage }) => usage), ["visits"]);
   assert.equal(await host.must(`cat ${DISK}/late`), "new\n");
 });
 
@@ -330,12 +336,15 @@ test("a large file that keeps changing needs its room once, and counts for the p
     ":",
     "echo row >> db/app.db",
     "mv db moved",
-    `touch "${DATA}.from-pentad.stamp.next"`,
+    // This name is not UTF-8.
+    String.raw`mv moved "$(printf 'caf\351')"`,
+    "echo row | tee -a caf*/app.db",
+    `touch "${DATA}.pentad-copy/stamp.next"`,
   ];
   for (const change of changes) {
     await host.must(`cd ${COPY}; ${change}`);
-    await host.must(SCRIPTS.COPY_FROM_DISK, "live", DISK, DATA, "site");
-    await host.must(`diff -r ${COPY} "${DATA}.from-pentad"`);
+    await host.must(copy("stage-from-disk", "live"));
+    await host.must(`diff -r ${COPY} "${DATA}.pentad-copy/files"`);
   }
   await host.must(`head -c 1M /dev/urandom > ${COPY}/old; touch -d yesterday ${COPY}/old`);
   const { sums } = await host.answer(measureTree(COPY));
@@ -390,7 +399,7 @@ test("a standby's copy on a volume of its own leaves it only if there is room", 
   );
 });
 
-const [KEPT, STAGED] = [`${DATA}.before-pentad`, `${DATA}.from-pentad`];
+const [KEPT, STAGED] = [`${DATA}.before-pentad`, `${DATA}.pentad-copy/files`];
 /** The namespace gets an /etc of its own, and no systemd. */
 const VOLUME = `cd /mnt; mkdir upper work; mount -t tmpfs tmpfs /run
 mount -t overlay -o lowerdir=/etc,upperdir=upper,workdir=work overlay /etc
@@ -415,10 +424,10 @@ test("a volume is set aside and put back, also after an interruption", async (ho
     for (const isFinished of [true, false]) {
       await host.must(steps.slice(0, done).join("\n"), DATA, KEPT);
       if (isFinished) {
-        await host.must(SCRIPTS.SET_ASIDE, DATA, KEPT);
+        await host.must(rename("set-aside", KEPT));
         await expectVolumeAt(host, KEPT);
       }
-      await host.must(SCRIPTS.PUT_BACK, DATA, KEPT);
+      await host.must(rename("put-back", KEPT));
       await expectVolumeAt(host, DATA);
     }
   }
@@ -435,16 +444,27 @@ test("a volume that a boot has not mounted is not taken for an empty directory",
 
 test("the data returns to its volume only if that has been emptied", async (host) => {
   await host.must(`${VOLUME}; mkdir ${COPY}; echo new > ${COPY}/file`);
-  await host.must(SCRIPTS.SET_ASIDE, DATA, KEPT);
+  await host.must(rename("set-aside", KEPT));
   for (const place of [KEPT, STAGED]) {
-    await host.must(SCRIPTS.COPY_FROM_DISK, "live", DISK, DATA, "site");
+    await host.must(copy("stage-from-disk", "live"));
     await expectVolumeAt(host, place);
-    await host.must(SCRIPTS.DROP_STAGED, DATA);
+    await host.must(DROP_STAGED);
     await expectVolumeAt(host, KEPT);
     if (place === KEPT) await host.must(`rm "${KEPT}/file"`);
   }
-  await host.must(SCRIPTS.COPY_FROM_DISK, "last", DISK, DATA, "site");
-  await host.must(SCRIPTS.USE_STAGED, DATA);
+  await host.must(copy("stage-from-disk", "last"));
+  await host.must(USE_STAGED);
   await expectVolumeAt(host, DATA);
   await host.must(`grep new "${DATA}/file"`);
+});
+
+test("an unprotect that 0.3.0 has begun ends with the last copy, whichever version made that", async (host) => {
+  const former = `${DATA}.from-pentad`;
+  const stage = `mkdir "${former}"; echo former > "${former}/file"; touch "${former}.stamp"`;
+  await host.must(`${stage}; ${USE_STAGED}`);
+  assert.equal(await host.must("cd /mnt/host; ls; cat */file"), "lost+found\nmy site\nformer\n");
+
+  await host.must(`${stage}; mkdir ${COPY}; echo last > ${COPY}/file`);
+  await host.must(`${copy("stage-from-disk", "last")}; ${USE_STAGED}; ${USE_STAGED}`);
+  assert.equal(await host.must(`cat "${DATA}/file" "${former}.old/file"`), "last\nformer\n");
 });

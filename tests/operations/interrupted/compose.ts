@@ -6,7 +6,6 @@ import { PROTECTED_FILE } from "../../../mod/operations/protect/record.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { composeWorld, outputOf, planIn } from "../protect/compose_world.ts";
 import type { Row } from "./row.ts";
-import { asScript } from "../../support/as_script.ts";
 
 const UPDATE = ["POST", "/v1/ha/resources/shop/update", {}] as const;
 const RESOURCES = `ocf: shop-srv-shop
@@ -25,8 +24,7 @@ function prepare(node: FakeNode, failing = "", volumes: readonly string[] = []):
   node.put(PROTECTED_FILE, JSON.stringify([{ ...plan, service }]));
   node.put(RESOURCES_FILE, RESOURCES);
   const world = composeWorld({ imageId: "2".repeat(64), db: { volumes } });
-  node.lookAtHost = (script) =>
-    Promise.resolve({ code: 0, out: outputOf(world, asScript(script)), err: "" });
+  node.lookAtHost = (script) => Promise.resolve({ code: 0, out: outputOf(world, script), err: "" });
   node.runOnHost = ({ name, env }) => {
     assert.equal(env?.HOSTNAME ?? "nodeA", "nodeA", "only the node with the disk has the files");
     return Promise.resolve({ code: name === `shop: ${failing}` ? 1 : 0, err: "" });

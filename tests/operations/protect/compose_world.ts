@@ -1,9 +1,10 @@
 /** A host with a compose project, as far as the recipe can tell. `tests/host/compose` has real ones. */
+import { RESULT_PREFIX } from "../../../mod/base/shell/data_verbs.ts";
 import type { Asking } from "../../../mod/operations/calls.ts";
 import type { Cluster } from "../../../mod/operations/operation.ts";
 import type { Details } from "../../../mod/operations/protect/compose/details.ts";
 import { COMPOSE_RECIPE } from "../../../mod/operations/protect/compose/recipe.ts";
-import type { Script } from "../../../mod/operations/protect/host_calls.ts";
+import type { HostCommand } from "../../../mod/operations/protect/host_calls.ts";
 import type { Plan } from "../../../mod/operations/protect/plan.ts";
 
 export const FILE = "/srv/shop/compose.yaml";
@@ -45,7 +46,9 @@ const LABELS = {
   "com.docker.compose.service": "db",
 };
 
-export function outputOf(world: ComposeWorld, { script, args }: Script): string {
+export function outputOf(world: ComposeWorld, command: HostCommand): string {
+  if ("verb" in command) return `${RESULT_PREFIX}[]`;
+  const { script, args } = command;
   const words = (all: readonly unknown[]) => all.map((each) => `${each}\0`).join("");
   if (script.includes('{{json .Config.Labels}}" $all')) return `docker ${JSON.stringify(LABELS)}\n`;
   if (script.includes("realpath -m")) return words(args.flatMap((path) => pathOf(world, path)));
@@ -83,7 +86,11 @@ function pathOf({ paths }: ComposeWorld, path: string): readonly string[] {
 export function answered<Result>(world: ComposeWorld, asking: Asking<Result>): Result {
   for (let next = asking.next();;) {
     if (next.done) return next.value;
-    next = asking.next({ code: 0, out: outputOf(world, next.value?.args[0] as Script), err: "" });
+    next = asking.next({
+      code: 0,
+      out: outputOf(world, next.value?.args[0] as HostCommand),
+      err: "",
+    });
   }
 }
 

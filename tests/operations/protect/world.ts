@@ -14,13 +14,16 @@ import type { InspectorQuestions } from "../../../mod/base/requirements/inspecto
 import { parseSections, propertiesOf, RESOURCES_FILE } from "../../../mod/ha/mod.ts";
 import { idOf } from "../../../mod/operations/files/resource_edits.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
-import * as SCRIPTS from "../../../mod/operations/protect/group/scripts.ts";
-import type { Script } from "../../../mod/operations/protect/host_calls.ts";
+import {
+  type DiskCopy,
+  RESULT_PREFIX,
+  type WorkerCall,
+} from "../../../mod/base/shell/data_verbs.ts";
+import type { HostCommand, Script } from "../../../mod/operations/protect/host_calls.ts";
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { BARE_HOST } from "../../base/requirements/bare_host.ts";
 import { diskOn, putDisk } from "../disks/world.ts";
-import { asScript } from "../../support/as_script.ts";
 
 export const REQUEST = { service: "nginx", data: ["/var/www"], address: "192.0.2.10/24" } as const;
 
@@ -90,14 +93,14 @@ export function withHosts(node: FakeNode): World {
   const hostOf = ({ env }: Pick<Script, "env">) =>
     (env?.HOSTNAME ?? node.stamp().node) === "nodeB" ? hosts.nodeB : hosts.nodeA;
   node.lookAtHost = (script) =>
-    Promise.resolve({ code: 0, out: answer(hostOf(script), asScript(script)), err: "" });
+    Promise.resolve({ code: 0, out: answer(hostOf(script), script), err: "" });
   node.askInspector = (question) =>
     Promise.resolve(
       Reflect.apply(playInspector(hostOf(Object(question)))[question.name], null, question.args),
     );
   node.runOnHost = (job) => {
     const isFailing = world.failing !== null && job.name === `nginx: ${world.failing}`;
-    const code = isFailing ? 1 : run(node, hostOf(job), asScript(job));
+    const code = isFailing ? 1 : run(node, hostOf(job), job);
     return Promise.resolve({ code, err: code === 0 ? "" : "No space left on device" });
   };
   const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.3.0" }));
@@ -142,7 +145,14 @@ function playInspector({ versions, users }: FakeHost): InspectorQuestions {
   };
 }
 
-function answer(host: FakeHost, { script, args }: Script): string {
+function answerVerb({ directories, outputs }: FakeHost, { verb, request }: WorkerCall): string {
+  if (verb !== "resolve-directories") return `[${outputs[verb] ?? ""}]`;
+  return JSON.stringify(request.paths.map((path) => ({ real: path in directories ? path : null })));
+}
+
+function answer(host: FakeHost, command: HostCommand): string {
+  if ("verb" in command) return RESULT_PREFIX + answerVerb(host, command);
+  const { script, args } = command;
   const given = Object.keys(host.outputs).find((key) => script.includes(key));
   if (given !== undefined) return host.outputs[given] ?? "";
   const active = `ActiveState=${host.isActive ? "active" : "inactive"}`;
@@ -163,57 +173,64 @@ function answer(host: FakeHost, { script, args }: Script): string {
 }
 
 /** Returns the exit status. */
-function run(node: FakeNode, host: FakeHost, { script, args }: Script): number {
+function run(node: FakeNode, host: FakeHost, command: HostCommand): number {
+  if ("script" in command) {
+    if (command.script.includes("systemctl") && command.args.length > 0) {
+      switchUnit(node, host, command);
+    }
+    return 0;
+  }
+  const { verb, request } = command;
   const world = worldOf(node);
   const { directories } = host;
   const move = (from: string, to: string) => {
     directories[to] = directories[from] ?? "";
     delete directories[from];
   };
-  if (script === SCRIPTS.COPY_TO_DISK || script === SCRIPTS.COPY_FROM_DISK) {
+  if (verb === "copy-to-disk" || verb === "stage-from-disk") {
     if (!runs(node, "ocf:nginx-files") || host !== world.hosts.nodeA) return TRY_AGAIN;
-    copy(node, host, { script, args });
-  } else if (script === SCRIPTS.FORMAT) {
+    copy(node, host, verb, request);
+  } else if (verb === "format-disk") {
     if (!runs(node, "disk:nginx")) return TRY_AGAIN;
     if (Object.keys(world.disk ?? {}).length > 0) world.wrongs.push("files were formatted");
     world.disk = {};
-  } else if (script === SCRIPTS.SET_ASIDE) {
+  } else if (verb === "set-aside") {
     if (host.isActive || (host === world.hosts.nodeA && runs(node, "systemd:nginx"))) {
       world.wrongs.push("a running service lost its directory");
     }
-    for (const [path, original] of pairs(args)) {
+    for (const { path, kept: original } of request.originals) {
       if (!(original in directories)) move(path, original);
     }
-  } else if (script === SCRIPTS.PUT_BACK) {
-    for (const [path, original] of pairs(args)) if (original in directories) move(original, path);
-  } else if (script === SCRIPTS.DROP_COPIES) {
-    for (const place of args) delete world.disk?.[place];
-  } else if (script === SCRIPTS.KEEP_DISK) {
-    directories.kept = world.disk?.["var/www"] + (runs(node, "systemd:nginx") ? " (torn)" : "");
-  } else if (script === SCRIPTS.DROP_KEPT) {
-    delete directories.kept;
-  } else if (script === SCRIPTS.DROP_STAGED) {
-    for (const path of args) delete directories[`${path}.from-pentad`];
-  } else if (script === SCRIPTS.USE_STAGED) {
-    for (const path of args.filter((each) => `${each}.from-pentad` in directories)) {
-      move(`${path}.from-pentad`, path);
+  } else if (verb === "put-back") {
+    for (const { path, kept: original } of request.originals) {
+      if (original in directories) move(original, path);
     }
-  } else if (script === SCRIPTS.DELETE_VOLUME) {
+  } else if (verb === "drop-copies") {
+    for (const place of request.places) delete world.disk?.[place];
+  } else if (verb === "keep-disk") {
+    directories.kept = world.disk?.["var/www"] + (runs(node, "systemd:nginx") ? " (torn)" : "");
+  } else if (verb === "drop-kept-disk") {
+    delete directories.kept;
+  } else if (verb === "drop-staged") {
+    for (const path of request.paths) delete directories[`${path}.pentad-copy`];
+  } else if (verb === "use-staged") {
+    for (const path of request.paths.filter((each) => `${each}.pentad-copy` in directories)) {
+      move(`${path}.pentad-copy`, path);
+    }
+  } else if (verb === "delete-volume") {
     host.hasVolume = false;
     if (Object.values(world.hosts).every(({ hasVolume }) => !hasVolume)) world.disk = null;
-  } else if (script.includes("systemctl") && args.length > 0) {
-    switchUnit(node, host, { script, args });
   }
   return 0;
 }
 
 /** A copy of a service that runs is torn. */
-function copy(node: FakeNode, host: FakeHost, { script, args: [, , ...places] }: Script): void {
+function copy(node: FakeNode, host: FakeHost, verb: string, { directories }: DiskCopy): void {
   const disk = worldOf(node).disk ?? {};
   const state = host.isActive || runs(node, "systemd:nginx") ? " (torn)" : "";
-  for (const [path, place] of pairs(places)) {
-    if (script === SCRIPTS.COPY_TO_DISK) disk[place] = host.directories[path] + state;
-    else host.directories[`${path}.from-pentad`] = disk[place] + state;
+  for (const { path, place } of directories) {
+    if (verb === "copy-to-disk") disk[place] = host.directories[path] + state;
+    else host.directories[`${path}.pentad-copy`] = disk[place] + state;
   }
 }
 
@@ -232,10 +249,6 @@ function switchUnit(node: FakeNode, host: FakeHost, { script, args }: Script): v
   if (!isMounted && !("/var/www" in host.directories)) {
     wrongs.push("the unit was started without its data");
   }
-}
-
-function pairs(words: readonly string[]): (readonly [string, string])[] {
-  return words.flatMap((word, at) => at % 2 === 0 ? [[word, words[at + 1] ?? ""] as const] : []);
 }
 
 function runs(node: FakeNode, id: string): boolean {

@@ -1,5 +1,5 @@
 /**
- * `pentad data-worker VERB ARGUMENT…`, through which every script moves a user's data. It is a
+ * `pentad data-worker VERB ARGUMENT…`, through which pentad copies and moves a user's data. It is a
  * process of its own because it waits for disks and for other processes, and must die with its job.
  *
  * @module
@@ -11,20 +11,25 @@ import {
   type DataResult,
   type DataVerb,
   REQUEST_VARIABLE,
+  type ResolvedDirectory,
   RESULT_PREFIX,
 } from "../../../base/shell/data_verbs.ts";
-import { NO_ROOM, TRY_AGAIN } from "../../../base/shell/data_worker.ts";
-import { mustFitInto, mustHaveRoom, NoRoomError } from "./room.ts";
+import { NO_ROOM } from "../../../base/shell/data_worker.ts";
+import { nullIfAbsent } from "../fs/off_thread.ts";
+import { openDirectory, openOwnedPath, UntrustedLinkError } from "../fs/resolver.ts";
 import {
-  displace,
-  mustBeUnused,
-  putInPlace,
-  reuseVolume,
-  setAside,
-  setEntriesAside,
-} from "./set_aside.ts";
+  adoptVolumes,
+  copyVolumes,
+  dropStagedVolumes,
+  reclaimVolumes,
+  stageVolumes,
+} from "./container_volumes.ts";
+import { copyToDisk, dropCopies, dropKeptDisk, keepDisk } from "./disk_copies.ts";
+import { deleteVolume, formatDisk, growFileSystem } from "./service_disk.ts";
+import { dropStaged, stageFromDisk, useStaged } from "./staging.ts";
+import { mustFitInto, mustHaveRoom, NoRoomError } from "./room.ts";
+import { displace, putBack, putInPlace, setAside, setEntriesAside } from "./set_aside.ts";
 import { findUsers } from "./users.ts";
-import { StillMountedError } from "./volumes.ts";
 import { DataWorkerError } from "./worker_call.ts";
 
 type VerbHandlers = {
@@ -34,24 +39,41 @@ type VerbHandlers = {
 };
 
 const HANDLERS: VerbHandlers = {
+  "format-disk": formatDisk,
+  "grow-file-system": growFileSystem,
+  "delete-volume": deleteVolume,
+  "copy-to-disk": copyToDisk,
+  "drop-copies": dropCopies,
+  "keep-disk": keepDisk,
+  "drop-kept-disk": dropKeptDisk,
+  "stage-from-disk": stageFromDisk,
+  "drop-staged": dropStaged,
+  "use-staged": useStaged,
+  "copy-volumes": copyVolumes,
+  "adopt-volumes": adoptVolumes,
+  "reclaim-volumes": reclaimVolumes,
+  "stage-volumes": stageVolumes,
+  "drop-staged-volumes": dropStagedVolumes,
+  async "set-aside"({ originals }) {
+    for (const { path, kept } of originals) await setAside(path, kept);
+  },
+  async "put-back"({ originals }) {
+    for (const { path, kept } of originals) await putBack(path, kept);
+  },
+  "resolve-directories": ({ paths }) => Array.fromAsync(paths, resolveDirectory),
   "list-users": ({ paths, scope }) => findUsers(paths, { scope }),
 };
 
 /** The verbs that take words, for scripts. */
 const VERBS: Readonly<Record<string, (...args: string[]) => Promise<void> | void>> = {
   "call": handleCall,
-  "set-aside": setAside,
   "set-entries-aside": (directory, folder, ...tests) => setEntriesAside(directory, folder, tests),
-  "reuse-volume": reuseVolume,
   "displace": displace,
   "put-in-place": putInPlace,
   "check-room": (place, bytes, what) => mustHaveRoom(place, Number(bytes), what),
   "check-move": (folder, ...paths) => mustFitInto(folder, paths),
-  "check-writers": (...paths) => mustBeUnused(paths, ({ usage }) => usage === "writes"),
-  async "list-users"(scope, ...paths) {
-    for (const user of await findUsers(paths, { scope: JSON.parse(scope) })) {
-      console.log(JSON.stringify(user));
-    }
+  async "make-directory"(path) {
+    using _made = await openDirectory(path, { create: 0o755 });
   },
 };
 
@@ -67,11 +89,7 @@ export async function runDataWorker([verb = "", ...args]: readonly string[]): Pr
   } catch (error) {
     console.error(describeFailure(error));
     if (error instanceof DataWorkerError) return error.exitCode;
-    return error instanceof NoRoomError
-      ? NO_ROOM
-      : error instanceof StillMountedError
-      ? TRY_AGAIN
-      : 1;
+    return error instanceof NoRoomError ? NO_ROOM : 1;
   }
 }
 
@@ -85,6 +103,16 @@ async function handleCall(verb: string): Promise<void> {
 
   const result: unknown = await HANDLERS[verb as DataVerb](JSON.parse(request));
   if (result !== undefined) console.log(RESULT_PREFIX + JSON.stringify(result));
+}
+
+async function resolveDirectory(path: string): Promise<ResolvedDirectory> {
+  try {
+    using found = await openOwnedPath(path).catch(nullIfAbsent);
+    return { real: found?.info.isDirectory ? found.path : null };
+  } catch (error) {
+    if (error instanceof UntrustedLinkError) return { refusal: error.problem.why };
+    throw error;
+  }
 }
 
 function describeFailure(error: unknown): string {

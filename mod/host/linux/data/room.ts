@@ -2,6 +2,7 @@
 import { formatBytes } from "../../../base/size.ts";
 import { capacitySync } from "../../ffi/statvfs.ts";
 import { folderOf, isThere } from "../fs/files.ts";
+import type { PathHandle } from "../fs/resolver.ts";
 import { mountBelow, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
 
@@ -40,6 +41,14 @@ export async function mustFitInto(folder: string, paths: readonly string[]): Pro
   const bytes = parseInt(out.trim().split("\n").at(-1) ?? "");
   if (Number.isNaN(bytes)) throw new Error(`cannot measure ${copied[0]}: ${err.trim()}`);
   mustHaveRoom(folder, bytes, `the data in ${folderOf(copied[0])}`);
+}
+
+/** Returns the room that a tree takes. A running service may remove files meanwhile. */
+export async function measureTreeBytes(top: PathHandle): Promise<number> {
+  const { out, err } = await outputOf(["du", "-sx", "-B1", "--", `${top.pinned}/`]);
+  const bytes = parseInt(out);
+  if (Number.isNaN(bytes)) throw new Error(`cannot measure ${top.path}: ${err.trim()}`);
+  return bytes;
 }
 
 function findExisting(path: string): string {

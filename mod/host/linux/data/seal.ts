@@ -2,15 +2,17 @@
  * Makes the mount point of a service's data immutable while another host runs the service. What is
  * written there would never be served, and the next move would hide it.
  *
- * The scripts enter the directory first and then use only relative paths, so a takeover that mounts
+ * This is shell because dpkg must lift the seals without pentad. The scripts enter the directory,
+ * check that no link has led them there, and then use only relative paths. So a takeover that mounts
  * the real data meanwhile is out of their reach. The notice exists exactly as long as the seal.
  *
  * @module
  */
 import { DPKG_AT_WORK, MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
-import { isThere } from "../fs/files.ts";
+import { isAbsence, isThere } from "../fs/files.ts";
 import { replaceFile } from "../fs/off_thread.ts";
+import { openEntry, UntrustedLinkError } from "../fs/resolver.ts";
 import { outputOf } from "../system/command.ts";
 
 export const NOTICE = "THIS-HOST-IS-THE-STANDBY";
@@ -27,14 +29,22 @@ unseal() ( [ -e "$1/${NOTICE}" ] && enter "$1" || exit 0; mark -i; rm ${NOTICE} 
 /** Takes the directory and the notice. dpkg calls its hook a moment before it begins. */
 const SEAL = `${FUNCTIONS}
 [ ! -e ${DPKG_AT_WORK} ] && [ -z "$(find ${DPKG_STAMP} -mmin -0.5)" ] || exit 0
-[ -d "$1" ] || mkdir -- "$1"; enter "$1" || exit 0
-chattr -f -i . ${NOTICE}; rm -f ${NOTICE}; set -C; printf %s "$2" > ${NOTICE} || exit
+enter "$1" || exit 0
+chattr -f -i . ${NOTICE}; rm -f ${NOTICE}; printf %s "$2" | dd status=none conv=excl of=${NOTICE} || exit
 chattr +i ${NOTICE} || { rm ${NOTICE}; exit 1; }
 mark +i`;
 
 /** Returns false if this host cannot seal it. {@link registerSeals} must have named it. */
 export async function sealDirectory(path: string, notice: string): Promise<boolean> {
-  return isThere(HOOK) && (await outputOf(["sh", "-c", SEAL, "sh", path, notice])).code === 0;
+  if (!isThere(HOOK)) return false;
+  try {
+    using entry = await openEntry(path);
+    if (!isThere(entry.at)) await Deno.mkdir(entry.at, { mode: 0o755 });
+  } catch (error) {
+    // Without the directory above, or behind a user's link, there is nothing to seal.
+    return isAbsence(error) || error instanceof UntrustedLinkError;
+  }
+  return (await outputOf(["sh", "-c", SEAL, "sh", path, notice])).code === 0;
 }
 
 export async function unsealDirectory(path: string): Promise<void> {

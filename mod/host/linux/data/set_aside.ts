@@ -1,17 +1,34 @@
 /**
  * Sets a user's data aside, and puts it back. Nothing here deletes a file, and a second run finishes
- * an interrupted one.
+ * an interrupted one. A look by name only chooses what to do; each change goes through a handle.
  *
  * @module
  */
-import { type DataUser, describeUser, isInTheWay } from "../../../base/shell/data_worker.ts";
+import {
+  type DataUser,
+  describeUser,
+  isInTheWay,
+  NOTE,
+  TRY_AGAIN,
+} from "../../../base/shell/data_worker.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
-import { folderOf, isThere } from "../fs/files.ts";
+import { folderOf, isThere, linkAt } from "../fs/files.ts";
+import {
+  findUntrustedLink,
+  openEntry,
+  openOwnedPath,
+  type PathHandle,
+  UntrustedLinkError,
+} from "../fs/resolver.ts";
+import { mountBelow, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
+import { CopySandbox, SOURCE, TARGET } from "./copy_sandbox.ts";
+import { run } from "./programs.ts";
 import { mustFitInto } from "./room.ts";
 import { unsealDirectory } from "./seal.ts";
 import { findUsers } from "./users.ts";
-import { findDevice, isBlank, isInFstab, moveVolume, run, StillMountedError } from "./volumes.ts";
+import { findDevice, isBlank, isInFstab, moveVolume } from "./volumes.ts";
+import { DataWorkerError } from "./worker_call.ts";
 
 const NAMED_MAX = 3;
 /** Without Debian's flag, an upgrade of MariaDB takes the directory for one of MySQL. */
@@ -27,14 +44,18 @@ export async function mustBeUnused(
   throw new Error(`${firstOf(users.map(describeUser), NAMED_MAX, "; ")}; stop that first`);
 }
 
+/** Throws if a process writes below a path, so that a last copy would not be the last. */
+export function mustHaveNoWriter(path: string): Promise<void> {
+  return mustBeUnused([path], ({ usage }) => usage === "writes");
+}
+
 interface Move {
-  readonly paths: readonly string[];
+  readonly from: PathHandle;
+  readonly names: readonly string[];
   /** The directory that gets them. */
-  readonly folder: string;
-  /** The new path, if a single one changes its name. */
-  readonly newPath?: string;
-  /** True if a service is down until this is done, so that nobody may hold it up. */
-  readonly isUrgent: boolean;
+  readonly to: PathHandle;
+  /** The new name, if a single one changes it. */
+  readonly newName?: string;
 }
 
 /** A process that mounts only a parent directory sees the rename, so it does not block the move. */
@@ -42,37 +63,71 @@ function isLeftBehind(user: DataUser): boolean {
   return isInTheWay(user) && user.usage !== "mounts-parent";
 }
 
-async function moveData({ paths, folder, newPath, isUrgent }: Move): Promise<void> {
-  if (!isUrgent) await mustBeUnused(paths, isLeftBehind);
-  await mustFitInto(folder, paths);
-  Deno.mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const words = newPath === undefined
-    ? ["-t", folder, "--", ...paths]
-    : ["-T", "--", ...paths, newPath];
-  await run("mv", "--backup=numbered", ...words);
-  await run("sync", "-f", "--", folder, ...new Set(paths.map(folderOf)));
+async function moveEntries({ from, names, to, newName }: Move): Promise<void> {
+  const commandFor = (source: string, target: string) => {
+    const paths = names.map((name) => `${source}/${name}`);
+    const words = newName === undefined
+      ? ["-t", target, "--", ...paths]
+      : ["-T", "--", ...paths, `${target}/${newName}`];
+    return ["mv", "--backup=numbered", ...words];
+  };
+
+  const mounts = readMounts();
+  const isRename = from.info.dev === to.info.dev &&
+    mountBelow(mounts, from.path) === mountBelow(mounts, to.path);
+  if (isRename) await run(...commandFor(from.pinned, to.pinned));
+  else {
+    await using sandbox = await CopySandbox.open(from, to);
+    await sandbox.run(commandFor(SOURCE, TARGET));
+  }
+  await run("sync", "-f", "--", to.pinned, from.pinned);
+}
+
+/** Makes an earlier run's rename durable. */
+async function flushAbove(path: string): Promise<void> {
+  using entry = await openEntry(path);
+  await run("sync", "-f", "--", entry.parent.pinned);
+}
+
+async function mustBeTrusted(path: string): Promise<void> {
+  const link = await findUntrustedLink(path);
+  if (link !== null) throw new UntrustedLinkError(link);
 }
 
 /** Renames a file or directory that nobody uses. If `kept` exists, an earlier run has done that. */
 export async function setAside(path: string, kept: string): Promise<void> {
+  await mustBeTrusted(path);
+  await mustBeTrusted(kept);
   await unsealDirectory(path);
   // After a boot, a volume may be late.
   if (isInFstab(path) && (findDevice(path) !== null || (isThere(path) && isBlank(path)))) {
     if (findDevice(kept) === null) await mustBeUnused([path], isLeftBehind);
     await moveVolume(path, kept);
   } else if (isInFstab(kept)) await moveVolume(path, kept);
-  else if (isThere(kept)) await run("sync", "-f", "--", folderOf(kept));
-  else await moveData({ paths: [path], folder: folderOf(kept), newPath: kept, isUrgent: false });
+  else if (isThere(kept)) await flushAbove(kept);
+  else {
+    await mustBeUnused([path], isLeftBehind);
+    await displace(path, kept);
+  }
 }
 
-/** Renames a file or directory that is in the way of a service's start. */
-export function displace(path: string, newPath: string): Promise<void> {
-  return moveData({ paths: [path], folder: folderOf(newPath), newPath, isUrgent: true });
+/** Renames a file or directory that is in the way of a service's start, whoever uses it. */
+export async function displace(path: string, newPath: string): Promise<void> {
+  using source = await openEntry(path);
+  await mustFitInto(folderOf(newPath), [source.path]);
+  using target = await openEntry(newPath, { create: 0o700 });
+  await moveEntries({
+    from: source.parent,
+    names: [source.name],
+    to: target.parent,
+    newName: target.name,
+  });
 }
 
 /** Renames `source`, if it exists, to `path`. What is there becomes `kept`, unless it is empty. */
 export async function putInPlace(source: string, path: string, kept: string): Promise<void> {
-  if (!isThere(source)) return void await run("sync", "-f", "--", folderOf(path));
+  if (!isThere(source)) return await flushAbove(path);
+  await mustBeTrusted(source);
   await unsealDirectory(path);
   const isHalfMoved = isInFstab(path) &&
     (findDevice(source) !== null || (findDevice(path) !== null && isBlank(source)));
@@ -80,11 +135,22 @@ export async function putInPlace(source: string, path: string, kept: string): Pr
     if (findDevice(path) === null && isThere(path) && !isBlank(path)) await displace(path, kept);
     return await moveVolume(source, path);
   }
-  if (findDevice(path) !== null) throw new StillMountedError(`${path} is still mounted`);
-  if (isThere(path) && (await outputOf(["rmdir", "--", path])).code !== 0) {
+  if (findDevice(path) !== null) throw new DataWorkerError(`${path} is still mounted`, TRY_AGAIN);
+  using entry = await openEntry(path, { create: 0o700 });
+  if (isThere(entry.at) && (await outputOf(["rmdir", "--", entry.at])).code !== 0) {
     await displace(path, kept);
   }
   await displace(source, path);
+}
+
+/**
+ * Reverses {@link setAside}, and keeps whatever has appeared at the old path in the meantime. A user's
+ * link is no original: it has made `setAside` fail, and must not also keep the service from starting.
+ */
+export async function putBack(path: string, kept: string): Promise<void> {
+  const link = await findUntrustedLink(kept);
+  if (link === null) await putInPlace(kept, path, `${path}.set-aside`);
+  else console.error(`${NOTE}${path} stays as it is, because ${link} is a user's symbolic link`);
 }
 
 /** Mounts the volume that was set aside as `kept` at `staged`, if its owner has emptied it. */
@@ -104,26 +170,33 @@ export async function setEntriesAside(
   tests: readonly string[],
 ): Promise<void> {
   if (!isThere(`${directory}/`)) return;
-  const real = Deno.realPathSync(directory);
+  using from = await openOwnedPath(directory);
+  using parent = await openOwnedPath(folderOf(folder.replace(/\/+$/, "")));
+  const folderName = folder.split("/").findLast((name) => name !== "") ?? "";
+  const entry = parent.at(folderName);
+
+  const names = (await listEntries(from, tests))
+    .filter((name) => from.path !== parent.path || name !== folderName);
+  const paths = names.map((name) => `${from.path}/${name}`);
+  if (names.length > 0) {
+    await mustBeUnused(paths, isLeftBehind);
+    await mustFitInto(folder, paths);
+  } else if (!isThere(entry)) return;
+
+  using to = linkAt(entry)
+    ? await openOwnedPath(folder)
+    : await parent.openBelow(folderName, 0o700);
+  if (names.length > 0) await moveEntries({ from, names, to });
+  await Deno.chown(to.pinned, from.info.uid, from.info.gid);
+  await outputOf(["rmdir", "--", entry]);
+}
+
+/** Returns the names in the order in which they must move. */
+async function listEntries(directory: PathHandle, tests: readonly string[]): Promise<string[]> {
+  const top = [`${directory.pinned}/`, "-mindepth", "1", "-maxdepth", "1"];
   const others = STAYING.flatMap((name) => ["!", "-name", name]);
-  const found = await run(
-    "find",
-    real,
-    "-mindepth",
-    "1",
-    "-maxdepth",
-    "1",
-    ...others,
-    ...tests,
-    "-print0",
-  );
+  const found = await run("find", ...top, ...others, ...tests, "-printf", "%P\\0");
   // No server starts without `mysql`. `PG_VERSION` tells a second run that something is left.
-  const rank = (path: string) =>
-    path.endsWith("/mysql") ? -1 : path.endsWith("/PG_VERSION") ? 1 : 0;
-  const paths = found.split("\0").filter((path) => path !== "" && path !== folder)
-    .sort((a, b) => rank(a) - rank(b));
-  if (paths.length > 0) await moveData({ paths, folder, isUrgent: false });
-  if (!isThere(folder)) return;
-  await run("chown", "--no-dereference", `--reference=${real}`, "--", folder);
-  await outputOf(["rmdir", "--", folder]);
+  const rank = (name: string) => name === "mysql" ? -1 : name === "PG_VERSION" ? 1 : 0;
+  return found.split("\0").filter((name) => name !== "").sort((a, b) => rank(a) - rank(b));
 }

@@ -1,12 +1,15 @@
 /** Gives a file system in /etc/fstab another mount point, which is how it is renamed. @module */
+import { TRY_AGAIN } from "../../../base/shell/data_worker.ts";
+import { MNT_DETACH, mount, UMOUNT_NOFOLLOW, unmount } from "../../ffi/fuse_device.ts";
 import { isThere } from "../fs/files.ts";
 import { replaceFile } from "../fs/off_thread.ts";
+import { isRedirectable, openDirectory, openEntry } from "../fs/resolver.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
+import { run } from "./programs.ts";
+import { DataWorkerError } from "./worker_call.ts";
 
 const FSTAB = "/etc/fstab";
-
-export class StillMountedError extends Error {}
 
 /** Returns the table with `to` in the place of the mount point `from`. */
 function retarget(table: string, from: string, to: string): string {
@@ -39,23 +42,43 @@ export function isBlank(directory: string): boolean {
 export async function moveVolume(from: string, to: string): Promise<void> {
   if (isInFstab(from)) {
     if (![null, findDevice(from)].includes(findDevice(to))) {
-      throw new StillMountedError(`${to} is still mounted`);
+      throw new DataWorkerError(`${to} is still mounted`, TRY_AGAIN);
     }
-    Deno.mkdirSync(to, { recursive: true });
-    if (findDevice(from) === null) await run("mount", from);
-    if (findDevice(to) === null) await run("mount", "--bind", from, to);
+    await mountFromTable(from);
+    using source = await openDirectory(from);
+    using target = await openDirectory(to, { create: 0o755 });
+    if (findDevice(to) === null && !await mount(source.pinned, target.pinned, "bind")) {
+      throw new Error(`cannot mount ${from} at ${to}`);
+    }
     const mode = (Deno.statSync(FSTAB).mode ?? 0o644) & 0o777;
     await replaceFile(Deno.realPathSync(FSTAB), retarget(readTable(), from, to), mode);
   }
   if (isThere("/run/systemd/system")) await run("systemctl", "daemon-reload");
-  if (findDevice(to) === null) await run("mount", to);
+  await mountFromTable(to);
+
+  using former = await openEntry(from);
   // Like a rename, this leaves a reader with its open files.
-  if (findDevice(from) === findDevice(to)) await run("umount", "--lazy", from);
-  await outputOf(["rmdir", "--", from]);
+  const flags = MNT_DETACH | UMOUNT_NOFOLLOW;
+  if (findDevice(from) === findDevice(to) && !await unmount(former.at, flags)) {
+    throw new Error(`cannot unmount ${from}`);
+  }
+  await outputOf(["rmdir", "--", former.at]);
 }
 
-export async function run(...command: readonly string[]): Promise<string> {
-  const { code, out, err } = await outputOf(command);
-  if (code === 0) return out;
-  throw new Error(err.trim().split("\n")[0] || `${command[0]} exited with ${code}`);
+/** Throws if a boot has not mounted the volume at this path yet, which would pass for an empty one. */
+export async function mustBeMounted(path: string): Promise<void> {
+  if (findDevice(path) !== null) return;
+  const { out } = await outputOf(["findmnt", "--fstab", "-n", "-o", "OPTIONS", "-M", path]);
+  if (out !== "" && !out.includes("noauto")) throw notMounted(path);
+}
+
+/** mount(8) resolves the table's path by name, so one that a user can redirect is left to the boot. */
+async function mountFromTable(path: string): Promise<void> {
+  if (findDevice(path) !== null) return;
+  if (await isRedirectable(path)) throw notMounted(path);
+  await run("mount", path);
+}
+
+function notMounted(path: string): Error {
+  return new DataWorkerError(`${path} is in /etc/fstab, but is not mounted`, TRY_AGAIN);
 }

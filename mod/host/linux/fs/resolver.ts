@@ -15,7 +15,7 @@
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { HERE } from "../../ffi/abi.ts";
 import { cString, openLibc } from "../../ffi/libc.ts";
-import { folderOf } from "./files.ts";
+import { folderOf, isAbsence } from "./files.ts";
 import { nullIfAbsent } from "./off_thread.ts";
 
 /** The kernel has the same limit for one lookup. */
@@ -106,17 +106,26 @@ export class PathHandle implements Disposable {
     return `${this.pinned}/${name}`;
   }
 
-  /** Opens an entry of this directory. If that is a link, the handle refers to the link itself. */
-  async openChild(name: string): Promise<PathHandle> {
+  /**
+   * Opens an entry of this directory. If that is a link, the handle refers to the link itself. With
+   * the mode `create`, a missing entry becomes a directory.
+   */
+  async openChild(name: string, create?: number): Promise<PathHandle> {
     const entry = this.at(name);
     const path = joinPath(this.path, name);
+    const rethrow = (error: Error) => {
+      error.message = error.message.replace(entry, () => path);
+      if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
+    };
+
     const opened = await openAt(this.#fd, name);
+    if (opened === null && create !== undefined) {
+      await Deno.mkdir(entry, { mode: create }).catch(rethrow);
+      return await this.openChild(name);
+    }
     if (opened === null) {
       // The errno of another thread cannot be read, so the runtime's own call finds the cause.
-      await Deno.lstat(entry).catch((error: Error) => {
-        error.message = error.message.replace(entry, () => path);
-        throw error;
-      });
+      await Deno.lstat(entry).catch(rethrow);
       throw new Error(`Cannot open ${path}`);
     }
 
@@ -128,6 +137,18 @@ export class PathHandle implements Disposable {
       ? [...listOwner(this.info), ...listWriters(info)]
       : listWriters(this.info);
     return new PathHandle(fd, { path, info, placers: [...this.placers, ...writers] });
+  }
+
+  /** Opens a directory by its path from this one, which must lead through no link at all. */
+  async openBelow(path: string, create?: number): Promise<PathHandle> {
+    const [name = "", ...rest] = path.split("/");
+    const child = await this.openChild(name, create);
+    if (child.info.isDirectory && rest.length === 0) return child;
+
+    using passed = child;
+    if (passed.info.isSymlink) throw new UntrustedLinkError(passed.path);
+    if (!passed.info.isDirectory) throw new Error(`${passed.path} is not a directory`);
+    return await passed.openBelow(rest.join("/"), create);
   }
 
   [Symbol.dispose](): void {
@@ -169,6 +190,12 @@ export async function openDirectory(path: string, options?: ResolveOptions): Pro
   throw new Error(`${path} is not a directory`);
 }
 
+/** Like {@link openPath}, with whoever owns the end of the path as the `owner`. */
+export async function openOwnedPath(path: string): Promise<PathHandle> {
+  // This look may be deceived, but the walk compares the owner of what it has really opened.
+  return await openPath(path, { owner: (await Deno.stat(path)).uid ?? 0 });
+}
+
 /** Opens the directory above a path, in order to create, rename or delete its last component. */
 export async function openEntry(path: string, options?: ResolveOptions): Promise<DirectoryEntry> {
   const trimmed = path.replace(/\/+$/, "");
@@ -195,6 +222,28 @@ export async function findUntrustedLink(path: string): Promise<string | null> {
   }
 }
 
+/**
+ * True if a user other than root could make a path lead elsewhere, now or later. Any other path is
+ * safe with a program that resolves it by name. The path need not exist, and its end is not opened.
+ */
+export async function isRedirectable(path: string): Promise<boolean> {
+  for (let links = 0; links <= LINKS_MAX;) {
+    try {
+      using entry = await openEntry(path);
+      if (!entry.parent.isRootOnly) return true;
+      // This fails for anything but a link, and unlike lstat, it asks nothing of a mounted disk.
+      const target = await Deno.readLink(`${entry.parent.pinned}/${entry.name}`).catch(() => null);
+      if (target === null) return false;
+      path = target.startsWith("/") ? target : joinPath(entry.parent.path, target);
+      links++;
+    } catch (error) {
+      if (!isAbsence(error) || folderOf(path) === path) return true;
+      path = folderOf(path);
+    }
+  }
+  return true;
+}
+
 /** Extends `chain`, the open directories from the root downwards, until it ends at `path`. */
 async function walk(chain: PathHandle[], path: string, options: ResolveOptions): Promise<void> {
   const names = path.split("/");
@@ -206,7 +255,7 @@ async function walk(chain: PathHandle[], path: string, options: ResolveOptions):
     if (/^\.{0,2}$/.test(name)) continue;
 
     const parent = chain.at(-1) as PathHandle;
-    const child = await openOrCreate(parent, name, ownersLink ? undefined : options.create);
+    const child = await parent.openChild(name, ownersLink ? undefined : options.create);
     if (!child.info.isSymlink) {
       chain.push(child);
       continue;
@@ -226,16 +275,6 @@ async function walk(chain: PathHandle[], path: string, options: ResolveOptions):
   if (ownersLink !== null && chain.at(-1)?.info.uid !== options.owner) {
     throw new UntrustedLinkError(ownersLink);
   }
-}
-
-async function openOrCreate(parent: PathHandle, name: string, mode?: number): Promise<PathHandle> {
-  if (mode !== undefined && await Deno.lstat(parent.at(name)).catch(nullIfAbsent) === null) {
-    await Deno.mkdir(parent.at(name), { mode }).catch((error: Error) => {
-      error.message = error.message.replace(parent.at(name), () => joinPath(parent.path, name));
-      if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
-    });
-  }
-  return await parent.openChild(name);
 }
 
 async function openAt(

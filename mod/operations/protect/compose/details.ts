@@ -2,6 +2,7 @@
 import { isWithin } from "../../../base/requirements/places.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import type { Asking } from "../../calls.ts";
+import { findRealPaths } from "../directories.ts";
 import { cannotProtect } from "../recipe.ts";
 import type { Checksums } from "../plan.ts";
 import type { Facts } from "./facts.ts";
@@ -48,6 +49,11 @@ export function* planOn(
   const facts = yield* lookAtFacts(location, project, { ...known, paths: wishes.data });
   const plan = planProject(project, facts, wishes);
   if (plan.refusals.length > 0) throw cannotProtect(firstOf(plan.refusals, REFUSALS_MAX, "; "));
+  // A container may be able to replace the source of a mount by a link.
+  const linked = [...facts.paths].filter(([path, { real }]) =>
+    path !== real && plan.layout.directories.includes(real) && !wishes.data.includes(real)
+  );
+  yield* findRealPaths(linked.map(([path]) => path));
   return { project, facts, plan };
 }
 

@@ -1,22 +1,21 @@
 /**
  * The scripts that put a compose project into its store (`ha/agents/container/store.ts`), and take
- * it out again. Each begins with the words of `projectWords`, and may be repeated. Pure.
+ * it out again. Each begins with the words of `projectWords`, and may be repeated. The data
+ * worker copies the volumes. Pure.
  *
  * @module
  */
+import { STORE, TRY_AGAIN } from "../../../base/shell/data_worker.ts";
 import { LABELS } from "../../../ha/agents/container/engine.ts";
-import { COPY, ENTER_DISK } from "../group/scripts.ts";
-import { NOTE } from "../task.ts";
 import { IN_PROJECT } from "./location.ts";
-
-/** The store's name in the root of the disk. */
-export const STORE = ".compose";
 
 /** Takes the root of the disk. */
 const IN_STORE = `${IN_PROJECT}
-${ENTER_DISK}
+cd -- "$1" 2> /dev/null && [ "$(stat -c %d .)" != "$(stat -c %d ..)" ] ||
+  { echo "the disk is not mounted at $1" >&2; exit ${TRY_AGAIN}; }
+shift
 mkdir -p -m 700 ${STORE}; cd ${STORE}
-mkdir -p images revisions volumes copied`;
+mkdir -p images revisions volumes`;
 
 /** Leaves the options of the compose program as the arguments. SERVICES may name some services. */
 const WITH_FILES = `cd "$1"; shift`;
@@ -68,7 +67,7 @@ printf %s "$EXTERNAL" >"$next/external"
 for file; do [ ! -f "$file" ] || { cat "$file"; echo; }; done >"$next/.env"
 [ "$is_checked" = no ] || compose --project-name "$name" --file "$PWD/$next/compose.json" config --quiet
 while read -r each more; do mkdir -p "volumes/$each"; done <"$next/volumes"
-printf %s "$MISSING" | while IFS= read -r path; do mkdir -p "$path"; done
+printf %s "$MISSING" | while IFS= read -r path; do data_worker make-directory "$path"; done
 sync -f .
 ln -sfn "$next" next && mv -T next current
 sync -f .
@@ -77,36 +76,6 @@ for each in images/*.tar; do
   grep -qF " $(basename "$each" .tar) " current/images || rm -f "$each"
 done`;
 }
-
-/**
- * Takes the root of the disk, `live` or `last`, the name of the directory with the originals, and
- * pairs of a volume's name in the store and in the engine.
- */
-export const COPY_VOLUMES = `${IN_STORE}
-${COPY}
-when=$1 originals=$(volumes_root).before-pentad/$2; shift 2
-[ "$when" = live ] || data_worker check-writers "$originals"
-while [ $# -gt 0 ]; do
-  echo "$2"
-  if [ "$when" = last ]; then from=$originals/$1; else from=$(volume "$2" .Mountpoint); fi
-  from=$(realpath -e "$from")
-  copy "$from" "./volumes/$1" "./copied/$1"
-  shift 2
-done`;
-
-/** Takes the root of the disk, and volumes. Copies those that are new to the project. */
-export const ADOPT_VOLUMES = `${IN_STORE}
-${COPY}
-when=last
-for each; do
-  [ ! -e "volumes/$each" ] && [ -z "$(device_of "$each")" ] || continue
-  from=$(volume "$each" .Mountpoint)
-  from=$(realpath "$from")
-  rm -rf incoming "copied/$each"
-  data_worker check-room "$PWD" "$(du -sx -B1 "$from" | cut -f1)" "the volume $each"
-  copy "$from" ./incoming "./copied/$each"
-  mv -T incoming "volumes/$each"
-done`;
 
 /**
  * Defines `retire`, which removes the user's containers for good, because the engine would start them
@@ -205,38 +174,10 @@ if [ -e "$folder/.volumes" ]; then retire; restore "$@"; fi
 compose "$@" up --detach --no-recreate $SERVICES >&2 || "$engine" start $(members) >/dev/null
 ${MUST_RUN}`;
 
-const STAGED = `root=$(volumes_root); folder=$root.from-pentad/$name`;
-
-/** Takes the root of the disk, and `live` or `last`. Copies the volumes to the engine's file system. */
-export const STAGE = `${IN_STORE}
-${COPY}
-${STAGED}
-when=$1
-if [ ! -e "$folder" ]; then
-  bytes=$(du -sx -B1 volumes 2>/dev/null | cut -f1)
-  for place in "$folder" "$root"; do data_worker check-room "$place" "$bytes" "the data of the volumes"; done
-fi
-[ "$when" = live ] || data_worker check-writers "$PWD/volumes"
-(umask 077; mkdir -p "$folder/.copied")
-for each in $(cut -d' ' -f1 current/volumes); do
-  echo "$each"
-  copy "./volumes/$each" "$folder/$each" "$folder/.copied/$each"
-done
-while read -r tag id more; do
-  has "$tag" || has "$id" || "$engine" load --input "$PWD/images/$id.tar" >/dev/null
-done <current/images
-cp current/images "$folder/.images"
-cp current/volumes "$folder/.volumes"
-sync -f "$folder"`;
-
-export const DROP_STAGED = `${IN_PROJECT}
-${STAGED}
-rm -rf --one-file-system "$folder"`;
-
 /** Takes the project's directory and its options. */
 export const USE_STAGED = `${IN_PROJECT}
 ${RESTORE}
-${STAGED}
+root=$(volumes_root); folder=$root.from-pentad/$name
 ${WITH_FILES}
 [ ! -e "$folder/.volumes" ] || restore "$@"`;
 
@@ -277,27 +218,3 @@ running=$(members --filter status=running)
 
 export const RESUME = `${IN_PROJECT}
 "$engine" start $(members) >/dev/null`;
-
-/**
- * Takes the root of the disk, a name for this run, and pairs of a volume's name in the store and in
- * the engine. A volume that the administrator has recreated is not bound, and has the present data.
- */
-export const RECLAIM_VOLUMES = `${IN_STORE}
-${COPY}
-when=last replaced=replaced/$1; shift
-while [ $# -gt 0 ]; do
-  each=$1 source=$2; shift 2
-  device=$(device_of "$source")
-  [ -z "$device" ] || continue
-  from=$(realpath -e "$(volume "$source" .Mountpoint)")
-  rm -rf incoming "copied/$each"
-  if [ ! -e "$replaced/$each" ] || [ ! -e "volumes/$each" ]; then
-    data_worker check-room "$PWD" "$(du -sx -B1 "$from" | cut -f1)" "the volume $each"
-    copy "$from" ./incoming "./copied/$each"
-    mkdir -p "$replaced"
-    [ ! -e "volumes/$each" ] || mv -T "volumes/$each" "$replaced/$each"
-    mv -T incoming "volumes/$each"; sync -f .
-  fi
-  [ -z "$(ls -A "$replaced/$each")" ] ||
-    echo "${NOTE}the volume $each was created anew; its former data is in $PWD/$replaced/$each" >&2
-done`;

@@ -1,11 +1,18 @@
 /** The tasks that `protect`, `unprotect` and `ha update` take for a compose project. Pure. @module */
 import { ProblemError } from "../../../base/problem/problem.ts";
+import type {
+  CopyPass,
+  ProjectStore,
+  ProjectVolumes,
+  WorkerCall,
+} from "../../../base/shell/data_verbs.ts";
+import { STORE } from "../../../base/shell/data_worker.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import type { Asking } from "../../calls.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { type Member, rootOf } from "../group/members.ts";
-import type { Script } from "../host_calls.ts";
+import type { HostCommand, Script } from "../host_calls.ts";
 import type { Plan } from "../plan.ts";
 import { DONE, hostTask, runJob, type Task } from "../task.ts";
 import { type Details, type Survey, surveyProject } from "./details.ts";
@@ -24,7 +31,7 @@ const START_TIMEOUT_S = 900;
 const PART = /[^]{1,30000}/gu;
 
 export function storeOf(name: string): string {
-  return `${rootOf({ service: { name } })}/${scripts.STORE}`;
+  return `${rootOf({ service: { name } })}/${STORE}`;
 }
 
 export function containerOf({ service: { name, details } }: ComposePlan): Member {
@@ -64,12 +71,17 @@ function listsOf({ images, volumes }: Layout): Readonly<Record<string, string>> 
         { name, key, anonymous: at },
       ) => [name, key, ...at ? [at.service, at.target] : []]),
     ),
-    SOURCES: lines(pairsOf(volumes)),
+    SOURCES: lines(listExisting(volumes).map(({ name, source }) => [name, source])),
   };
 }
 
-function pairsOf(volumes: Layout["volumes"]): readonly (readonly string[])[] {
-  return volumes.flatMap(({ name, source }) => source === null ? [] : [[name, source]]);
+function listExisting(volumes: Layout["volumes"]): ProjectVolumes["volumes"] {
+  return volumes.flatMap(({ name, source }) => source === null ? [] : [{ name, source }]);
+}
+
+function locateStore(plan: ComposePlan): ProjectStore {
+  const { engine, name } = plan.service.details.location;
+  return { engine, project: name, root: rootOf(plan) };
 }
 
 /** A script that works in the store. */
@@ -88,7 +100,7 @@ function withFiles(details: Details, script: string, args: readonly string[] = [
   };
 }
 
-function onSource(plan: ComposePlan, name: string, run: Script, undo?: Script): Task {
+function onSource(plan: ComposePlan, name: string, run: HostCommand, undo?: HostCommand): Task {
   return hostTask(plan, { name, node: plan.source, run, ...(undo && { undo }) });
 }
 
@@ -153,13 +165,15 @@ function revisionOf(plan: ComposePlan, survey: Survey): Script {
 }
 
 export function adoptTask(plan: ComposePlan): Task {
-  const names = pairsOf(plan.service.details.layout.volumes).map(([name = ""]) => name);
-  return onSource(plan, "copying new volumes", inStore(plan, scripts.ADOPT_VOLUMES, names));
+  const names = listExisting(plan.service.details.layout.volumes).map(({ name }) => name);
+  const request = { ...locateStore(plan), names };
+  return onSource(plan, "copying new volumes", { verb: "adopt-volumes", request });
 }
 
 export function reclaimTask(plan: ComposePlan, stamp: string): Task {
-  const args = [stamp, ...pairsOf(plan.service.details.layout.volumes).flat()];
-  return onSource(plan, "copying new volumes", inStore(plan, scripts.RECLAIM_VOLUMES, args));
+  const volumes = listExisting(plan.service.details.layout.volumes);
+  const request = { ...locateStore(plan), volumes, stamp };
+  return onSource(plan, "copying new volumes", { verb: "reclaim-volumes", request });
 }
 
 /** What `protect` does while the project runs, and what it does to stop it. */
@@ -168,9 +182,9 @@ export function protectTasks(
 ): { readonly prepare: readonly Task[]; readonly stop: readonly Task[] } {
   const { request, service: { name, details } } = plan;
   const { originals, location, layout } = details;
-  const copy = (task: string, when: "live" | "last") => {
-    const args = [when, originals, ...pairsOf(layout.volumes).flat()];
-    return onSource(plan, task, inStore(plan, scripts.COPY_VOLUMES, args));
+  const copy = (task: string, pass: CopyPass) => {
+    const wanted = { ...locateStore(plan), volumes: listExisting(layout.volumes), originals, pass };
+    return onSource(plan, task, { verb: "copy-volumes", request: wanted });
   };
   const wishes = { store: storeOf(name), address: plan.address, data: request.data };
   const [stop, undo] = [scripts.STOP, scripts.UNDO_STOP]
@@ -223,8 +237,11 @@ export function unprotectTasks(
   plan: ComposePlan,
 ): Readonly<Record<"prepare" | "stopped" | "start", readonly Task[]>> {
   const { details } = plan.service;
-  const stage = (when: "live" | "last") => inStore(plan, scripts.STAGE, [when]);
-  const drop = { script: scripts.DROP_STAGED, args: projectWords(details.location) };
+  const stage = (pass: CopyPass): WorkerCall => ({
+    verb: "stage-volumes",
+    request: { ...locateStore(plan), pass },
+  });
+  const drop: WorkerCall = { verb: "drop-staged-volumes", request: locateStore(plan) };
   return {
     prepare: [
       ...plan.isOrphaned ? expectProjectDown(plan, "looking") : [fetchTask(plan)],

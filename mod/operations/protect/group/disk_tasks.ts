@@ -44,7 +44,6 @@ import {
   storageOf,
   untilStarted,
 } from "./members.ts";
-import { DELETE_VOLUME, FORMAT } from "./scripts.ts";
 
 /** After these, the new file system is mounted on the source, and cannot leave it. */
 export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
@@ -65,8 +64,12 @@ export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
       name: "creating the file system",
       node: source,
       run(cluster) {
-        const args = [deviceOf(diskIn(cluster.files, name)), String(inodes)];
-        return runJob(plan, { name: "creating the file system", script: FORMAT, args }, cluster);
+        const request = { device: deviceOf(diskIn(cluster.files, name)), inodes };
+        return runJob(
+          plan,
+          { name: "creating the file system", verb: "format-disk", request },
+          cluster,
+        );
       },
       undo: (cluster) => runJob(plan, { name: "ending mkfs", script: ":", args: [] }, cluster),
     },
@@ -104,10 +107,10 @@ function volumeTask(plan: Plan, node: string): Task {
     run: () => DONE,
     *undo(cluster, { mayHaveServed }) {
       if (volume === null || mayHaveServed || diskExists(cluster.files, name)) return DONE;
-      const args = [name, volume, rootOf(plan)];
+      const request = { disk: name, volume, root: rootOf(plan) };
       return yield* runJob(
         plan,
-        { name: `deleting ${volume}`, script: DELETE_VOLUME, args },
+        { name: `deleting ${volume}`, verb: "delete-volume", request },
         cluster,
       );
     },

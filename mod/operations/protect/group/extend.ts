@@ -24,7 +24,6 @@ import {
 } from "./members.ts";
 import { copyTask, type GroupRecipe, recordService, setAside } from "./protect.ts";
 import { readRecovery, setRecovery } from "./recovery.ts";
-import { DROP_COPIES, RESIZE } from "./scripts.ts";
 import { planJobWait } from "../../jobs/waiting.ts";
 
 /** The service keeps running. A disk that has grown stays so, also if the change is taken back. */
@@ -53,8 +52,8 @@ export function growDisk(plan: Plan): readonly Task[] {
     name: resizing,
     node,
     run(cluster) {
-      const args = [rootOf(plan), deviceOf(diskIn(cluster.files, name))];
-      return runJob(plan, { name: resizing, script: RESIZE, args }, cluster);
+      const request = { root: rootOf(plan), device: deviceOf(diskIn(cluster.files, name)) };
+      return runJob(plan, { name: resizing, verb: "grow-file-system", request }, cluster);
     },
   }];
 }
@@ -72,8 +71,8 @@ export function extendGroup(plan: Plan, recipe: GroupRecipe): Task[] {
           cluster.note(`the disk keeps its copy of ${places.join(", ")}, below ${rootOf(plan)}`);
           return DONE;
         }
-        const args = [rootOf(plan), ...places];
-        return runJob(plan, { name: "deleting the copies", script: DROP_COPIES, args }, cluster);
+        const request = { root: rootOf(plan), places };
+        return runJob(plan, { name: "deleting the copies", verb: "drop-copies", request }, cluster);
       },
     },
     ...planJobWait(plan),

@@ -1,5 +1,6 @@
 /** Hands a group's programs to the administrator, while its disk stays mounted. Pure. @module */
 import { isWithin } from "../../../base/requirements/places.ts";
+import type { CopyPass, WorkerCall } from "../../../base/shell/data_verbs.ts";
 import { CONFIG_BACKUPS } from "../../../base/shell/database_functions.ts";
 import { diskIn, partsOf } from "../../disks/stored.ts";
 import { resourceIn } from "../../files/definitions.ts";
@@ -23,7 +24,6 @@ import type { Plan } from "../plan.ts";
 import { restartInspection } from "../record.ts";
 import { hostTask, type Task } from "../task.ts";
 import { partsOfService, rootOf } from "./members.ts";
-import { DROP_KEPT, KEEP_DISK } from "./scripts.ts";
 
 export interface GroupHandover<Details> extends Pick<Handover<Details>, "inspect"> {
   /** Makes the service ready for the usual tools, and starts it if `isRunning`. */
@@ -121,12 +121,13 @@ function mustBeCurrent({ disk, source, service: { name } }: Plan, { files }: Clu
 }
 
 /** DRBD takes each mistake to the standby at once, so the state from before needs a copy. */
-function copyFiles(transfer: Transfer, name: string, when: "live" | "last"): Task {
+function copyFiles(transfer: Transfer, name: string, pass: CopyPass): Task {
   const { plan } = transfer;
   const copy = locateCopy(transfer);
-  const run = { script: KEEP_DISK, args: [when, rootOf(plan), copy] };
+  const run: WorkerCall = { verb: "keep-disk", request: { root: rootOf(plan), copy, pass } };
+  const undo: WorkerCall = { verb: "drop-kept-disk", request: { copy } };
   return {
-    ...hostTask(plan, { name, node: plan.source, run, undo: { script: DROP_KEPT, args: [copy] } }),
+    ...hostTask(plan, { name, node: plan.source, run, undo }),
     check() {
       if (!plan.service.directories.some(({ path }) => isWithin(copy, path))) return;
       throw cannotHandOver(`${CONFIG_BACKUPS} is on the service's own disk; add --no-copy`);

@@ -1,4 +1,5 @@
 /** The tasks that turn a service into a group of resources, with its directories on a disk. Pure. @module */
+import type { CopyPass, WorkerCall } from "../../../base/shell/data_verbs.ts";
 import { groupId } from "../../../ha/mod.ts";
 import { ask, type Asking } from "../../calls.ts";
 import {
@@ -27,7 +28,6 @@ import {
   untilStarted,
 } from "./members.ts";
 import { setRecovery } from "./recovery.ts";
-import { COPY_TO_DISK, PUT_BACK, SET_ASIDE } from "./scripts.ts";
 
 export interface GroupRecipe {
   /** Runs while the service still does, and the disk is mounted on the source. */
@@ -60,23 +60,29 @@ export function protectAsGroup(plan: Plan, recipe: GroupRecipe): Task[] {
   ];
 }
 
-export function copyTask(plan: Plan, name: string, when: "live" | "last"): Task {
-  const pairs = plan.service.directories.flatMap((directory) => {
+export function copyTask(plan: Plan, name: string, pass: CopyPass): Task {
+  const directories = plan.service.directories.map((directory) => {
     const { path, role } = directory;
-    return [when === "last" && role === "data" ? originalOf(path) : path, placeOf(directory)];
+    const isSetAside = pass === "last" && role === "data";
+    return { path: isSetAside ? originalOf(path) : path, place: placeOf(directory) };
   });
-  const run = { script: COPY_TO_DISK, args: [when, rootOf(plan), ...pairs] };
-  return hostTask(plan, { name, node: plan.source, run });
+  const request = { root: rootOf(plan), directories, pass };
+  return hostTask(plan, { name, node: plan.source, run: { verb: "copy-to-disk", request } });
 }
 
 export function setAside(plan: Plan, node: string): Task[] {
-  const args = plan.service.directories
+  const paths = plan.service.directories
     .filter(({ path, role }) => role === "data" && plan.hosts[node]?.directories.includes(path))
-    .flatMap(({ path }) => [path, originalOf(path)]);
-  if (args.length === 0) return [];
+    .map(({ path }) => path);
+  if (paths.length === 0) return [];
   const name = `setting the originals aside on ${node}`;
-  const [run, undo] = [{ script: SET_ASIDE, args }, { script: PUT_BACK, args }];
-  return [hostTask(plan, { name, node, run, undo })];
+  return [hostTask(plan, { name, node, ...renameOriginals(paths) })];
+}
+
+/** Returns the calls that set files or directories aside, and that put them back. */
+export function renameOriginals(paths: readonly string[]): Record<"run" | "undo", WorkerCall> {
+  const request = { originals: paths.map((path) => ({ path, kept: originalOf(path) })) };
+  return { run: { verb: "set-aside", request }, undo: { verb: "put-back", request } };
 }
 
 /** The record is written with the resources, so it shows whether they are this operation's. */

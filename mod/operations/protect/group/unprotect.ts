@@ -1,5 +1,6 @@
 /** The tasks that turn a group of resources into a plain service with its present data. Pure. @module */
 import { ProblemError } from "../../../base/problem/problem.ts";
+import type { CopyPass, WorkerCall } from "../../../base/shell/data_verbs.ts";
 import type { Asking } from "../../calls.ts";
 import { diskIn } from "../../disks/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
@@ -21,7 +22,6 @@ import {
   untilGone,
 } from "./members.ts";
 import { dropMembers } from "./protect.ts";
-import { COPY_FROM_DISK, DROP_STAGED, USE_STAGED } from "./scripts.ts";
 import { planJobWait } from "../../jobs/waiting.ts";
 
 export interface UngroupRecipe {
@@ -45,15 +45,18 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
     return [...prepare, ...planJobWait(plan), stop, ...stopped, remove, goneTask(ids), ...start];
   }
   const node = plan.source;
-  const directories = plan.service.directories;
+  const directories = plan.service.directories.map((each) => ({
+    path: each.path,
+    place: placeOf(each),
+  }));
   const paths = directories.map(({ path }) => path);
-  const copy = (when: string) => ({
-    script: COPY_FROM_DISK,
-    args: [when, rootOf(plan), ...directories.flatMap((each) => [each.path, placeOf(each)])],
+  const copy = (pass: CopyPass): WorkerCall => ({
+    verb: "stage-from-disk",
+    request: { root: rootOf(plan), directories, pass },
   });
-  const undo = { script: DROP_STAGED, args: paths };
+  const undo: WorkerCall = { verb: "drop-staged", request: { paths } };
   const last = hostTask(plan, { name: "copying the last changes", node, run: copy("last") });
-  const use = { script: USE_STAGED, args: paths };
+  const use: WorkerCall = { verb: "use-staged", request: { paths } };
   return [
     ...plan.isOrphaned ? [...expectUnitsDown(plan, "looking"), ...remountDisk(plan)] : [],
     hostTask(plan, { name: "copying the files", node, run: copy("live"), undo }),

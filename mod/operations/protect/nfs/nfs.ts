@@ -6,8 +6,7 @@ import { enterBoot, leaveBoot, leaveBootElsewhere } from "../boot.ts";
 import { resolveDirectories } from "../directories.ts";
 import { handOverGroup } from "../group/handover.ts";
 import { addressOf, type Member } from "../group/members.ts";
-import { protectAsGroup } from "../group/protect.ts";
-import { PUT_BACK, SET_ASIDE } from "../group/scripts.ts";
+import { protectAsGroup, renameOriginals } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
 import type { Lack } from "../host_calls.ts";
 import {
@@ -138,13 +137,11 @@ function nameServer(plan: Plan, node: string): Task {
 
 function moveExports(plan: Plan<Details>): readonly Task[] {
   const { source: node, service: { name, details } } = plan;
-  const args = details.tables.flatMap((path) => [path, originalOf(path)]);
   return [
     hostTask(plan, {
       name: "setting the exports aside",
       node,
-      run: { script: SET_ASIDE, args },
-      undo: { script: PUT_BACK, args },
+      ...renameOriginals(details.tables),
     }),
     hostTask(plan, {
       name: "writing the exports",

@@ -1,0 +1,60 @@
+/** Creates, opens, grows and deletes the file system on a service's replicated disk. @module */
+import type { DataRequest } from "../../../base/shell/data_verbs.ts";
+import { TRY_AGAIN } from "../../../base/shell/data_worker.ts";
+import { infoAt, isThere } from "../fs/files.ts";
+import { nullIfAbsent, removePath } from "../fs/off_thread.ts";
+import { openDirectory, openEntry, type PathHandle } from "../fs/resolver.ts";
+import { outputOf } from "../system/command.ts";
+import { run } from "./programs.ts";
+import { DataWorkerError } from "./worker_call.ts";
+
+const ZVOLS = "/dev/zvol/";
+
+/** Opens the disk that is mounted at `root`. It cannot be unmounted while the handle is open. */
+export async function openDisk(root: string): Promise<PathHandle> {
+  const disk = await openDirectory(root).catch(nullIfAbsent);
+  if (disk !== null && disk.info.dev !== Deno.statSync(`${disk.pinned}/..`).dev) return disk;
+  disk?.[Symbol.dispose]();
+  throw new DataWorkerError(`the disk is not mounted at ${root}`, TRY_AGAIN);
+}
+
+/** Creates the file system on a device that nothing else has used yet. */
+export async function formatDisk({ device, inodes }: DataRequest<"format-disk">): Promise<void> {
+  const isWritable = infoAt(device)?.isBlockDevice &&
+    await Deno.open(device, { write: true }).then((file) => file.close()).then(
+      () => true,
+      () => false,
+    );
+  if (!isWritable) throw new DataWorkerError(`${device} is not writable on this host`, TRY_AGAIN);
+
+  const layout = ["-b", "4096", "-m", "0", "-N", String(inodes)];
+  await run("mkfs.ext4", "-q", "-F", ...layout, "-e", "remount-ro", "-E", "nodiscard", device);
+}
+
+/** Grows the mounted file system to the size of its device. */
+export async function growFileSystem(
+  { root, device }: DataRequest<"grow-file-system">,
+): Promise<void> {
+  using _disk = await openDisk(root);
+  // Its first line is its version, so the cause needs all of them.
+  const { code, err } = await outputOf(["resize2fs", "--", device]);
+  if (code !== 0) throw new Error(err.trim());
+}
+
+/** Deletes this host's volume of a disk that has been removed, and the disk's mount point. */
+export async function deleteVolume(
+  { disk, volume, root }: DataRequest<"delete-volume">,
+): Promise<void> {
+  const loops = await outputOf(["losetup", "--associated", volume]);
+  if (isThere(`/etc/drbd.d/${disk}.res`) || loops.out !== "") {
+    throw new DataWorkerError(`the disk ${disk} is still in use`, TRY_AGAIN);
+  }
+
+  if (!volume.startsWith("/dev/") || !infoAt(volume)?.isBlockDevice) {
+    using file = await openEntry(volume).catch(nullIfAbsent);
+    if (file !== null) await removePath(file.at);
+  } else if (volume.startsWith(ZVOLS) && volume.includes("/", ZVOLS.length)) {
+    await run("zfs", "destroy", "-r", volume.slice(ZVOLS.length));
+  } else await run("lvremove", "--yes", "--", volume);
+  await outputOf(["rmdir", "--", root]);
+}
