@@ -28,9 +28,9 @@ Deno.test("every problem code of the API, command line and settings occurs in th
     "tests/daemon/members/ticket_trust_test.ts",
     "tests/daemon/proxmox/hand_over_test.ts",
     "tests/host/install_test.ts",
-    "tests/twin/backups/restic_test.ts",
+    "tests/twin/stories/backups_test.ts",
     "tests/twin/jobs/jobs_test.ts",
-    "tests/twin/programs/life.ts",
+    "tests/twin/stories/life_test.ts",
   ];
   const tests = textOf(
     "tests/api",

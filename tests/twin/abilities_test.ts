@@ -5,7 +5,7 @@ import { until } from "../../scripts/lab/shell.ts";
 import { isSkipped } from "../support/skip.ts";
 import { Bed, COMMAND_LIMIT_S, findMissing, NODES } from "./bed/bed.ts";
 import { buildPackage } from "./packages.ts";
-import { FACTS } from "./services.ts";
+import { FACTS } from "./services/all.ts";
 
 const NAME = "protect and check try the module, a volume and each port";
 const NGINX = `pentad protect nginx ${FACTS.nginx.protectOptions}`;

@@ -1,30 +1,14 @@
 /** What happens to the pair alone. Each service must serve again while the fault still lasts. @module */
 import { pause } from "../../mod/host/linux/process/process_tracker.ts";
 import { type Bed, findPeer, finishAll, type Node } from "./bed/bed.ts";
-import { FACTS } from "./services.ts";
+import type { Procedure, Scene } from "./lifecycle/procedure.ts";
+import { FACTS } from "./services/all.ts";
 import type { Twin } from "./twin.ts";
 
 /** Many times what the removal of a standby takes, but less than the servers' own timeouts. */
 const STANDBY_LIMIT_S = 45;
 /** Trouble on the standby may need this long to reach the writer. */
 const ONSET_MS = 8000;
-
-export interface Scene {
-  readonly bed: Bed;
-  readonly twins: readonly Twin[];
-  /** The service that the step has drawn. The roles are its own; another one's may be reversed. */
-  readonly chosen: Twin;
-  readonly active: Node;
-  readonly standby: Node;
-}
-
-export interface Fault {
-  /** It changes the active host, which is when most differences show. */
-  readonly isTakeover?: boolean;
-  /** It takes the active host without notice, so an edit of the last seconds may be lost. */
-  readonly isSudden?: boolean;
-  run(scene: Scene): Promise<void>;
-}
 
 /** Expects that a client which only waits for the server learns that it has gone. */
 async function withWaitingClient(twin: Twin, work: () => Promise<boolean>): Promise<void> {
@@ -36,11 +20,12 @@ async function withWaitingClient(twin: Twin, work: () => Promise<boolean>): Prom
 }
 
 async function move(bed: Bed, twin: Twin): Promise<void> {
+  if (!twin.pair.isProtected) return;
   const target = findPeer(await bed.findActive(twin.service));
   const [id] = FACTS[twin.service].resources;
   await withWaitingClient(twin, async () => {
     const verb = twin.service === "nginx" ? `relocate ${id} ${target}` : `switchover ${id}`;
-    if (!await twin.command(`pentad ha ${verb}`)) return false;
+    if (await twin.command(`pentad ha ${verb}`) === null) return false;
     const hasMoved = await bed.findActive(twin.service, [target]).then(() => true, () => false);
     if (!hasMoved) await twin.fail(`it has not moved to ${target}`);
     return hasMoved;
@@ -48,39 +33,46 @@ async function move(bed: Bed, twin: Twin): Promise<void> {
 }
 
 /** Moves the other services to the chosen one, so that the standby is only a standby. */
-async function gather({ bed, twins, active }: Scene): Promise<void> {
+export async function gather({ bed, twins, active }: Scene): Promise<void> {
   await finishAll(twins.map(async (twin) => {
-    if (await bed.findActive(twin.service) === active) return;
+    if (await twin.pair.findNode() === active) return;
     await move(bed, twin);
     await twin.expectQuiet();
   }));
 }
 
-function expectServing({ twins }: Scene, when: string, seconds?: number): Promise<void> {
-  return finishAll(twins.map((twin) => twin.expectServingDespite(when, seconds)));
+/** Expects that all services serve, and takes the steps through which the fault lasts. */
+export async function endure(scene: Scene, when: string, seconds?: number): Promise<void> {
+  await finishAll(scene.twins.map((twin) => twin.expectServingDespite(when, seconds)));
+  await scene.meanwhile();
 }
 
 /** Cuts the power, and forgives what one server would lose too: nginx's and Redis's last writes. */
-async function cutPower({ bed, twins }: Scene, node: Node): Promise<void> {
+export async function cutPower({ bed, twins }: Scene, node: Node): Promise<void> {
   const unflushed = twins.filter(({ service }) => !FACTS[service].isDurable)
     .map(({ ledger }) => ({ ledger, row: ledger.next - 2 }));
   await bed.rack.must(node, "if mountpoint -q /var/www; then sync -f /var/www; fi");
+  if (twins.some(({ service, pair }) => service === "nginx" && !pair.isProtected)) {
+    await bed.rack.must(node, "sync -f /var/www");
+  }
   await bed.cutPower(node);
   for (const { ledger, row } of unflushed) ledger.forgetFrom(row);
 }
 
 async function reboot(scene: Scene, node: Node): Promise<void> {
   if (!await scene.bed.shutDown(node)) await scene.chosen.fail(`the shutdown of ${node} hangs`);
-  await expectServing(scene, `while ${node} reboots`);
+  await endure(scene, `while ${node} reboots`);
   await scene.bed.boot(node);
 }
 
 async function troubleStandby(scene: Scene, when: string, begin: string, end = ":"): Promise<void> {
   await gather(scene);
+  scene.bed.isTroubled = true;
   await scene.bed.rack.must(scene.standby, begin);
   await pause(ONSET_MS);
-  await expectServing(scene, when, STANDBY_LIMIT_S);
+  await endure(scene, when, STANDBY_LIMIT_S);
   await scene.bed.rack.must(scene.standby, end);
+  scene.bed.isTroubled = false;
 }
 
 /** A host has its own process IDs, so this reaches no other server. */
@@ -90,37 +82,39 @@ function signalServers(signal: string): string {
 
 /** Requests keep arriving while commits wait, each on a connection of its own. */
 function pileUpRequests({ service, pair, ledger }: Twin): void {
-  if (!FACTS[service].isDurable) return;
+  if (!FACTS[service].isDurable || !pair.isProtected) return;
   const login = service === "postgresql" ? { user: "boss" } : {};
   for (let count = 0; count < 160; count++) {
     void pair.ask(FACTS[service].write(ledger.next++), { login });
   }
 }
 
-export const FAULTS = {
+export const FAULTS: Readonly<Record<string, Procedure>> = {
   "move": {
     isTakeover: true,
     run: ({ bed, twins }) => finishAll(twins.map((twin) => move(bed, twin))),
   },
   "move-one": { run: ({ bed, chosen }) => move(bed, chosen) },
-  "reboot": { isTakeover: true, run: (scene) => reboot(scene, scene.active) },
+  "reboot": { canLast: true, isTakeover: true, run: (scene) => reboot(scene, scene.active) },
   "power-cut": {
     isTakeover: true,
     isSudden: true,
+    canLast: true,
     async run(scene) {
       await cutPower(scene, scene.active);
-      await expectServing(scene, `while ${scene.active} has no power`);
+      await endure(scene, `while ${scene.active} has no power`);
       await scene.bed.boot(scene.active);
     },
   },
-  "standby-reboots": { run: (scene) => reboot(scene, scene.standby) },
+  "standby-reboots": { canLast: true, run: (scene) => reboot(scene, scene.standby) },
   "standby-dies": {
+    canLast: true,
     async run(scene) {
       await gather(scene);
       await scene.bed.cutPower(scene.standby);
       scene.twins.forEach(pileUpRequests);
       await pause(ONSET_MS);
-      await expectServing(scene, "while the standby has no power", STANDBY_LIMIT_S);
+      await endure(scene, "while the standby has no power", STANDBY_LIMIT_S);
       await scene.bed.boot(scene.standby);
     },
   },
@@ -146,6 +140,4 @@ export const FAULTS = {
         "rm /var/filler /var/rest",
       ),
   },
-} as const satisfies Record<string, Fault>;
-
-export type FaultName = keyof typeof FAULTS;
+};

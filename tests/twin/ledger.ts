@@ -1,6 +1,6 @@
 /** The application's steady work: it writes numbered rows, and remembers the acknowledged ones. @module */
 import { pause } from "../../mod/host/linux/process/process_tracker.ts";
-import { FACTS } from "./services.ts";
+import { FACTS } from "./services/all.ts";
 import type { Side } from "./side.ts";
 
 const INTERVAL_MS = 300;
@@ -9,6 +9,8 @@ const FIRST_ROW = 1_000_000;
 
 export class Ledger {
   acknowledged: number[] = [];
+  /** The rows that a restore has taken back. */
+  revoked: number[] = [];
   lastError = "no answer";
   /** The row that is sent next. */
   next = FIRST_ROW;
@@ -23,6 +25,7 @@ export class Ledger {
   }
 
   start(): void {
+    if (this.#isOn) return;
     this.#isOn = true;
     this.#writing = this.#write();
   }
@@ -51,6 +54,17 @@ export class Ledger {
   /** No longer expects this row and the later ones so far. */
   forgetFrom(row: number): void {
     this.acknowledged = this.acknowledged.filter((each) => each < row);
+  }
+
+  /** Takes a backup with `work`. Returns the function to call when that backup has been restored. */
+  async bracket(work: () => Promise<unknown>): Promise<() => void> {
+    const firstUncertain = (this.acknowledged.at(-1) ?? 0) + 1;
+    await work();
+    const firstLater = this.next;
+    return () => {
+      this.revoked.push(...this.acknowledged.filter((row) => row >= firstLater));
+      this.forgetFrom(firstUncertain);
+    };
   }
 
   async #write(): Promise<void> {

@@ -4,12 +4,13 @@
  * Does what administrators do to a protected pair and to one plain server, disturbs the pair, and
  * fails if it is ever worse off. Needs root and debootstrap. `tests/twin/DESIGN.md` has the rules.
  *
- *     --steps N            40 by default; 200 are enough for every action
+ *     --steps N            40 by default; 300 are enough for every action
  *     --services NAME,…    of postgresql, mariadb, redis and nginx
  *     --package DEB        by default, this tree is built
  *     --upgrade-from DEB   protects with that package, and then upgrades under writes
  *     --only STEP,…        these steps in this order; each run prints its own at the start
- *     --keep-going         lists all violations, and writes their evidence to files
+ *     --keep-going         lists all violations
+ *     --log FILE           gets all commands, the status and the journals, also of a clean run
  *     --list               prints all steps
  *
  * @module
@@ -17,11 +18,10 @@
 import { parseArguments, refuseArguments, wholeArgument } from "../../scripts/usage.ts";
 import { ACTIONS } from "./actions/all.ts";
 import { findMissing } from "./bed/bed.ts";
-import { FAULTS } from "./faults.ts";
 import { buildPackage } from "./packages.ts";
-import { drawPlan, parsePlan, type Step } from "./plan.ts";
+import { drawPlan, parsePlan, PROCEDURES, type Step } from "./plan.ts";
 import { Run } from "./run.ts";
-import { type Service, SERVICES } from "./services.ts";
+import { type Service, SERVICES } from "./services/all.ts";
 
 const { values } = parseArguments({
   options: {
@@ -30,11 +30,23 @@ const { values } = parseArguments({
     "services": { type: "string" },
     "package": { type: "string" },
     "upgrade-from": { type: "string" },
+    "log": { type: "string" },
     "only": { type: "string" },
     "keep-going": { type: "boolean", default: false },
     "list": { type: "boolean", default: false },
   },
 });
+
+/** Adds the steps that the options imply. */
+function readPlan(given: readonly string[]): Step[] {
+  const names = given.some((name) => /^protect(@|$)/.test(name))
+    ? [...given]
+    : ["protect", ...given];
+  if (values["upgrade-from"] !== undefined && !names.includes("upgrade")) {
+    names.splice(names.findIndex((name) => name.startsWith("protect")) + 1, 0, "upgrade");
+  }
+  return parsePlan(names);
+}
 
 function choosePlan(): { steps: readonly Step[]; services: readonly Service[] } {
   const given = values.services?.split(",").map((name) =>
@@ -43,10 +55,13 @@ function choosePlan(): { steps: readonly Step[]; services: readonly Service[] } 
   if (values.only === undefined) {
     const services = [...new Set(given ?? SERVICES)];
     const seed = wholeArgument("seed", values.seed);
-    return { services, steps: drawPlan(seed, wholeArgument("steps", values.steps), services) };
+    return {
+      services,
+      steps: readPlan(drawPlan(seed, wholeArgument("steps", values.steps), services)),
+    };
   }
   try {
-    const steps = parsePlan(values.only.split(","));
+    const steps = readPlan(values.only.split(","));
     const used = SERVICES.filter((name) => given?.includes(name) || values.only?.includes(name));
     return { steps, services: used.length === 0 ? SERVICES : used };
   } catch (error) {
@@ -55,15 +70,14 @@ function choosePlan(): { steps: readonly Step[]; services: readonly Service[] } 
 }
 
 function showEvidence(text: string): void {
-  if (!values["keep-going"]) return console.log(text);
-  const file = Deno.makeTempFileSync({ prefix: "pentad-twin-", suffix: ".log" });
-  Deno.writeTextFileSync(file, text);
+  const file = values.log ?? Deno.makeTempFileSync({ prefix: "pentad-twin-", suffix: ".log" });
+  Deno.writeTextFileSync(file, `${text}\n`, { append: true });
   console.log(`        evidence: ${file}`);
 }
 
 if (values.list) {
   for (const { name, manual } of ACTIONS) console.log(`${name.padEnd(34)}${manual}`);
-  console.log(["protect", ...Object.keys(FAULTS)].join("\n"));
+  console.log(Object.keys(PROCEDURES).join("\n"));
   Deno.exit();
 }
 const plan = choosePlan();
@@ -76,11 +90,9 @@ const run = new Run({
   deb: values.package ?? await buildPackage(folder),
   upgradeFrom: values["upgrade-from"],
   keepsGoing: values["keep-going"],
+  wantsAllEvidence: values.log !== undefined,
   showEvidence,
 });
-for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  Deno.addSignalListener(signal, () => run.close().finally(() => Deno.exit(1)));
-}
 const title = values.only === undefined ? `seed ${values.seed}` : "the given steps";
 run.say(title);
 const found = await run.play();

@@ -9,11 +9,11 @@
  */
 import type { Advice, DatabaseStatus, Protection, ResourceStatus } from "../../mod/node/view.ts";
 import type { Reply } from "./bed/client.ts";
-import { FACTS, type Service, SERVICES } from "./services.ts";
+import { FACTS, type Service, SERVICES } from "./services/all.ts";
 
 export interface Violation {
   readonly rule: "same" | "serves" | "quiet";
-  readonly service: Service;
+  readonly service: string;
   readonly text: string;
   /** The action whose probe differs. */
   readonly action?: string;
@@ -29,7 +29,7 @@ export interface Status {
 }
 
 export interface Answers {
-  readonly service: Service;
+  readonly service: string;
   readonly action: string;
   readonly question: string;
   readonly plain: Reply;
@@ -37,13 +37,20 @@ export interface Answers {
 }
 
 /** Returns what the status warns of. A warning that names no service concerns all of them. */
-export function listComplaints(status: Status | null, service: Service): string[] {
+export function listComplaints(
+  status: Status | null,
+  service: Service,
+  isProtected = true,
+): string[] {
   if (status === null) return ["a daemon does not answer"];
   const complaints = (status.advice ?? [])
     .filter(({ grade }) => grade !== "note")
     .map(({ code, what, fix }) => `${code}: ${what}; fix: ${fix}`)
     .filter((text) => text.includes(service) || !SERVICES.some((other) => text.includes(other)));
   const resource = status.resources.find(({ id }) => id === FACTS[service].resources[1]);
+  if (!isProtected) {
+    return resource === undefined ? complaints : [...complaints, "it is still a resource"];
+  }
   if (resource?.protected !== true) {
     const { reason = "it is unknown", remedy = "" } = resource?.protection ?? {};
     complaints.push(`not protected: ${reason}; fix: ${remedy}`);
@@ -77,19 +84,55 @@ export function judgeAnswers(all: readonly Answers[], named: ReadonlySet<string>
     });
 }
 
-/** No warning excuses the loss of an acknowledged row. */
+/** No warning excuses the loss of an acknowledged row, or the return of one that a restore has `revoked`. */
 export function judgeLedger(
   service: Service,
   acknowledged: readonly number[],
   listed: Reply,
+  revoked: readonly number[] = [],
 ): Violation[] {
   if (!listed.isOk) return [{ rule: "serves", service, text: `cannot be read: ${listed.text}` }];
   const present = new Set(listed.text.match(/\d+/g));
+  const back = revoked.find((row) => present.has(`${row}`));
+  if (back !== undefined) {
+    return [{ rule: "same", service, text: `row ${back} has outlived a restore` }];
+  }
+
   const lost = acknowledged.filter((row) => !present.has(`${row}`));
   const text = `${lost.length} of ${acknowledged.length} acknowledged rows are lost, from ${
     lost[0]
   }`;
   return lost.length === 0 ? [] : [{ rule: "same", service, text }];
+}
+
+/** What one side's file server holds after a night. */
+export interface BackupState {
+  /** How often the job has run in that night. */
+  readonly runs: number;
+  /** The rows that were acknowledged before it. */
+  readonly expected: readonly number[];
+  readonly listed: string;
+}
+
+/** Judges a night: the job has run once, and its backup holds every earlier row. */
+export function judgeBackup(
+  service: Service,
+  { runs, expected, listed }: BackupState,
+): Violation[] {
+  const texts = judgeLedger(service, expected, { isOk: true, text: listed })
+    .map(({ text }) => `in the backup, ${text}`);
+  if (runs !== 1) texts.push(`the nightly job has run ${runs} times`);
+  return texts.map((text) => ({ rule: "same", service, text }));
+}
+
+/** Judges how a command of pentad has ended. It may refuse, with a code, only while a fault lasts. */
+export function judgeCommand(
+  { code, err }: { readonly code: number; readonly err: string },
+  isHealthy: boolean,
+): "done" | "refused" | "failed" {
+  // 3 means done, but not protected, which the rule `quiet` judges by the status.
+  if (code === 0 || code === 3) return "done";
+  return !isHealthy && /^ +code +\w+\.\S+/m.test(err) ? "refused" : "failed";
 }
 
 /** Judges the errors that the application got on each side, at a time without an announced outage. */

@@ -1,7 +1,8 @@
 /** One service on one side of the twin, as its administrator and its clients reach it. @module */
-import { type Bed, COMMAND_LIMIT_S, findPeer, NODES } from "./bed/bed.ts";
+import { type Bed, COMMAND_LIMIT_S, findPeer, type Node, ONE_SERVER } from "./bed/bed.ts";
 import type { Login, Reply, Request } from "./bed/client.ts";
-import { FACTS, PG_CONFIG, type Service } from "./services.ts";
+import { DISK_MIB } from "./bed/shared_disk.ts";
+import { FACTS, PG_CONFIG, type Service } from "./services/all.ts";
 
 /** A server that has already gone has closed its connections by then, or never will. */
 const CLOSE_LIMIT_MS = 20_000;
@@ -16,8 +17,10 @@ const CONSOLES: Readonly<Record<Service, string>> = {
 export class Side {
   /** The administrator's password; for Redis, the application's too. */
   password: string;
-  /** Until then, the pair's first node is a plain server too. */
   isProtected = false;
+  isUnmanaged = false;
+  /** While the pair's service is unprotected or unmanaged, this node is a plain server too. */
+  home: Node = "nodeA";
   readonly #bed: Bed;
   readonly name: "plain" | "pair";
   readonly service: Service;
@@ -36,20 +39,34 @@ export class Side {
 
   /** Runs a script on the host that serves, without flushing anything. */
   async inspect(script: string): Promise<string> {
-    return await this.#run(await this.#findHost(), script);
+    return await this.#bed.rack.must(await this.findHost(), this.#logIn(script), COMMAND_LIMIT_S);
   }
 
   /** Runs a script on the host that serves. It flushes, or one server could lose its files too. */
-  shell(script: string): Promise<string> {
-    return this.inspect(`${script}\nsync -f /`);
+  async shell(script: string): Promise<string> {
+    return await this.#bed.shell(await this.findHost(), this.#logIn(script));
   }
 
   /** Runs a script on each host, on the standby first. */
-  async everywhere(script: string): Promise<void> {
-    const active = await this.#findHost();
+  async onEachHost(script: string): Promise<void> {
+    const active = await this.findHost();
     for (const host of active === "plain" ? [active] : [findPeer(active), active]) {
-      await this.#run(host, `${script}\nsync -f /`);
+      await this.#bed.shell(host, this.#logIn(script));
     }
+  }
+
+  /** Runs a script on each host, and later on any that replaces one. */
+  async everywhere(script: string): Promise<void> {
+    await this.onEachHost(script);
+    if (this.name === "pair") this.#bed.provisioning.push(script);
+  }
+
+  /** Runs a recipe with commands of pentad. Only the manual's example address and size are replaced. */
+  follow(recipe: string): Promise<string> {
+    const script = recipe.replace("192.0.2.10", this.#bed.address(this.service))
+      .replace("--size 1G", `--size ${DISK_MIB}M`);
+    if (this.isProtected) return this.#bed.inTurn(() => this.shell(script));
+    return this.shell(`PATH=${ONE_SERVER}:$PATH\n${script}`);
   }
 
   /** Adds lines to the configuration, where Debian wants local settings. */
@@ -68,7 +85,7 @@ export class Side {
     const { units: [, unit], resources: [, id] } = FACTS[this.service];
     // systemd would refuse several restarts in a few seconds, which no person makes.
     const plain = `systemctl reset-failed ${unit}; systemctl ${verb} ${unit}`;
-    await this.inspect(this.isProtected ? `pentad ha ${verb} ${id}` : plain);
+    await this.inspect(this.#isManaged ? `pentad ha ${verb} ${id}` : plain);
   }
 
   /** Sends statements as a client. The reply does not name the address, which differs by side. */
@@ -79,7 +96,7 @@ export class Side {
     const { service } = this;
     const address = this.isProtected
       ? this.#bed.address(service)
-      : this.#bed.rack.address(await this.#findHost());
+      : this.#bed.rack.address(await this.findHost());
     const usual: Login = service === "redis" ? { password: this.password } : {};
     const { isOk, text } = await this.#bed.client.send({
       ...options,
@@ -92,16 +109,24 @@ export class Side {
     return { isOk, text: text.replaceAll(address, "SERVER") };
   }
 
-  async #findHost(): Promise<"plain" | typeof NODES[number]> {
-    if (this.name === "plain") return "plain";
-    return this.isProtected ? await this.#bed.findActive(this.service) : "nodeA";
+  async findHost(): Promise<"plain" | Node> {
+    return this.name === "plain" ? "plain" : await this.findNode();
   }
 
-  #run(host: string, script: string): Promise<string> {
+  /** Returns the node that has the pair's service. */
+  async findNode(): Promise<Node> {
+    return this.#isManaged ? await this.#bed.findActive(this.service) : this.home;
+  }
+
+  get #isManaged(): boolean {
+    return this.isProtected && !this.isUnmanaged;
+  }
+
+  #logIn(script: string): string {
     const variable = { postgresql: "PGPASSWORD", mariadb: "MYSQL_PWD", redis: "REDISCLI_AUTH" };
     const login = this.service === "nginx" || this.password === ""
       ? ""
       : `export ${variable[this.service]}='${this.password}'; `;
-    return this.#bed.rack.must(host, login + script, COMMAND_LIMIT_S);
+    return login + script;
   }
 }

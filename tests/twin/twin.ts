@@ -1,27 +1,34 @@
 /** One service on both sides: does actions to it, observes it, and asks the oracle. @module */
 import { pause } from "../../mod/host/linux/process/process_tracker.ts";
-import type { Action, Caveat, Work } from "./actions/action.ts";
-import { type Bed, NODES } from "./bed/bed.ts";
+import type { Action, Caveat, Probe, Work } from "./actions/action.ts";
+import { type Bed, COMMAND_LIMIT_S, NODES } from "./bed/bed.ts";
 import { Ledger } from "./ledger.ts";
 import {
   type Answers,
   judgeAnswers,
+  judgeCommand,
   judgeErrors,
   judgeLedger,
   judgeQuiet,
   listComplaints,
   type Violation,
 } from "./oracle.ts";
-import { FACTS, type Service } from "./services.ts";
+import { FACTS, type Service } from "./services/all.ts";
 import { Side } from "./side.ts";
 
 /** How long each condition may take to come true: several times what an idle machine needs. */
 const LIMITS_S = { serves: 100, quiet: 120, same: 30, named: 45 } as const;
 
+/** pentad distrusts a node that has gone off this often in this time. */
+const UNSTEADY = { times: 3, withinMs: 620_000 } as const;
+
+/** pentad has refused a command while a fault lasts. The step is taken again afterwards. */
+export class Refusal extends Error {}
+
 /** Repeats a check until it finds nothing, or the time is up; returns what it found last. */
-async function poll<T>(seconds: number, check: () => T[] | Promise<T[]>): Promise<T[]> {
+export async function poll<T>(seconds: number, check: () => T[] | Promise<T[]>): Promise<T[]> {
   const end = performance.now() + seconds * 1000;
-  for (let waitMs = 200;; waitMs = Math.min(1500, waitMs * 1.5)) {
+  for (let waitMs = 200;; waitMs = Math.min(1000, waitMs * 1.5)) {
     const isLast = performance.now() >= end;
     const found = await check();
     if (found.length === 0 || isLast) return found;
@@ -34,6 +41,8 @@ interface OpenCaveat extends Caveat {
   readonly since: number;
 }
 
+type ProbeSet = Pick<Action, "name" | "probes">;
+
 export interface Observer {
   say(text: string): void;
   /** Throws, unless the run is to keep going. */
@@ -42,36 +51,49 @@ export interface Observer {
 
 export class Twin {
   readonly service: Service;
+  readonly plain: Side;
+  readonly plainLedger: Ledger;
   readonly pair: Side;
   readonly ledger: Ledger;
   /** True once the pair's service has not recovered, so that further steps would show nothing. */
   isBroken = false;
+  /** Whether the nightly backup is installed. */
+  hasJob = false;
+  /** The options of the last `pentad protect` that began the protection. */
+  protectOptions = "";
+  /** When the administrator last changed something that the standby needs. */
+  changedAt = -Infinity;
   readonly #bed: Bed;
   readonly #observer: Observer;
-  readonly #plain: Side;
-  readonly #plainLedger: Ledger;
   readonly #named = new Set<string>();
   readonly #reported = new Set<string>();
-  #done: Action[] = [];
+  #done: ProbeSet[] = [];
+  #obstacles: Caveat[] = [];
+  #rewinds: (() => void)[] = [];
   #caveats: OpenCaveat[] = [];
 
   constructor(bed: Bed, service: Service, observer: Observer) {
     this.#bed = bed;
     this.#observer = observer;
     this.service = service;
-    this.#plain = new Side(bed, "plain", service);
+    this.plain = new Side(bed, "plain", service);
     this.pair = new Side(bed, "pair", service);
-    this.#plainLedger = new Ledger(this.#plain);
+    this.plainLedger = new Ledger(this.plain);
     this.ledger = new Ledger(this.pair);
   }
 
+  /** False while the host of an unprotected service is off, as one server would be. */
+  get isDue(): boolean {
+    return !this.isBroken && (this.pair.isProtected || this.#bed.rack.isOn(this.pair.home));
+  }
+
   startWriting(): void {
-    this.#plainLedger.start();
+    this.plainLedger.start();
     this.ledger.start();
   }
 
   async stopWriting(): Promise<void> {
-    await Promise.all([this.#plainLedger.stop(), this.ledger.stop()]);
+    await Promise.all([this.plainLedger.stop(), this.ledger.stop()]);
   }
 
   async act(action: Action): Promise<void> {
@@ -81,15 +103,15 @@ export class Twin {
     await this.expectNoErrors();
     if (this.isBroken) return;
     if (impact === "offline") await this.stopWriting();
-    const isDone = await this.#doToBoth(name, action.run);
+    const isDone = await this.doToBoth(name, action.run);
     if (impact === "offline") this.startWriting();
     await this.expectServing(`after ${name}`);
     if (impact !== undefined) this.excuseErrors();
     await this.expectNoErrors();
     if (caveat !== undefined) this.addCaveat(name, caveat);
     if (!isDone || this.isBroken) return;
-    this.#done.push(action);
-    await this.#validateProbes(action);
+    if (action.obstacle !== undefined) this.#obstacles.push(action.obstacle);
+    await this.addProbes(name, action.probes);
     await this.#reportDifferences(
       await poll(LIMITS_S.named, async () => {
         if (caveat !== undefined) await this.#noteWarnings();
@@ -102,26 +124,66 @@ export class Twin {
     }
   }
 
+  /** Asks these probes from now on, in place of earlier ones with that name. */
+  async addProbes(name: string, probes: readonly Probe[]): Promise<void> {
+    this.#done = [...this.#done.filter((each) => each.name !== name), { name, probes }];
+    await this.#validateProbes({ name, probes });
+  }
+
+  /** Takes a backup on both sides, and waits for a row that it lacks. */
+  async backUp(work: Work): Promise<void> {
+    this.#rewinds = [];
+    await this.doToBoth("the backup", async (side) => {
+      const ledger = side === this.pair ? this.ledger : this.plainLedger;
+      this.#rewinds.push(await ledger.bracket(() => work(side)));
+    });
+    this.startWriting();
+    await this.expectServing("after the backup");
+  }
+
+  /** Brings that backup back on both sides, while the application is stopped. */
+  async restore(work: Work): Promise<void> {
+    await this.stopWriting();
+    if (!await this.doToBoth("the restore", work)) this.isBroken = true;
+    for (const rewind of this.#rewinds) rewind();
+    this.startWriting();
+  }
+
   addCaveat(action: string, caveat: Caveat): void {
     this.#caveats.push({ ...caveat, action, since: performance.now() });
   }
 
-  /** Runs a command of pentad. If it refuses because of a caveat, remedies that and tries again. */
-  async command(script: string): Promise<boolean> {
-    const refusal = await this.pair.inspect(script).then(() => null, String);
-    if (refusal === null) return true;
-    const isCause = ({ subject }: Caveat) => subject.test(refusal);
-    if (!this.#caveats.some(isCause)) {
-      await this.fail(refusal);
-      return false;
+  /**
+   * Runs a command of pentad, and returns its output; null after a violation. If it refuses because
+   * of a caveat or an obstacle, remedies that and tries again.
+   */
+  async command(script: string): Promise<string | null> {
+    const ran = await this.#bed.run(await this.pair.findHost(), script, 2 * COMMAND_LIMIT_S);
+    const said = ran.err + ran.out;
+    const outcome = judgeCommand(ran, this.#bed.isHealthy);
+    if (outcome === "done") return said;
+
+    const isCause = ({ subject }: Caveat) => subject.test(said.replace(/\s+/g, " "));
+    const obstacle = this.#obstacles.find(isCause);
+    if (obstacle !== undefined) {
+      this.#observer.say(`  ${script} asks for a change: ${obstacle.subject.source}`);
+      this.#obstacles = this.#obstacles.filter((each) => each !== obstacle);
+      await this.doToBoth("the change", obstacle.remedy);
+    } else if (outcome === "refused" && !this.pair.isUnmanaged) {
+      throw new Refusal(`${script}: ${said}`);
+    } else if (this.#caveats.some(isCause)) {
+      await this.remedy(isCause);
+      await this.expectQuiet();
+    } else {
+      await this.fail(`${script} exits with ${ran.code}: ${said}`);
+      return null;
     }
-    await this.remedy(isCause);
-    await this.expectQuiet();
-    return await this.command(script);
+    return this.isBroken ? null : await this.command(script);
   }
 
   /** Gives the status its chance to name each difference. What it says after the move is too late. */
   async awaitWarnings(): Promise<void> {
+    if (!this.pair.isProtected) return;
     await poll(LIMITS_S.named, async () => {
       await this.#noteWarnings();
       return this.#unnamed.filter(({ since }) => performance.now() < since + LIMITS_S.named * 1000);
@@ -138,7 +200,7 @@ export class Twin {
       if (!caveat.isUrgent) await this.expectQuiet();
       if (this.isBroken) return;
       this.#observer.say(`  remedy for ${caveat.action}`);
-      await this.#doToBoth(`the remedy for ${caveat.action}`, caveat.remedy);
+      await this.doToBoth(`the remedy for ${caveat.action}`, caveat.remedy);
       this.#caveats = this.#caveats.filter((each) => each !== caveat);
       this.#named.delete(caveat.action);
       await this.expectServing(`after the remedy for ${caveat.action}`);
@@ -148,13 +210,13 @@ export class Twin {
 
   /** Expects that a write which begins from now on is acknowledged. */
   async expectServing(when: string): Promise<void> {
-    if (!await this.expectServingDespite(when)) this.isBroken = true;
+    if (this.isDue && !await this.expectServingDespite(when)) this.isBroken = true;
   }
 
   /** The same while a fault lasts, after whose end the service may yet recover. */
   async expectServingDespite(when: string, seconds: number = LIMITS_S.serves): Promise<boolean> {
-    if (this.isBroken) return false;
-    const goals = [this.#plainLedger, this.ledger].map((ledger) => ({ ledger, row: ledger.next }));
+    if (!this.isDue) return false;
+    const goals = [this.plainLedger, this.ledger].map((ledger) => ({ ledger, row: ledger.next }));
     const [late] = await poll(
       seconds,
       () => goals.filter(({ ledger, row }) => !ledger.hasReached(row)),
@@ -167,8 +229,14 @@ export class Twin {
   }
 
   async expectQuiet(): Promise<void> {
-    if (!this.pair.isProtected || this.isBroken) return;
+    if (!this.#bed.isHealthy || this.pair.isUnmanaged || this.isBroken) return;
     const subjects = this.#caveats.map(({ subject }) => subject);
+    for (const node of NODES) {
+      const since = this.#bed.outages[node].at(-UNSTEADY.times) ?? -Infinity;
+      if (performance.now() - since < UNSTEADY.withinMs) {
+        subjects.push(new RegExp(`${node} keeps losing`));
+      }
+    }
     const found = await poll(LIMITS_S.quiet, async () => {
       const complaints = (await this.#readComplaints()).filter((text) => !this.#reported.has(text));
       return judgeQuiet(this.service, complaints, subjects);
@@ -180,26 +248,30 @@ export class Twin {
 
   /** Asks the probes of all actions so far, and looks for every acknowledged row. */
   async expectSame(): Promise<void> {
-    if (this.isBroken) return;
+    if (!this.isDue) return;
     const acknowledged = [...this.ledger.acknowledged];
     const lost = judgeLedger(
       this.service,
       acknowledged,
       await this.pair.ask(FACTS[this.service].list),
+      this.ledger.revoked,
     );
     await this.#observer.report(lost);
-    if (lost.length > 0) this.ledger.forgetFrom(0);
+    if (lost.length > 0) {
+      this.ledger.forgetFrom(0);
+      this.ledger.revoked = [];
+    }
     await this.#reportDifferences(await poll(LIMITS_S.same, () => this.#compare(this.#done)));
   }
 
   async expectNoErrors(): Promise<void> {
-    const errors = { plain: this.#plainLedger.takeErrors(), pair: this.ledger.takeErrors() };
-    if (!this.isBroken) await this.#observer.report(judgeErrors(this.service, errors));
+    const errors = { plain: this.plainLedger.takeErrors(), pair: this.ledger.takeErrors() };
+    if (this.isDue) await this.#observer.report(judgeErrors(this.service, errors));
   }
 
   /** Ends an announced outage. */
   excuseErrors(): void {
-    this.#plainLedger.takeErrors();
+    this.plainLedger.takeErrors();
     this.ledger.takeErrors();
   }
 
@@ -211,8 +283,10 @@ export class Twin {
     return this.#caveats.filter(({ action, isKept }) => !isKept && !this.#named.has(action));
   }
 
-  async #doToBoth(what: string, work: Work): Promise<boolean> {
-    const [plain, pair] = await Promise.allSettled([work(this.#plain), work(this.pair)]);
+  /** Returns false after a violation. Throws if the work fails on one server. */
+  async doToBoth(what: string, work: Work): Promise<boolean> {
+    const [plain, pair] = await Promise.allSettled([work(this.plain), work(this.pair)]);
+    this.changedAt = performance.now();
     if (plain.status === "rejected") {
       throw new Error(`${what} fails on one server: ${plain.reason}`);
     }
@@ -223,11 +297,11 @@ export class Twin {
   }
 
   /** A probe with a typo would fail alike on both sides, and so pass for ever. */
-  async #validateProbes({ name, probes }: Action): Promise<void> {
+  async #validateProbes({ name, probes }: ProbeSet): Promise<void> {
     for (const { ask, question, isRefused = false } of probes) {
       const [wrong] = await poll(
         LIMITS_S.same,
-        async () => [await ask(this.#plain)].filter(({ isOk }) => isOk === isRefused),
+        async () => [await ask(this.plain)].filter(({ isOk }) => isOk === isRefused),
       );
       if (wrong !== undefined) {
         throw new Error(`${name}: on one server, ${question}: ${wrong.text}`);
@@ -235,12 +309,12 @@ export class Twin {
     }
   }
 
-  async #compare(actions: readonly Action[]): Promise<Violation[]> {
+  async #compare(actions: readonly ProbeSet[]): Promise<Violation[]> {
     const all: Answers[] = [];
-    for (const { name, service, probes } of actions) {
+    for (const { name, probes } of actions) {
       for (const { question, ask } of probes) {
-        const [plain, pair] = await Promise.all([ask(this.#plain), ask(this.pair)]);
-        all.push({ service, action: name, question, plain, pair });
+        const [plain, pair] = await Promise.all([ask(this.plain), ask(this.pair)]);
+        all.push({ service: this.service, action: name, question, plain, pair });
       }
     }
     return judgeAnswers(all, this.#named);
@@ -265,6 +339,10 @@ export class Twin {
 
   async #readComplaints(): Promise<string[]> {
     const all = await Promise.all(NODES.map((node) => this.#bed.readStatus(node)));
-    return [...new Set(all.flatMap((status) => listComplaints(status, this.service)))];
+    return [
+      ...new Set(
+        all.flatMap((status) => listComplaints(status, this.service, this.pair.isProtected)),
+      ),
+    ];
   }
 }

@@ -1,4 +1,4 @@
-/** What a series of checks concludes about a protected unit. `tests/twin/programs` has the real systemd. */
+/** What a series of checks concludes about a protected unit. `tests/twin/stories` has the real systemd. */
 import assert from "node:assert/strict";
 import { type Look, ProtectedUnit } from "../../../mod/ha/agents/systemd/protected_unit.ts";
 

@@ -1,6 +1,6 @@
 /** What a row of the table of actions consists of, and the parts that many rows share. @module */
 import type { Login, Reply } from "../bed/client.ts";
-import { FACTS, type Service } from "../services.ts";
+import { FACTS, type Service } from "../services/all.ts";
 import type { Side } from "../side.ts";
 
 export type Work = (side: Side) => Promise<unknown>;
@@ -34,9 +34,11 @@ export interface Row {
   readonly probes: readonly Probe[];
   /** What it does to one server's clients. For `offline`, the application is stopped first. */
   readonly impact?: "interrupts" | "restarts" | "offline" | undefined;
-  /** It may also be drawn for the time before `pentad protect`. */
+  /** It may also be drawn while the service is not protected. */
   readonly isEarly?: boolean;
   readonly caveat?: Caveat;
+  /** It keeps pentad out of a server that pentad does not run, so `protect` and `manage` may ask for this remedy. */
+  readonly obstacle?: Caveat;
 }
 
 export interface Action extends Row {
@@ -45,7 +47,7 @@ export interface Action extends Row {
 }
 
 export const APT =
-  "flock -o /run/apt.lock apt-get install -qqy --no-download --no-install-recommends -o Dpkg::Use-Pty=0";
+  "flock -o /run/apt.lock apt-get install -qqy --no-install-recommends -o Dpkg::Use-Pty=0";
 
 export function admin(statements: string): Work {
   return (side) => side.admin(statements);
@@ -57,6 +59,11 @@ export function shell(script: string): Work {
 
 export function everywhere(script: string): Work {
   return (side) => side.everywhere(script);
+}
+
+/** Work that leaves nothing behind which a new host would need. */
+export function onEachHost(script: string): Work {
+  return (side) => side.onEachHost(script);
 }
 
 export function configure(name: string, lines: string): Work {
@@ -138,6 +145,19 @@ export function listPackageRows(service: Service, packages: string): Record<stri
       run: restart,
       probes: [prints(`grep -E '^(Umask|NoNewPrivs|Seccomp):' ${process}/status`)],
     },
+    "stop-and-start": {
+      manual: "systemctl(1), Unit Commands",
+      impact: "restarts",
+      // Either the server really stops, or the failure names the command to use.
+      run: shell(`systemctl reset-failed ${unit} || :
+        if said=$(systemctl stop ${unit} 2>&1); then
+          if pgrep -x ${program}; then echo it still runs; exit 1; fi
+          systemctl start ${unit}
+        else
+          echo "$said" | grep -E 'pentad.(ha|service)'
+        fi`),
+      probes: [prints(`cat ${process}/comm`)],
+    },
     "unit-limits": {
       manual: "systemd.exec(5), Process Properties",
       impact: "restarts",
@@ -152,7 +172,7 @@ export function listPackageRows(service: Service, packages: string): Record<stri
     "security-update": {
       manual: "apt-get(8), --reinstall",
       impact: "restarts",
-      run: everywhere(`${APT} --reinstall ${packages}`),
+      run: onEachHost(`${APT} --reinstall ${packages}`),
       probes: [prints(`readlink ${process}/exe`)],
       caveat: NEEDS_RESTART,
     },

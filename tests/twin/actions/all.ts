@@ -1,5 +1,5 @@
 /** The table of what administrators do. @module */
-import { SERVICES } from "../services.ts";
+import { SERVICES } from "../services/all.ts";
 import type { Action } from "./action.ts";
 import { MARIADB } from "./mariadb.ts";
 import { NGINX } from "./nginx.ts";

@@ -10,6 +10,7 @@ import {
   linger,
   listPackageRows,
   makeCertificate,
+  onEachHost,
   prints,
   restart,
   type Row,
@@ -245,6 +246,13 @@ export const MARIADB: Readonly<Record<string, Row>> = {
     run: shell("mariadb-tzinfo-to-sql /usr/share/zoneinfo/Asia/Tokyo Asia/Tokyo | mariadb mysql"),
     probes: [sees("select convert_tz('2020-01-01', '+00:00', 'Asia/Tokyo')")],
   },
+  "local-time": {
+    manual: "Date & Time Functions: NOW",
+    run: shell(`mariadb shop -e "create table bookings (n int primary key, ends datetime);
+      insert into bookings select seq, '$(mariadb -BNe 'select now() + interval 2 hour')' from seq_1_to_100;
+      delete from bookings where ends < now()"`),
+    probes: [sees("select count(*) from bookings")],
+  },
   "alter-table": {
     manual: "InnoDB Online DDL Overview",
     run: admin(`${fill("orders")} alter table orders add total int default 7, add index (total);
@@ -322,7 +330,7 @@ export const MARIADB: Readonly<Record<string, Row>> = {
     manual: "PURGE BINARY LOGS; Rotating Logs on Unix and Linux",
     run: inOrder(
       admin("flush logs; purge binary logs before now() + interval 1 day"),
-      everywhere("logrotate -s /dev/null -f /etc/logrotate.d/mariadb"),
+      onEachHost("logrotate -s /dev/null -f /etc/logrotate.d/mariadb"),
     ),
     probes: [sees("select @@read_only")],
   },

@@ -10,6 +10,7 @@ import {
   linger,
   listPackageRows,
   makeCertificate,
+  onEachHost,
   prints,
   reload,
   type Row,
@@ -105,7 +106,7 @@ export const NGINX: Readonly<Record<string, Row>> = {
   },
   "rotate-logs": {
     manual: "Controlling nginx: Rotating Log-files",
-    run: everywhere(
+    run: onEachHost(
       "echo >> /var/log/nginx/access.log; logrotate -s /dev/null -f /etc/logrotate.d/nginx",
     ),
     probes: [prints("readlink /proc/$(pgrep -ox nginx)/fd/* | grep access.log")],

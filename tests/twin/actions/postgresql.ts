@@ -1,5 +1,5 @@
 /** What administrators do to PostgreSQL. `manual` names sections of the manual of version 17. @module */
-import { PG_CONFIG } from "../services.ts";
+import { PG_CONFIG } from "../services/all.ts";
 import {
   admin,
   APT,
@@ -11,6 +11,7 @@ import {
   linger,
   listPackageRows,
   makeCertificate,
+  onEachHost,
   prints,
   reload,
   restart,
@@ -62,6 +63,10 @@ export const POSTGRESQL: Readonly<Record<string, Row>> = {
       sees("select current_user", { user: "postgres", password: "keep out" }),
       prints(`PGPASSWORD= ${AS_POSTGRES} psql -wc '' || echo refused`),
     ],
+    obstacle: {
+      subject: /local all postgres peer/,
+      remedy: inOrder(shell(`sed -i '1i local all postgres peer' ${HBA}`), reload),
+    },
   },
   "reject-rule": {
     manual: "Client Authentication: The pg_hba.conf File",
@@ -267,7 +272,7 @@ export const POSTGRESQL: Readonly<Record<string, Row>> = {
   },
   "rotate-logs": {
     manual: "Routine Database Maintenance Tasks: Log File Maintenance",
-    run: everywhere("logrotate -s /dev/null -f /etc/logrotate.d/postgresql-common"),
+    run: onEachHost("logrotate -s /dev/null -f /etc/logrotate.d/postgresql-common"),
     probes: [prints("pg_lsclusters -h | cut -d ' ' -f 1-4")],
   },
   "unlogged-table": {
@@ -333,7 +338,7 @@ export const POSTGRESQL: Readonly<Record<string, Row>> = {
     probes: [sees("select count(*) from pg_replication_slots where slot_name = 'change_feed'")],
     caveat: {
       subject: /change_feed/,
-      remedy: everywhere(`${AS_POSTGRES} psql -wc "select pg_drop_replication_slot(slot_name)
+      remedy: onEachHost(`${AS_POSTGRES} psql -wc "select pg_drop_replication_slot(slot_name)
         from pg_replication_slots where slot_name = 'change_feed'"`),
     },
   },

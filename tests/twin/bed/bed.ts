@@ -1,14 +1,17 @@
 /** A pair with a witness, a plain server with the same packages and data, and a client. @module */
+import assert from "node:assert/strict";
 import { infoAt } from "../../../mod/host/linux/fs/files.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { namespacesMissing } from "../../support/namespaces.ts";
 import { programsMissing } from "../../support/skip.ts";
-import { systemdHostMissing } from "../../support/systemd_host.ts";
-import { FACTS, type Service, SERVICES } from "../services.ts";
+import { type Ran, systemdHostMissing } from "../../support/systemd_host.ts";
+import { FACTS, type Service, SERVICES } from "../services/all.ts";
 import { Client } from "./client.ts";
 import { provideDebianRoot } from "./debian_root.ts";
 import { Rack } from "../../support/rack.ts";
+import { NEW_IDS, NEW_LOCALE, OLD_ZONE } from "./differences.ts";
+import { Repository, USE_REPOSITORY } from "./repository.ts";
 import { INSTALL_DRBD, SharedDisks } from "./shared_disk.ts";
 
 export const NODES = ["nodeA", "nodeB"] as const;
@@ -16,6 +19,17 @@ export type Node = typeof NODES[number];
 const HOSTS = [...NODES, "plain", "client"];
 /** How long a command of an administrator may take on a busy machine. */
 export const COMMAND_LIMIT_S = 240;
+/** This folder has a `pentad` that does what each command means on one server. */
+export const ONE_SERVER = "/given/one-server";
+
+export interface BedOptions {
+  /** These are installed besides the usual ones. */
+  readonly packages?: string;
+  readonly disks?: number;
+  readonly isRouted?: boolean;
+  /** In what the second node differs from the first; by default in nothing. */
+  readonly differences?: readonly ("zone" | "locale" | "ids")[];
+}
 
 /** Says what this machine lacks for a bed; null if nothing. */
 export async function findMissing(): Promise<string | null> {
@@ -36,20 +50,40 @@ export async function finishAll(works: readonly Promise<unknown>[]): Promise<voi
 /** The caller must open and close it. */
 export class Bed {
   readonly rack: Rack;
+  readonly repository: Repository;
+  /** True while a fault lasts that leaves both nodes on. */
+  isTroubled = false;
+  /** When each node has gone off. */
+  readonly outages: Record<Node, number[]> = { nodeA: [], nodeB: [] };
+  /** What configuration management has run on every host, and so runs on a new one. */
+  readonly provisioning: string[] = [];
   readonly #disk: SharedDisks;
+  readonly #root: string;
+  readonly #options: BedOptions;
+  readonly #transcript: string[] = [];
   #client: Client | null = null;
+  #turn: Promise<unknown> = Promise.resolve();
 
-  private constructor(rack: Rack, disks: number) {
+  private constructor(rack: Rack, root: string, options: BedOptions) {
     this.rack = rack;
-    this.#disk = new SharedDisks(rack, disks);
+    this.repository = new Repository(rack);
+    this.#disk = new SharedDisks(rack, options.disks ?? 1);
+    this.#root = root;
+    this.#options = options;
   }
 
-  /** `packages` are installed besides the usual ones. */
-  static async make({ packages = "", disks = 1, isRouted = false } = {}): Promise<Bed> {
-    return new Bed(
-      await Rack.make({ names: HOSTS, root: await provideDebianRoot(packages), isRouted }),
-      disks,
-    );
+  static async make(options: BedOptions = {}): Promise<Bed> {
+    const { packages, isRouted = false } = options;
+    const root = await provideDebianRoot(packages);
+    return new Bed(await Rack.make({ names: HOSTS, root, isRouted }), root, options);
+  }
+
+  get liveNodes(): Node[] {
+    return NODES.filter((node) => this.rack.isOn(node));
+  }
+
+  get isHealthy(): boolean {
+    return !this.isTroubled && this.liveNodes.length === NODES.length;
   }
 
   get client(): Client {
@@ -62,7 +96,7 @@ export class Bed {
     await this.#disk.open();
     this.givePackage(deb);
     await finishAll(HOSTS.map(async (host) => {
-      await this.boot(host);
+      await this.boot(host, this.#scriptDifferences(host === "nodeB"));
       if (host === "client") return await this.#installWitness();
       for (const service of services) {
         const { seed, units: [unit] } = FACTS[service];
@@ -71,6 +105,18 @@ export class Bed {
       }
       if (host !== "plain") await this.#installNode(host);
     }));
+    await this.formCluster();
+  }
+
+  /** Makes a cluster of two nodes that have only the package. */
+  async formCluster(): Promise<void> {
+    const { rack } = this;
+    await rack.must(
+      "client",
+      `cd /root/package/usr/bin; ./pentad witness ticket --address ${
+        rack.address("client")
+      } > /given/witness`,
+    );
     await rack.must("nodeA", "pentad init prod; pentad join ticket new > /given/join");
     await rack.must("nodeB", "pentad join --ticket - < /given/join");
     await until("both nodes vote", COMMAND_LIMIT_S, async () => {
@@ -79,6 +125,49 @@ export class Bed {
     });
     await rack.must("nodeA", "pentad storage witness set - < /given/witness");
     for (const node of NODES) await rack.must(node, "sync -f /");
+  }
+
+  /** Gives each side a file server at /mnt/backup, and all servers the repository. */
+  async openServers(): Promise<void> {
+    this.repository.open(this.#root);
+    Deno.copyFileSync(
+      new URL("one_server.sh", import.meta.url),
+      `${this.rack.given}/one_server.sh`,
+    );
+    await this.rack.must(
+      "plain",
+      `install -D /given/one_server.sh ${ONE_SERVER}/pentad; ln -s ${ONE_SERVER}/pentad /usr/bin/
+      mkdir /mnt/backup /given/backup; ${USE_REPOSITORY}`,
+    );
+
+    const script = `ln -s /given/backup /mnt/; ${USE_REPOSITORY}`;
+    this.provisioning.push(script);
+    await finishAll(NODES.map((node) => this.shell(node, script)));
+  }
+
+  /** Runs a script, and keeps its output for the evidence. */
+  async run(host: string, script: string, limitS = COMMAND_LIMIT_S): Promise<Ran> {
+    const readClock = () => new Date().toISOString().slice(11, 21);
+    const head = `${readClock()} ${host}# ${script}`;
+    const at = this.#transcript.push(head) - 1;
+    const ran = await this.rack.run(host, script, limitS);
+    const said = `${ran.err.slice(-4000)}${ran.out.slice(-4000)}`;
+    this.#transcript[at] = `${head}\n${said}\n[exit ${ran.code} at ${readClock()}]`;
+    return ran;
+  }
+
+  /** Runs a script that must succeed, and flushes. Returns both of its outputs. */
+  async shell(host: string, script: string): Promise<string> {
+    const { code, out } = await this.run(host, `exec 2>&1\n${script}\nsync -f /`);
+    if (code !== 0) throw new Error(`${host}# ${script}\nexit ${code}: ${out}`);
+    return out;
+  }
+
+  /** Waits for the earlier callers, because pentad changes one service at a time. */
+  inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#turn.then(work);
+    this.#turn = result.catch(() => {});
+    return result;
   }
 
   /** Shows a package to all hosts, as /given/pentad.deb. */
@@ -91,15 +180,17 @@ export class Bed {
     return this.rack.spareAddress(SERVICES.indexOf(service));
   }
 
-  boot(host: string): Promise<void> {
+  boot(host: string, prepare = ""): Promise<void> {
     return this.rack.boot(
       host,
       `${this.#disk.attachment}
+      ${prepare}
       mkdir -p /var/log/journal; mount --make-rshared /; target=multi-user.target`,
     );
   }
 
   async cutPower(node: Node): Promise<void> {
+    this.outages[node].push(performance.now());
     await this.rack.cutPower(node, this.#disk.mounts);
     await this.#disk.release(node);
   }
@@ -107,7 +198,8 @@ export class Bed {
   /** Puts a new machine in the place of a node that is off. It has the packages, but is no member. */
   async renew(node: Node): Promise<void> {
     await this.rack.wipe(node);
-    await this.boot(node);
+    await this.boot(node, this.#scriptDifferences(true));
+    for (const script of this.provisioning) await this.shell(node, script);
     await this.#installNode(node);
   }
 
@@ -153,22 +245,66 @@ export class Bed {
     return active;
   }
 
-  /** The status, events and logs of both nodes. */
-  async collectEvidence(): Promise<string> {
-    const script = `set +e; exec 2>&1; pentad status; pentad events | tail -n 80
-      journalctl -q -n 250 -o short-precise
-      tail -n 40 /run/pentad/databases/*.log /var/log/postgresql/*.log /var/log/redis/*.log`;
+  /** Waits until `node` calls all services protected, and warns of nothing. */
+  async expectQuiet(node: Node): Promise<void> {
+    let said: unknown;
+    await until("the status is quiet", COMMAND_LIMIT_S, async () => {
+      const { protection, advice = [] } = await this.readStatus(node) ?? {};
+      said = [protection, advice];
+      return protection?.protected === true && advice.every(({ grade }) => grade === "note");
+    }).catch((error) => assert.fail(`${error}: ${JSON.stringify(said, null, 1)}`));
+  }
+
+  /** Waits for a warning, and returns its remedy. */
+  async expectWarning(node: Node, subject: RegExp): Promise<string> {
+    let fix: string | undefined;
+    await until(`the status warns of ${subject}`, COMMAND_LIMIT_S / 2, async () => {
+      const { advice = [] } = await this.readStatus(node) ?? {};
+      fix = advice.find(({ grade, what }) => grade !== "note" && subject.test(what))?.fix;
+      return fix !== undefined;
+    });
+    return fix ?? "";
+  }
+
+  /** Waits until a script succeeds. */
+  async expectTrue(host: string, script: string): Promise<void> {
+    await until(`${host}# ${script}`, COMMAND_LIMIT_S / 2, async () => {
+      return (await this.rack.run(host, `sleep 0.5; ${script}`, 30)).code === 0;
+    });
+  }
+
+  async expectAllOn(host: Node): Promise<void> {
+    await until(`${host} runs everything`, COMMAND_LIMIT_S, async () => {
+      const resources = (await this.readStatus(host))?.resources;
+      return resources?.every(({ state, node }) => state === "started" && node === host) ?? false;
+    });
+  }
+
+  /** Returns the commands since the last call, and the status, events and logs of both nodes. */
+  async collectEvidence(lines = 250): Promise<string> {
+    const script = `set +e; exec 2>&1; export TZ=UTC; cat /proc/loadavg; pentad status
+      pentad operation list; pentad job list; pentad events | grep -Ev 'txn_id=|ack=0x' | tail -n ${lines}
+      journalctl -q -n ${4 * lines} -o short-precise | grep -v pam_unix | tail -n ${lines}
+      tail -n 60 /run/pentad/databases/*.log /var/log/postgresql/*.log /var/log/redis/*.log \\
+        /var/log/mysql/*.log /var/log/pentad-update.log`;
     const parts = await Promise.all(NODES.map(async (node) => {
       const text = this.rack.isOn(node) ? (await this.rack.run(node, script, 60)).out : "is off";
       return `===== ${node}\n${text}`;
     }));
-    return parts.join("\n");
+    return ["===== commands", ...this.#transcript.splice(0), ...parts].join("\n");
   }
 
   async close(): Promise<void> {
     await this.#client?.close();
     await this.rack.close();
     await this.#disk.close();
+  }
+
+  #scriptDifferences(isNew: boolean): string {
+    const scripts = isNew
+      ? { zone: "", locale: NEW_LOCALE, ids: NEW_IDS }
+      : { zone: OLD_ZONE, locale: "", ids: "" };
+    return (this.#options.differences ?? []).map((each) => scripts[each]).join("\n");
   }
 
   /** The settings come first, because these hosts have neither a default route nor a watchdog. */
@@ -187,8 +323,7 @@ export class Bed {
   async #installWitness(): Promise<void> {
     await this.rack.must(
       "client",
-      `dpkg -x /given/pentad.deb /root/package; cd /root/package/usr/bin; ./pentad witness install
-      ./pentad witness ticket --address ${this.rack.address("client")} > /given/witness`,
+      `dpkg -x /given/pentad.deb /root/package; cd /root/package/usr/bin; ./pentad witness install`,
     );
   }
 }

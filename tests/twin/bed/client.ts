@@ -1,6 +1,6 @@
 /** The application: one long-lived process on the client's host, which talks to every service. @module */
 import type { SystemdHost } from "../../support/systemd_host.ts";
-import type { Service } from "../services.ts";
+import type { Service } from "../services/all.ts";
 
 /** Only so that a request that hangs ends. */
 const LIMIT_MS = 90_000;

@@ -4,8 +4,7 @@ import { shellBlocks } from "../../support/manual.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { Bed, findMissing, finishAll, NODES } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
-import { Trial } from "../programs/trial.ts";
-import { FACTS } from "../services.ts";
+import { FACTS } from "../services/all.ts";
 
 const NAME = "jobs follow their service through a move and a power cut";
 const MINUTE = String.raw`$(date +\%R) $(hostname) $(grep -c pentad-job /proc/self/cgroup)`;
@@ -26,12 +25,12 @@ systemctl start cron certbot.timer dpkg-db-backup.timer logrotate.timer; sync -f
 const DUMP = String.raw`printf '#!/bin/sh\nexec psql shop -c "insert into dumps values (1)"\n' |
   install /dev/stdin /usr/local/bin/dump`;
 
-function readLines({ bed }: Trial, name: string): string[] {
+function readLines(bed: Bed, name: string): string[] {
   return Deno.readTextFileSync(`${bed.rack.given}/${name}`).trim().split("\n");
 }
 
-async function protect(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function protect(bed: Bed): Promise<void> {
+  const { rack } = bed;
   await finishAll(NODES.map((node) => rack.must(node, INSTALL)));
   await rack.must(
     "nodeA",
@@ -46,7 +45,7 @@ async function protect(trial: Trial): Promise<void> {
     "/etc/cron.daily/export",
     "certbot.timer",
   ]);
-  await trial.expectWarning("nodeB", /certbot.timer calls certbot/);
+  await bed.expectWarning("nodeB", /certbot.timer calls certbot/);
   const readPid = () => rack.must("nodeA", "cat /run/nginx.pid");
   const pid = await readPid();
   for (const block of shellBlocks("jobs.md", "Adding a job")) {
@@ -66,13 +65,13 @@ async function protect(trial: Trial): Promise<void> {
   );
 }
 
-async function failAndMend(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function failAndMend(bed: Bed): Promise<void> {
+  const { rack } = bed;
   const { err } = await rack.run("nodeB", "pentad job run dump");
   assert.ok(err.includes('"dumps" does not exist') && err.includes("ha.job-failed"), err);
-  await trial.expectWarning("nodeB", /dump.timer of postgresql has failed on nodeA.*"dumps"/);
+  await bed.expectWarning("nodeB", /dump.timer of postgresql has failed on nodeA.*"dumps"/);
   assert.match(
-    await trial.expectWarning("nodeA", /nodeB is not ready/),
+    await bed.expectWarning("nodeA", /nodeB is not ready/),
     /rsync -aRL nodeA:.usr.local.bin.dump/,
   );
   // What a package's update does.
@@ -85,52 +84,52 @@ async function failAndMend(trial: Trial): Promise<void> {
     "nodeA",
     "runuser -u postgres -- psql shop -c 'create table dumps (n int)'; pentad job run dump",
   );
-  await trial.expectQuiet("nodeA");
+  await bed.expectQuiet("nodeA");
   await rack.must("nodeB", "grep -q pentad /etc/cron.d/shop; : > /given/minutes");
 }
 
-async function beginExport(trial: Trial, node: string): Promise<void> {
-  await trial.bed.rack.must(
+async function beginExport(bed: Bed, node: string): Promise<void> {
+  await bed.rack.must(
     node,
     ": > /given/slow; : > /given/export; systemd-run pentad job run export",
   );
-  await trial.expectTrue(node, "test -s /given/export");
+  await bed.expectTrue(node, "test -s /given/export");
 }
 
-async function restartAndMove(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
-  await beginExport(trial, "nodeA");
+async function restartAndMove(bed: Bed): Promise<void> {
+  const { rack } = bed;
+  await beginExport(bed, "nodeA");
   await rack.must("nodeA", "systemctl restart pentad");
-  await trial.expectTrue("nodeA", "pentad job run certbot");
+  await bed.expectTrue("nodeA", "pentad job run certbot");
   assert.match(await rack.must("nodeA", "pentad job list"), /^export\s.*running/m);
   await rack.must(
     "nodeA",
     "pentad ha relocate group:nginx nodeB; pentad ha switchover ocf:postgresql",
   );
-  await trial.expectAllOn("nodeB");
-  await trial.expectWarning("nodeB", /export of nginx was cut off on nodeA/);
-  assert.deepEqual(readLines(trial, "export"), ["nodeA", "/var/www is a mountpoint"]);
+  await bed.expectAllOn("nodeB");
+  await bed.expectWarning("nodeB", /export of nginx was cut off on nodeA/);
+  assert.deepEqual(readLines(bed, "export"), ["nodeA", "/var/www is a mountpoint"]);
   await rack.must("nodeA", "rm /given/slow; pentad job run export");
-  await trial.expectQuiet("nodeB");
-  await trial.expectTrue("nodeB", "grep nodeB /given/minutes");
+  await bed.expectQuiet("nodeB");
+  await bed.expectTrue("nodeB", "grep nodeB /given/minutes");
 }
 
-async function cutPower(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
-  await beginExport(trial, "nodeB");
+async function cutPower(bed: Bed): Promise<void> {
+  const { rack } = bed;
+  await beginExport(bed, "nodeB");
   const edit =
     `sed -i 's|2100-01-01|*:*:0/5|' /etc/systemd/system/dump.timer; systemctl daemon-reload`;
   await finishAll(NODES.map((node) => rack.must(node, edit)));
-  await trial.expectTrue("nodeB", "grep nodeB /given/dumps");
-  await trial.bed.cutPower("nodeB");
+  await bed.expectTrue("nodeB", "grep nodeB /given/dumps");
+  await bed.cutPower("nodeB");
   await rack.must("nodeA", ": > /given/dumps");
-  await trial.expectAllOn("nodeA");
-  await trial.expectWarning("nodeA", /export of nginx was cut off on nodeB/);
-  await trial.expectTrue("nodeA", "grep nodeA /given/dumps; tail -n 1 /given/minutes | grep nodeA");
-  assert.deepEqual(readLines(trial, "export"), ["nodeB"]);
+  await bed.expectAllOn("nodeA");
+  await bed.expectWarning("nodeA", /export of nginx was cut off on nodeB/);
+  await bed.expectTrue("nodeA", "grep nodeA /given/dumps; tail -n 1 /given/minutes | grep nodeA");
+  assert.deepEqual(readLines(bed, "export"), ["nodeB"]);
   console.log(await rack.must("nodeA", "pentad job list; cat /given/minutes"));
   assert.deepEqual(
-    readLines(trial, "minutes").filter((line) => line.endsWith(" 0")),
+    readLines(bed, "minutes").filter((line) => line.endsWith(" 0")),
     [],
     "cron has run it",
   );
@@ -139,28 +138,28 @@ async function cutPower(trial: Trial): Promise<void> {
 }
 
 /** The standby is away meanwhile. */
-async function giveBack(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function giveBack(bed: Bed): Promise<void> {
+  const { rack } = bed;
   for (const block of shellBlocks("jobs.md", "Removing a job")) await rack.must("nodeA", block);
   await rack.must("nodeA", "pentad unprotect nginx --yes");
-  await trial.bed.boot("nodeB");
+  await bed.boot("nodeB");
   for (const node of NODES) {
-    await trial.expectTrue(
+    await bed.expectTrue(
       node,
       `echo '${SHOP}' | cmp - /etc/cron.d/shop; test -x /etc/cron.daily/export
       systemctl is-active certbot.timer`,
     );
   }
-  await trial.expectTrue("nodeA", "grep 'nodeA 0' /given/minutes");
+  await bed.expectTrue("nodeA", "grep 'nodeA 0' /given/minutes");
 }
 
 /** Only the keeper is left to end the run. */
-async function hangDaemon(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function hangDaemon(bed: Bed): Promise<void> {
+  const { rack } = bed;
   await rack.must("nodeA", "sed -i 's/psql.*/sleep 1000/' /usr/local/bin/dump");
-  await trial.expectTrue("nodeA", "pgrep -u postgres -x sleep");
+  await bed.expectTrue("nodeA", "pgrep -u postgres -x sleep");
   await rack.must("nodeA", "systemctl kill --kill-whom=main --signal=STOP pentad");
-  await trial.expectTrue(
+  await bed.expectTrue(
     "nodeA",
     "grep 'undone: job:dump' /run/pentad/keeper.log; journalctl -u dump.service | grep code=killed",
   );
@@ -172,7 +171,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async ()
   try {
     await bed.open(await buildPackage(folder), ["postgresql", "nginx"]);
     for (const scene of [protect, failAndMend, restartAndMove, cutPower, giveBack, hangDaemon]) {
-      await scene(new Trial(bed, []));
+      await scene(bed);
       console.log(`${(performance.now() / 1000).toFixed(0)} s: ${scene.name}`);
     }
   } catch (error) {

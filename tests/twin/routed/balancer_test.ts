@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { shellBlocks } from "../../support/manual.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { type Bed, findMissing, findPeer, type Node, NODES } from "../bed/bed.ts";
-import { PG_CONFIG } from "../services.ts";
+import { PG_CONFIG } from "../services/all.ts";
 import { expect, expectStatus, INSTALL, withRoutedBed } from "./site.ts";
 
 const NAME = "HAProxy follows the health URL, which never says 200 on two hosts";

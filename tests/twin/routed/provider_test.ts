@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { shellBlocks } from "../../support/manual.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { type Bed, findMissing, type Node, NODES } from "../bed/bed.ts";
-import { FACTS } from "../services.ts";
+import { FACTS } from "../services/all.ts";
 import { expect, expectStatus, INSTALL, withRoutedBed } from "./site.ts";
 
 const NAME = "hcloud moves an address at a provider that is slow, fails, limits and delivers late";

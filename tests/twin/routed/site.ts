@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { until } from "../../../scripts/lab/shell.ts";
 import { Bed, COMMAND_LIMIT_S, type Node } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
-import type { Service } from "../services.ts";
+import type { Service } from "../services/all.ts";
 
 export const INSTALL = "apt-get install -qqy --no-download --no-install-recommends";
 

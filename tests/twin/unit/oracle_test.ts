@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import type { Advice } from "../../../mod/node/view.ts";
 import {
   judgeAnswers,
+  judgeBackup,
+  judgeCommand,
   judgeErrors,
   judgeLedger,
   judgeQuiet,
@@ -77,4 +79,29 @@ Deno.test("writes may fail on the pair only if they fail on one server", () => {
   for (const [plain, pair, count] of [[[], [], 0], [[], ["x"], 1], [["x"], ["y"], 0]] as const) {
     assert.equal(judgeErrors("redis", { plain, pair }).length, count);
   }
+});
+
+Deno.test("a row that a restore has taken back must stay away", () => {
+  assert.equal(judgeLedger("redis", [1], { isOk: true, text: "1 3" }, [2]).length, 0);
+  assert.equal(judgeLedger("redis", [1], { isOk: true, text: "1 2" }, [2]).length, 1);
+});
+
+Deno.test("a night runs the job once, and leaves all earlier rows in the backup", () => {
+  const cases = [[1, "7 8 9", 0], [1, "7", 1], [0, "7 8", 1], [2, "7 8", 1], [2, "", 2]] as const;
+  for (const [runs, listed, count] of cases) {
+    assert.equal(judgeBackup("redis", { runs, expected: [7, 8], listed }).length, count);
+  }
+});
+
+Deno.test("a command may refuse only while a fault lasts, and only with a code", () => {
+  const err = "error: no\n  code   ha.node-unfit\n";
+  assert.equal(judgeCommand({ code: 3, err: "" }, true), "done");
+  assert.equal(judgeCommand({ code: 1, err }, false), "refused");
+  assert.equal(judgeCommand({ code: 1, err }, true), "failed");
+  assert.equal(judgeCommand({ code: 124, err: "timeout" }, false), "failed");
+});
+
+Deno.test("after unprotect, the status neither has the service nor warns of it", () => {
+  assert.deepEqual(listComplaints({ resources: [] }, "redis", false), []);
+  assert.equal(listComplaints(advise("a job of redis has failed"), "redis", false).length, 2);
 });

@@ -5,7 +5,7 @@ import { until } from "../../../scripts/lab/shell.ts";
 import { type Bed, COMMAND_LIMIT_S, findPeer, finishAll, type Node, NODES } from "../bed/bed.ts";
 import { Ledger } from "../ledger.ts";
 import { judgeLedger, listComplaints } from "../oracle.ts";
-import { FACTS } from "../services.ts";
+import { FACTS } from "../services/all.ts";
 import { Side } from "../side.ts";
 
 export const SERVED = ["nginx", "postgresql"] as const;

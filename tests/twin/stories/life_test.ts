@@ -1,12 +1,20 @@
-/** The scenes in the life of some protected services, from a cluster file to `unprotect`. @module */
+/** The scenes in the life of some protected services, from a cluster file to `unprotect`. */
 import assert from "node:assert/strict";
-import { finishAll } from "../bed/bed.ts";
 import { DISK_MIB } from "../bed/shared_disk.ts";
-import { FACTS } from "../services.ts";
-import { ALICE, type Program, PROGRAMS } from "./programs.ts";
-import type { Trial } from "./trial.ts";
+import type { Scene } from "../lifecycle/procedure.ts";
+import {
+  comparePrograms,
+  findAddress,
+  installPrograms,
+  protectProgram,
+  writeToPrograms,
+} from "../lifecycle/programs.ts";
+import { prepareDeploy } from "../lifecycle/replace.ts";
+import { FACTS } from "../services/all.ts";
+import { ALICE, PACKAGES, type Program, PROGRAMS } from "../services/programs.ts";
+import { testStory } from "./story.ts";
 
-export const DATABASES = ["postgresql", "mariadb", "redis"] as const;
+const DATABASES = ["postgresql", "mariadb", "redis"] as const;
 
 /** It refuses clients on a host that has /run/unfit. */
 const TILL_SERVER = `import http.server, os
@@ -39,7 +47,7 @@ function findProgram(name: string): Program {
 }
 
 const [MAIL, NOTES] = [findProgram("mail"), findProgram("notes")];
-export const CAST = [MAIL, NOTES, TILL];
+const CAST = [MAIL, NOTES, TILL];
 /** The bed's last disk serves as a local volume. */
 const VOLUME = `/dev/drbd${200 + CAST.length}`;
 
@@ -55,25 +63,25 @@ for path in /opt/notes /srv/till /var/spool/postfix; do lsattr -d $path | tr -cd
 find /etc/postgresql /etc/mysql /etc/redis -type f ! -name '*~' -printf '%p %u %m\\n' | sort
 grep -hv '^#' /etc/postgresql/*/main/start.conf /etc/default/till`;
 
-export async function protectAll(trial: Trial): Promise<void> {
-  const { bed, bed: { rack } } = trial;
+async function protectAll({ bed }: Scene): Promise<void> {
+  const { rack } = bed;
   await rack.must(
     "nodeA",
     `mkfs.ext4 -q ${VOLUME}; mkdir /opt/notes
     echo '${VOLUME} /opt/notes ext4 nofail,x-systemd.device-bound=no 0 0' >> /etc/fstab; mount /opt/notes`,
   );
-  await trial.setUp();
-  const entry = `notes: {address: ${trial.findAddress("notes")}, size: ${DISK_MIB}M}`;
+  await installPrograms(bed, CAST);
+  const entry = `notes: {address: ${findAddress(bed, "notes")}, size: ${DISK_MIB}M}`;
   await rack.must(
     "nodeA",
     `echo 'services: {${entry}}' | pentad apply -; mountpoint /opt/notes.before-pentad`,
   );
-  assert.match(await trial.protect(TILL), /nodeB gets a copy of \/etc\/default\/till[^]*survives/);
-  assert.match(await trial.protect(MAIL), /survives/);
-  for (const name of DATABASES) {
-    await rack.must("nodeA", `pentad protect ${name} --address ${bed.address(name)} --yes`);
-  }
-  for (const program of CAST) await trial.write(program);
+  assert.match(
+    await protectProgram(bed, TILL),
+    /nodeB gets a copy of \/etc\/default\/till[^]*survives/,
+  );
+  assert.match(await protectProgram(bed, MAIL), /survives/);
+  await writeToPrograms(bed, CAST);
   assert.match(
     await rack.must("nodeB", "pentad export | tee /root/all.yaml"),
     /data: \[\/opt\/notes\]/,
@@ -86,35 +94,35 @@ export async function protectAll(trial: Trial): Promise<void> {
   );
 }
 
-export async function stopByHand(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function stopByHand({ bed }: Scene): Promise<void> {
+  const { rack } = bed;
   await rack.must("nodeA", "systemctl stop dovecot till");
   await rack.must("nodeA", "cd /opt/notes; sed -i '1i typo' notes.py; systemctl restart notes");
-  await trial.expectWarning("nodeB", /is held on nodeA: .* of dovecot\.service$/);
-  await trial.expectWarning("nodeB", /notes is held on nodeA: .*name 'typo' is not defined/);
-  const fix = await trial.expectWarning("nodeB", /till is held on nodeA/);
-  assert.notEqual((await trial.bed.readStatus("nodeB"))?.protection?.protected, true);
+  await bed.expectWarning("nodeB", /is held on nodeA: .* of dovecot\.service$/);
+  await bed.expectWarning("nodeB", /notes is held on nodeA: .*name 'typo' is not defined/);
+  const fix = await bed.expectWarning("nodeB", /till is held on nodeA/);
+  assert.notEqual((await bed.readStatus("nodeB"))?.protection?.protected, true);
   await rack.must("nodeA", "sed -i 1d /opt/notes/notes.py; systemctl start notes dovecot");
   await rack.must("nodeB", fix.replace(/.*or run /, ""));
-  await trial.expectQuiet("nodeB");
-  await trial.expectAllOn("nodeA");
+  await bed.expectQuiet("nodeB");
+  await bed.expectAllOn("nodeA");
 }
 
 /** systemd takes an exit on SIGTERM for a success, and nobody has asked it for that. */
-export async function failSilently(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function failSilently(scene: Scene): Promise<void> {
+  const { rack } = scene.bed;
   await rack.must(
     "nodeA",
     "kill $(systemctl show --value -p MainPID notes); systemctl kill -s KILL till@1",
   );
-  for (const program of [NOTES, TILL]) await trial.expectSame(program);
+  await comparePrograms(scene, [NOTES, TILL]);
   assert.match(await rack.must("nodeA", "pentad events"), /its unit till@1\.service is failed/);
 }
 
-export async function useStandby(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function useStandby({ bed }: Scene): Promise<void> {
+  const { rack } = bed;
   await rack.must("nodeB", "apt-get install -y -qq --no-download --reinstall postfix");
-  await trial.expectTrue(
+  await bed.expectTrue(
     "nodeB",
     "grep 'runs on nodeA' /var/spool/postfix/THIS-*; grep nodeA /opt/notes/THIS-*",
   );
@@ -127,11 +135,11 @@ export async function useStandby(trial: Trial): Promise<void> {
     "nodeB",
     "printf 'To: alice\\n\\ndisk is failing\\n' | runuser -u nobody -- sendmail -oi -t",
   );
-  await trial.expectTrue("nodeA", "grep 'disk is failing' /var/mail/alice");
+  await bed.expectTrue("nodeA", "grep 'disk is failing' /var/mail/alice");
 }
 
-export async function prove(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function prove({ bed }: Scene): Promise<void> {
+  const { rack } = bed;
   await rack.must("nodeB", "touch /run/unfit");
   const { code, err } = await rack.run("nodeA", "pentad protect till --prove --yes");
   assert.deepEqual([code, /code +(\S+)/.exec(err)?.[1]], [1, "ha.proof-failed"], err);
@@ -139,7 +147,7 @@ export async function prove(trial: Trial): Promise<void> {
     err,
     /on nodeB, port 8001 answers "HTTP\/1.0 500", where it usually answers "HTTP\/1.0 200"/,
   );
-  const fix = await trial.expectWarning("nodeB", /till is NOT protected: its last test move/);
+  const fix = await bed.expectWarning("nodeB", /till is NOT protected: its last test move/);
   await rack.must("nodeB", `rm /run/unfit; ${/pentad [^;]*/.exec(fix)}`);
   assert.match(
     await rack.must("nodeA", "pentad protect mail --prove --yes 2>&1"),
@@ -147,43 +155,38 @@ export async function prove(trial: Trial): Promise<void> {
   );
 }
 
-export async function replaceStandby(trial: Trial): Promise<void> {
-  const { bed, bed: { rack } } = trial;
-  await trial.expectTrue("nodeB", "grep -q 'Written by pentad' /usr/sbin/sendmail");
+async function replaceStandby({ bed }: Scene): Promise<void> {
+  const { rack } = bed;
+  await bed.expectTrue("nodeB", "grep -q 'Written by pentad' /usr/sbin/sendmail");
   const original = await rack.must("nodeB", STANDBY_STATE);
   await bed.cutPower("nodeB");
   await bed.renew("nodeB");
-  await rack.must(
-    "nodeA",
-    `[ -e /root/.ssh/id_ed25519 ] || ssh-keygen -qt ed25519 -N '' -f /root/.ssh/id_ed25519
-    cp /root/.ssh/id_ed25519.pub /given/key`,
-  );
   // As after the installation of the packages.
-  const units = ["ssh postfix dovecot", ...DATABASES.map((each) => FACTS[each].units[0])].join(" ");
+  const units = ["postfix dovecot", ...DATABASES.map((each) => FACTS[each].units[0])].join(" ");
   await rack.must(
     "nodeB",
     `${ALICE}\n${CAST.map(({ everywhere }) => everywhere).join("\n")}
-    install -Dm 600 /given/key /root/.ssh/authorized_keys; systemctl -q enable --now ${units}`,
+    systemctl -q enable --now ${units}`,
   );
-  const key =
-    (await rack.must("nodeB", "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key")).split(" ")[1];
-  const said = await rack.must("nodeA", `pentad deploy nodeB --replace --fingerprint ${key} 2>&1`);
+  const said = await bed.shell("nodeA", await prepareDeploy(bed, "nodeB"));
   assert.match(said, /till is NOT protected: on nodeB, \/etc\/default\/till differs/);
   await rack.must("nodeB", "echo PORT=8001 > /etc/default/till");
-  await trial.expectQuiet("nodeA");
-  await trial.expectTrue(
+  await bed.expectQuiet("nodeA");
+  await bed.expectTrue(
     "nodeB",
     "ls /var/spool/postfix/THIS-* /opt/notes/THIS-* /srv/till/THIS-*",
   );
   assert.equal(await rack.must("nodeB", STANDBY_STATE), original);
 }
 
-export async function loseHost(trial: Trial): Promise<void> {
-  const { bed, bed: { rack } } = trial;
-  await rack.must("nodeA", "sync -f / /var/lib/pentad-services/*");
-  await bed.cutPower("nodeA");
-  await trial.expectAllOn("nodeB");
-  await finishAll(CAST.map((program) => trial.expectSame(program)));
+async function flushDisks({ bed }: Scene): Promise<void> {
+  await bed.shell("nodeA", "sync -f /var/lib/pentad-services/*");
+}
+
+async function explainTakeover(scene: Scene): Promise<void> {
+  const { bed, bed: { rack } } = scene;
+  await bed.expectAllOn("nodeB");
+  await comparePrograms(scene, CAST);
   const [moved = ""] =
     /^moved .*/m.exec(await rack.must("nodeB", "script -qec 'pentad explain' /dev/null")) ?? [];
   assert.deepEqual(
@@ -192,21 +195,21 @@ export async function loseHost(trial: Trial): Promise<void> {
   );
 }
 
-export async function unprotectAlone(trial: Trial): Promise<void> {
-  const { bed, bed: { rack } } = trial;
-  assert.match(await rack.must("nodeB", "pentad unprotect postgresql --yes 2>&1"), /nodeA is away/);
-  await rack.must("nodeB", "pentad unprotect mail --yes");
-  await bed.boot("nodeA");
-  await trial.expectTrue("nodeA", "ls /var/lib/postgresql/*/main.unprotected.*/PG_VERSION");
-  await trial.expectTrue(
+async function unprotectMail({ bed }: Scene): Promise<void> {
+  await bed.shell("nodeB", "pentad unprotect mail --yes");
+}
+
+async function expectRelease({ bed }: Scene): Promise<void> {
+  await bed.expectTrue("nodeA", "ls /var/lib/postgresql/*/main.unprotected.*/PG_VERSION");
+  await bed.expectTrue(
     "nodeA",
     "touch /var/spool/postfix/new; ! grep 'Written by pentad' /usr/sbin/sendmail",
   );
 }
 
-export async function returnToVolume(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
-  await trial.expectQuiet("nodeA");
+async function returnToVolume({ bed }: Scene): Promise<void> {
+  const { rack } = bed;
+  await bed.expectQuiet("nodeA");
   // These hosts have no udev, without which systemd mounts no device.
   await rack.must(
     "nodeA",
@@ -218,19 +221,38 @@ export async function returnToVolume(trial: Trial): Promise<void> {
       .trim(),
     `${VOLUME}\n${VOLUME}`,
   );
-  await trial.expectTrue("nodeA", "curl -sSf localhost:8000 | grep milk");
-  await trial.expectTrue("nodeB", "touch /opt/notes/new");
-  await trial.expectTrue("nodeA", "! grep notes /var/lib/pentad/standby.json");
+  await bed.expectTrue("nodeA", "curl -sSf localhost:8000 | grep milk");
+  await bed.expectTrue("nodeB", "touch /opt/notes/new");
+  await bed.expectTrue("nodeA", "! grep notes /var/lib/pentad/standby.json");
 }
 
-export const SCENES = [
-  protectAll,
-  stopByHand,
-  failSilently,
-  useStandby,
-  prove,
-  replaceStandby,
-  loseHost,
-  unprotectAlone,
-  returnToVolume,
-];
+testStory("a protected service is one thing, from a cluster file to unprotect", {
+  services: DATABASES,
+  bed: { packages: PACKAGES, disks: CAST.length + 1, differences: [] },
+  procedures: {
+    "protect-programs": { run: protectAll },
+    "stop-by-hand": { run: stopByHand },
+    "fail-silently": { run: failSilently },
+    "use-standby": { run: useStandby },
+    "prove": { run: prove },
+    "replace-standby": { run: replaceStandby },
+    "flush": { run: flushDisks },
+    "explain": { run: explainTakeover },
+    "unprotect-mail": { run: unprotectMail },
+    "released": { run: expectRelease },
+    "return-to-volume": { run: returnToVolume },
+  },
+  steps: [
+    "protect",
+    "protect-programs",
+    "stop-by-hand",
+    "fail-silently",
+    "use-standby",
+    "prove",
+    "replace-standby",
+    "flush",
+    "power-cut+explain+unprotect@postgresql+unprotect-mail",
+    "released",
+    "return-to-volume",
+  ],
+});

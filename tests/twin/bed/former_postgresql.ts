@@ -1,7 +1,7 @@
 /** The packages of PostgreSQL that a host has kept from Debian 12. @module */
 import { folderOf, infoAt } from "../../../mod/host/linux/fs/files.ts";
 import { must } from "../../../scripts/lab/shell.ts";
-import { provideDebianRoot } from "../bed/debian_root.ts";
+import { provideDebianRoot } from "./debian_root.ts";
 
 const PACKAGES = "postgresql-15 postgresql-client-15 libicu72 libldap-2.5-0 libllvm14";
 

@@ -1,7 +1,16 @@
-/** What administrators do to the programs once they are protected. @module */
+/** Programs are protected without a word about their files, get additions, and lose their host. */
 import assert from "node:assert/strict";
 import { finishAll, NODES } from "../bed/bed.ts";
-import type { Trial } from "./trial.ts";
+import type { Scene } from "../lifecycle/procedure.ts";
+import {
+  comparePrograms,
+  findAddress,
+  installPrograms,
+  protectProgram,
+  writeToPrograms,
+} from "../lifecycle/programs.ts";
+import { PACKAGES, PROGRAMS } from "../services/programs.ts";
+import { testStory } from "./story.ts";
 
 /** The hosts have no SSH, so rsync reads the first node's files from a copy. */
 const RSYNC = 'rsync() { command rsync "$1" "/given/nodeA/.${2#nodeA:}" "$3"; }';
@@ -37,34 +46,67 @@ const ADDITIONS: readonly (readonly [script: string, subject: RegExp])[] = [
   ],
 ];
 
-/** Follows each printed remedy. Returns the check that a client still finds the additions. */
-export async function addLater(trial: Trial): Promise<() => Promise<void>> {
-  const { rack } = trial.bed;
+/** Follows each printed remedy. */
+async function addLater({ bed }: Scene): Promise<void> {
+  const { rack } = bed;
   for (const [script, subject] of ADDITIONS) {
     await rack.must("nodeA", script);
     const began = performance.now();
-    const fix = await trial.expectWarning("nodeA", subject);
+    const fix = await bed.expectWarning("nodeA", subject);
     console.log(`after ${((performance.now() - began) / 1000).toFixed(0)} s: ${fix}`);
     const [, node = "nodeA", command = ""] = /^(?:on (\w+), )?run ([^;]+)/.exec(fix) ??
       assert.fail(fix);
     const agreed = /^(pentad|apt-get) /.test(command) ? `${command} --yes` : command;
     await rack.must(node, `${RSYNC}\n${agreed}`);
-    await trial.expectQuiet("nodeA");
+    await bed.expectQuiet("nodeA");
   }
-  return async () => {
-    const script = `curl -sSkv https://${trial.findAddress("shop")}/get.php 2>&1`;
-    assert.match(await rack.must("client", script), /CN=later[^]*photo/);
-  };
 }
 
-export async function keepHabits(trial: Trial): Promise<void> {
-  const { rack } = trial.bed;
+async function findAdditions({ bed }: Scene): Promise<void> {
+  const script = `curl -sSkv https://${findAddress(bed, "shop")}/get.php 2>&1`;
+  assert.match(await bed.rack.must("client", script), /CN=later[^]*photo/);
+}
+
+async function keepHabits({ bed }: Scene): Promise<void> {
+  const { rack } = bed;
   const care = `${APT} --reinstall mosquitto php8.4-fpm apache2
     cd /etc/logrotate.d; logrotate -s /dev/null -f mosquitto apache2`;
   await finishAll(NODES.map((node) => rack.must(node, care)));
-  await trial.expectQuiet("nodeA");
+  await bed.expectQuiet("nodeA");
   await assert.rejects(rack.must("nodeB", "systemctl start valkey-server"), /Assertion failed/);
   await rack.must("nodeA", "fallocate -l 210M /opt/notes/large");
-  await trial.expectWarning("nodeB", /notes: over 90 % of the room/);
+  await bed.expectWarning("nodeB", /notes: over 90 % of the room/);
   await rack.must("nodeA", "rm /opt/notes/large");
 }
+
+async function protectAll({ bed }: Scene): Promise<void> {
+  await installPrograms(bed, PROGRAMS);
+  for (const program of PROGRAMS) {
+    assert.match(await protectProgram(bed, program), /survives the loss of any one host/);
+  }
+  await writeToPrograms(bed, PROGRAMS);
+}
+
+async function loseHost({ bed, meanwhile }: Scene): Promise<void> {
+  // Not all of them flush what they confirm, and one server would lose that too.
+  await bed.shell("nodeA", "sync -f /var/lib/pentad-services/*");
+  await bed.cutPower("nodeA");
+  await bed.expectAllOn("nodeB");
+  await meanwhile();
+  await bed.boot("nodeA");
+  await bed.expectQuiet("nodeB");
+}
+
+testStory("what a service is seen to use is there after a power cut", {
+  services: [],
+  bed: { packages: PACKAGES, disks: PROGRAMS.length, differences: [] },
+  procedures: {
+    "protect-all": { run: protectAll },
+    "compare": { run: (scene) => comparePrograms(scene, PROGRAMS) },
+    "habits": { run: keepHabits },
+    "additions": { run: addLater },
+    "lose-host": { run: loseHost },
+    "find-additions": { run: findAdditions },
+  },
+  steps: ["protect-all", "compare", "habits", "additions", "lose-host+compare+find-additions"],
+});

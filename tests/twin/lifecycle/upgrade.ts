@@ -1,0 +1,43 @@
+/** A newer package of pentad "upgrades the node without touching its services", so no write may fail. @module */
+import { pause } from "../../../mod/host/linux/process/process_tracker.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+import { NEEDS_RESTART } from "../actions/action.ts";
+import { type Bed, COMMAND_LIMIT_S, findPeer, finishAll, type Node } from "../bed/bed.ts";
+import type { Procedure } from "./procedure.ts";
+
+/** Each mix of versions lasts for long enough that every periodic check meets it. */
+const LINGER_MS = 20_000;
+
+async function upgradeNode(bed: Bed, node: Node): Promise<void> {
+  const readVersion = async () =>
+    (await bed.readStatus(findPeer(node)))?.nodes
+      .find(({ name, state }) => name === node && state === "online")?.version;
+  const old = await readVersion();
+  await bed.shell(node, "apt-get install -y --no-install-recommends /given/pentad.deb");
+  await until(
+    `${node} runs the new version`,
+    COMMAND_LIMIT_S,
+    async () => (await readVersion() ?? old) !== old,
+  );
+}
+
+export const UPGRADE: Procedure = {
+  isSeamless: true,
+  async run({ bed, deb, twins, active, standby }) {
+    bed.givePackage(deb);
+    for (const twin of twins) {
+      if (twin.service === "nginx") continue;
+      twin.addCaveat(`${twin.service}'s old process`, { ...NEEDS_RESTART, isKept: true });
+    }
+
+    for (const node of [standby, active]) {
+      await upgradeNode(bed, node);
+      await pause(LINGER_MS);
+      await finishAll(twins.map(async (twin) => {
+        await twin.expectServing(`after the upgrade of ${node}`);
+        await twin.expectNoErrors();
+        await twin.expectSame();
+      }));
+    }
+  },
+};
