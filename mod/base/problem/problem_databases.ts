@@ -12,6 +12,19 @@ export const DATABASE_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.cannot-compare": {
+    title: "Cannot compare the database's copies",
+    remedy: "check its state with pentad database list, and try again when it is less busy",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "ha.copies-differ": {
+    title: "Cannot confirm that the database's copies are equal",
+    remedy:
+      "add --repair to replace the follower's copy; to keep that one, first run pentad ha switchover",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.no-database": {
     title: "Cannot find the database",
     remedy: "see pentad database list",

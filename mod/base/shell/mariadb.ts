@@ -6,6 +6,8 @@ export const REPLICATION_ACCOUNT = "pentad_replication";
 /** The password of {@link AGENT_ACCOUNT} lies next to the PID file. Its prefix is a version. */
 export const PASSWORD_SUFFIX = ".pentad";
 export const PASSWORD_PATTERN = "pentad1-[0-9a-f]{32}";
+/** The file in the data directory that says whether the copies are known to be equal. */
+export const COPY_STATE_FILE = ".pentad-compared";
 
 /**
  * `sql OPTION...` runs the client on `$socket`, with the first login that has all privileges. The

@@ -64,6 +64,16 @@ export async function chooseInstance(
   await runOperation(cli, { method: "POST", path: `${addressOf(name)}/${verb}`, input, dryRun });
 }
 
+/** Runs `database compare`, which fails if the copies differ and stay so. */
+export async function compareCopies(
+  cli: Cli,
+  name: string,
+  { repair, dryRun }: DryRun & { readonly repair?: true | undefined },
+): Promise<void> {
+  const path = `${addressOf(name)}/compare`;
+  await runOperation(cli, { method: "POST", path, input: { repair }, dryRun });
+}
+
 export async function waiveFinding(
   cli: Cli,
   { name, key }: { readonly name: string; readonly key: string },

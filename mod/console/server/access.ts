@@ -86,6 +86,7 @@ const CHANGE = `
   POST /v1/databases/{name}/switchover
   POST /v1/databases/{name}/use
   POST /v1/databases/{name}/overwrite
+  POST /v1/databases/{name}/compare
   POST /v1/databases/{name}/waive
   POST /v1/drills/kill
   POST /v1/drills/cut

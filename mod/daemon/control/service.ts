@@ -116,6 +116,8 @@ export class ResourceControl {
         const target = { hostname: call.to, port };
         return { ...DONE, text: await reachFrom(call.from, target) ?? "" };
       }
+      case "compare":
+        return await this.#compare(call);
       case "try-host":
         return { outcome: "done", text: JSON.stringify(await runTrial(call.trial)) };
       case "read-log":
@@ -140,6 +142,13 @@ export class ResourceControl {
     if (answer.outcome !== "done") return answer;
     for (const id of writers) this.#instanceOf(id)?.restarts.ofWriter();
     return answer;
+  }
+
+  async #compare(call: Extract<MemberCall, { kind: "compare" }>): Promise<Answer> {
+    const local = this.#instanceOf(checked(call.id))?.local;
+    if (!local?.server.compare) return { outcome: "failed", text: "a node has no such instance" };
+    return await local.server.compare(call.step, (node, step) => this.call(node, { ...call, step }))
+      .catch((error): Answer => ({ outcome: "failed", text: reasonOf(error, local) }));
   }
 
   async #checkRestart(id: ResourceId): Promise<string | null> {

@@ -1,4 +1,5 @@
 /** What the daemon needs from the server of a replicated database on this host. @module */
+import type { ComparisonStep } from "../../base/cluster/database_comparison.ts";
 import type { Position } from "../../base/cluster/database_lineage.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { Millis } from "../../base/time.ts";
@@ -9,6 +10,10 @@ import { readableText } from "../../host/linux/fs/readable.ts";
 import { readProcFile, UNREAD } from "../../host/linux/process/proc_file.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
 import type { Follower, InstanceIdentity, Marker } from "../../storage/mod.ts";
+import type { Answer } from "../../streams.ts";
+
+/** Has another node of the database take a step of a comparison. */
+export type AskNode = (node: string, step: ComparisonStep) => Promise<Answer>;
 
 /** The state of a database instance, as its server reports it. */
 export interface Instance extends InstanceIdentity {
@@ -82,6 +87,8 @@ export interface DatabaseServer {
    * Throws if the server would not start with its configuration as it is now. Changes nothing.
    */
   checkConfig?(): Promise<void>;
+  /** Takes a step of `database compare`, beside the other methods. */
+  compare?(step: ComparisonStep, askNode: AskNode): Promise<Answer>;
   /** Ends pentad's connections. The server keeps running. */
   close?(): void;
   /** Returns why the instance cannot take part in replication, with the remedy; null if it can. */

@@ -3,6 +3,14 @@ import { type Explanations, NORMAL } from "./explanation.ts";
 
 export const DATABASES: Explanations = {
   "ha.cannot-waive": ["nothing was changed", "the key is mistyped, or the finding is gone"],
+  "ha.cannot-compare": [
+    "the copies may or may not be equal",
+    "the follower is away or behind, the writer has moved, or a long transaction holds a table",
+  ],
+  "ha.copies-differ": [
+    "a move would change the database's answers, so it is not protected",
+    "the follower has run statements in another time zone, or a change has bypassed replication",
+  ],
   "ha.no-database": ["nothing was changed", "the name is mistyped, or the database was removed"],
   "ha.database-unready": [
     "a node could not run its instance as a writer or a follower, so nothing was added",

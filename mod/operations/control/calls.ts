@@ -1,5 +1,6 @@
 /** What one member may ask of another about the resources there. Pure. @module */
 import { predates } from "../../base/build/build.ts";
+import { COMPARISON_STEP } from "../../base/cluster/database_comparison.ts";
 import { bool, type Infer, list, option, struct, text } from "../../base/codec/schema.ts";
 import { u32, union } from "../../base/codec/schema.ts";
 import { TRIAL } from "../../base/platform/trial.ts";
@@ -35,6 +36,8 @@ export const MEMBER_CALL = union({
   "list-addresses": [20, struct({})],
   /** The answer is the one of the addresses `from` with which the host reaches `to`, or empty. */
   reach: [21, struct({ from: list(IP, ADDRESSES_MAX), to: IP })],
+  /** Takes a step of `database compare`. */
+  compare: [30, struct({ id: ID, step: COMPARISON_STEP })],
   /** The answer is a `TrialReport` as JSON. Version 0.2.0 gives none. */
   "try-host": [16, struct({ trial: TRIAL })],
 });

@@ -215,6 +215,7 @@ export const CHANGES: readonly Change[] = [
   operation("database add", "shop --agent heartbeat:redis --on nodeA,nodeB --address 10.0.0.5/24"),
   operation("database use", "shop --on nodeB --accept-loss"),
   operation("database overwrite", "shop --on nodeB --accept-loss"),
+  operation("database compare", "shop --repair"),
   operation("database waive", "shop unlogged:cache"),
   operation("database remove", "shop"),
   operation("job run", "certbot"),

@@ -1,6 +1,7 @@
 /** The rows of the operations on databases. */
 import {
   databasePath,
+  DURABLE,
   newDatabase,
   parseDatabase,
   printDatabase,
@@ -45,6 +46,14 @@ function withFinding(node: FakeNode): void {
   node.put("ha/requirements/ocf-shop", JSON.stringify({ version: 1, requirements: [finding] }));
 }
 
+function withDifference(node: FakeNode): void {
+  const current = { nodeA: DURABLE, nodeB: DURABLE };
+  put(node, { ...newDatabase(["nodeA", "nodeB"], 1), writer: "nodeA", current });
+  node.put("ha/resources.cfg", "ocf: shop\n\tagent heartbeat:mariadb\n");
+  const text = JSON.stringify({ tables: 2, differing: 1, differences: ["shop.orders is missing"] });
+  node.callMember = () => Promise.resolve({ outcome: "done", text });
+}
+
 const ON_B = { node: "nodeB", accept_loss: true };
 
 export const DATABASE_ROWS: readonly Row[] = [
@@ -65,6 +74,12 @@ export const DATABASE_ROWS: readonly Row[] = [
     kind: "database overwrite",
     request: ["POST", "/v1/databases/shop/overwrite", ON_B],
     prepare: existing,
+  },
+  {
+    kind: "database compare",
+    request: ["POST", "/v1/databases/shop/compare", {}],
+    prepare: withDifference,
+    refusal: "ha.copies-differ",
   },
   {
     kind: "database waive",

@@ -5,6 +5,7 @@ import { DRY_RUN_HELP, IF_MISSING_HELP } from "../../client/operation.ts";
 import {
   addDatabase,
   chooseInstance,
+  compareCopies,
   removeDatabase,
   waiveFinding,
 } from "../../database/changes.ts";
@@ -54,6 +55,12 @@ export function databaseCommand(cli: Cli): CommandUnknownOpts {
     .option("--accept-loss", "also discard data that pentad has set aside, and allow a new copy")
     .option("--dry-run", DRY_RUN_HELP)
     .action((name, options) => chooseInstance(cli, { name, verb: "overwrite" }, options));
+  const compare = new Command("compare")
+    .description("check that MariaDB's writer and follower hold the same rows, while clients write")
+    .argument("<name>")
+    .option("--repair", "if they differ, set the follower's data aside, and give it a new copy")
+    .option("--dry-run", DRY_RUN_HELP)
+    .action((name, options) => compareCopies(cli, name, options));
   const waive = new Command("waive")
     .description("accept a finding, such as a table that a move would empty")
     .argument("<name>")
@@ -68,6 +75,6 @@ export function databaseCommand(cli: Cli): CommandUnknownOpts {
     .action((name, options) => removeDatabase(cli, name, options));
   const command = new Command("database")
     .description("manage replicated databases: one node writes, and the others follow");
-  for (const each of [add, list, use, overwrite, waive, remove]) command.addCommand(each);
+  for (const each of [add, list, use, overwrite, compare, waive, remove]) command.addCommand(each);
   return command;
 }

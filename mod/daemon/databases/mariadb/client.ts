@@ -5,6 +5,7 @@ import { type MariaDbParameters, readMariaDbParameters } from "../../../ha/mod.t
 import { readSmallText } from "../../../host/linux/fs/off_thread.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
+import { scriptCommandAs } from "../script.ts";
 import { formatAccount, loadAccount } from "./account.ts";
 import {
   type Account,
@@ -65,6 +66,18 @@ export class Client {
   async runApart(statements: string, limitMs = ASK_MS): Promise<readonly Fields[]> {
     await using connection = await this.#open((repair) => this.rows(repair));
     return await limitWait(connection.query(statements), limitMs);
+  }
+
+  /** Returns a connection of its own, on which these statements have run. The caller must close it. */
+  async openSession(statements: string): Promise<Connection> {
+    const connection = await this.#open((repair) => this.rows(repair));
+    try {
+      await limitWait(connection.query(statements), ASK_MS);
+      return connection;
+    } catch (error) {
+      await connection[Symbol.asyncDispose]();
+      throw error;
+    }
   }
 
   close(): void {
@@ -186,12 +199,13 @@ export class Client {
     }, master_use_gtid = current_pos; start slave`);
   }
 
-  /** Runs a shell script, in which `log_in PROGRAM` connects one of MariaDB's programs to the server. */
+  /** Runs a script as the server's user. In it, `log_in PROGRAM` connects a program to the server. */
   async script(script: string, words: readonly string[]): Promise<void> {
     const { user, password } = await this.agentAccount();
+    const { user: owner, socket } = this.parameters;
     const preamble = `socket=$1; shift
 log_in() { program=$1; shift; "$program" --no-defaults -S "$socket" -u ${user} "$@"; }`;
-    const command = ["sh", "-c", `${preamble}\n${script}`, "sh", this.parameters.socket, ...words];
+    const command = scriptCommandAs(owner, `${preamble}\n${script}`, [socket, ...words]);
     await this.#must(command, { limitMs: LONG_MS, password });
   }
 

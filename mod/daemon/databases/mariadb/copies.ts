@@ -8,6 +8,7 @@ import { isAsideReserved, moveAside, reserveAside } from "../old_data.ts";
 import { runScript } from "../script.ts";
 import { CopyAttempts, type Following } from "../server.ts";
 import type { Client } from "./client.ts";
+import { CopyState } from "./copy_state.ts";
 import {
   awaitWriter,
   deleteData,
@@ -47,10 +48,12 @@ export class Copies {
   }
 
   async #send(node: string, epoch: number): Promise<void> {
-    const { config, socket } = this.#client.parameters;
+    const { config, socket, user: owner } = this.#client.parameters;
     const { user, password } = await this.#client.agentAccount();
-    const origin = { config, data: this.#data, socket, user, password };
-    if (await sendCopy(await this.#meeting(node, epoch), origin)) return;
+    const origin = { owner, config, data: this.#data, socket, user, password };
+    if (await sendCopy(await this.#meeting(node, epoch), origin)) {
+      return await new CopyState(this.#client).write("equal");
+    }
     // A server blocks a host after many failed handshakes in a row, so a login must follow each.
     await this.#client.askAt(this.#addressOf(node), "select 1");
   }
@@ -82,11 +85,12 @@ export class Copies {
     await runScript('[ -d "$1" ] || install -d -o "$2" -m 700 "$1"', [data, user]);
     const stream = await awaitWriter(await this.#meeting(node, how.epoch));
     await this.#attempts.run(async () => {
-      if (!isKept) await deleteData(data);
+      if (!isKept) await deleteData(data, user);
       await receiveCopy(stream, data, user);
       const kept = await moveAside(data, ["!", "-name", STAGE]);
       if (kept !== null) how.onKept?.(kept);
-      await installCopy(data, logOf(options));
+      await installCopy(data, user, logOf(options));
+      await new CopyState(this.#client).write("equal");
       await start();
     }).finally(() => stream.close());
     return null;

@@ -8,13 +8,13 @@ import type { Millis } from "../../../base/time.ts";
 import type { Client } from "./client.ts";
 import { endsWithin } from "./connection.ts";
 import { indexOf } from "./marker.ts";
-import { filterFault, isLockWait, isReplicating } from "./state.ts";
+import { filterFault, isLockWait, isReplicating, READ_ZONE } from "./state.ts";
 
 const WAIT_MS: Millis = 500;
 /** Without an earlier answer, a follower that is merely slow would be dropped. */
 const FIRST_WAIT_MS: Millis = 3000;
 
-const ASK_FOLLOWER = `select @@report_host as host;
+const ASK_FOLLOWER = `select @@report_host as host; ${READ_ZONE};
 show global status like 'rpl_semi_sync_slave_status'; show slave status`;
 
 export interface FollowerReport {
@@ -23,6 +23,8 @@ export interface FollowerReport {
   /** The address at which it reaches the writer. */
   readonly address: string;
   readonly wantsTls: boolean;
+  /** See {@link READ_ZONE}. */
+  readonly zone: string;
   /** True if it is working off older transactions. */
   readonly isBusy: boolean;
   /** True if it was asked after the last call of {@link Followers.outdate}. */
@@ -51,6 +53,11 @@ export class Followers {
   /** The answers so far may come from an earlier run of a follower, which had other data. */
   outdate(): void {
     this.#round++;
+  }
+
+  /** Returns a follower whose last answer has shown another time zone. */
+  findInOtherZone(zone: string): string | undefined {
+    return [...this.#probes].find(([, { answer }]) => answer?.zone && answer.zone !== zone)?.[0];
   }
 
   /** Returns the followers that are connected, by node. */
@@ -88,6 +95,7 @@ export class Followers {
       wantsTls: fields.get("Master_SSL_Allowed") === "Yes",
       isBusy: Number(fields.get("Seconds_Behind_Master")) > 1 &&
         !isLockWait(fields.get("Slave_SQL_Running_State")),
+      zone: fields.get("zone") ?? "",
       round,
     };
   }

@@ -3,6 +3,7 @@ import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { NON_TRANSACTIONAL_TABLES, UNRESTRICTED_ACCOUNTS } from "../../../base/shell/mariadb.ts";
 import type { Millis } from "../../../base/time.ts";
 import { type Client, findOption } from "./client.ts";
+import { inspectRowFormat } from "./row_format.ts";
 import { FILE_OPTIONS } from "./settings.ts";
 
 /** The server opens the definition of every table to find its engine. */
@@ -23,6 +24,7 @@ const LOG_OPTIONS = ["log_bin", "general_log_file", "slow_query_log_file", "log_
 export async function inspectWriter(client: Client): Promise<readonly Requirement[]> {
   return [
     ...await inspectTables(client),
+    ...await inspectRowFormat(client),
     ...await inspectAccounts(client),
     ...await inspectFiles(client),
   ];

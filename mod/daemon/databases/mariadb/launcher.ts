@@ -11,7 +11,7 @@ import {
 import { pause } from "../../../host/linux/process/process_tracker.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
-import { lastLineOf, runScript, scriptCommand } from "../script.ts";
+import { lastLineOf, runScript, runScriptAs, scriptCommandAs } from "../script.ts";
 import { lackOfRoom } from "../server.ts";
 import { formatAccount } from "./account.ts";
 import { type Client, findOption, LONG_MS } from "./client.ts";
@@ -34,9 +34,11 @@ const MAKE_PLACES = `user=$1 log=$2; shift
 for file; do [ -d "\${file%/*}/" ] || install -d -o "$user" -g "$(id -g "$user")" "\${file%/*}"; done
 [ -e "$log" ] || install -o "$user" -g "$(id -g "$user")" -m 640 /dev/null "$log"`;
 
-/** Root must not write into the server's directories, where a link could lead it elsewhere. */
-const AS_USER = `user=$1; shift
-exec setpriv --reuid "$user" --regid "$(id -g "$user")" --init-groups sh -ec "$@"`;
+/** The package's unit leaves a version file of root's, which the server's user can only replace. */
+const UPGRADE = `for file in "$1"/*_upgrade_info; do
+  [ -w "$file" ] || { cp "$file" "$file.new" && mv -f "$file.new" "$file"; } || rm -f "$file"
+done
+log_in mariadb-upgrade --silent --skip-write-binlog`;
 
 /** Only an orderly shutdown removes `ddl_recovery.log`. */
 const NOTE_CRASH = `[ -e ddl_recovery.log ] || exit 0
@@ -113,9 +115,9 @@ export class Launcher {
     await runScript(MAKE_PLACES, [user, this.#log, pid, socket]);
     const options = await this.#client.serverOptions();
     const initFile = `${pid}.sql`;
-    const script = `cd "$0"\n${WRITE_INIT_FILE}\n${NOTE_CRASH}`;
-    const words = [user, script, datadir, initFile, findOption(options, "init_file") ?? ""];
-    const { code, err } = await resultOf(scriptCommand(AS_USER, words), {
+    const script = `cd "$3"\n${WRITE_INIT_FILE}\n${NOTE_CRASH}`;
+    const words = [initFile, findOption(options, "init_file") ?? "", datadir];
+    const { code, err } = await resultOf(scriptCommandAs(user, script, words), {
       limitMs: LONG_MS,
       bytesMax: LOG_BYTES_MAX,
       env: { PENTAD_STATEMENTS: await formatAccount(await this.#client.agentAccount()) },
@@ -150,14 +152,17 @@ export class Launcher {
 
   async #readErrors(from: number): Promise<readonly string[]> {
     const script = `tail -c "+$2" "$1" | tail -c ${LOG_BYTES_MAX}`;
-    const text = await runScript(script, [this.#log, String(from + 1)]);
+    const text = await runScriptAs(this.#client.parameters.user, script, [
+      this.#log,
+      String(from + 1),
+    ]);
     return this.#agent.masked(text).match(/(?<=\[ERROR\] ).{1,200}/g) ?? [];
   }
 
   /** Nothing of this is replicated. As under the package's unit, a failure does not stop the server. */
   async #upgrade(): Promise<void> {
     if (!await this.#needsUpgrade()) return;
-    await this.#client.script("log_in mariadb-upgrade --silent --skip-write-binlog", []).catch(
+    await this.#client.script(UPGRADE, [this.#client.parameters.datadir]).catch(
       () => {},
     );
   }

@@ -10,13 +10,16 @@
  *
  * @module
  */
+import type { ComparisonStep } from "../../../base/cluster/database_comparison.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { RELAY_LOG, serverId } from "../../../ha/mod.ts";
 import { pathExists, readSmallText } from "../../../host/linux/fs/off_thread.ts";
 import { pause } from "../../../host/linux/process/process_tracker.ts";
 import type { Follower, Marker } from "../../../storage/mod.ts";
+import type { Answer } from "../../../streams.ts";
 import type { DatabaseAgent } from "../agent.ts";
 import {
+  type AskNode,
   type DatabaseServer,
   DOWN,
   type Following,
@@ -26,14 +29,19 @@ import {
   PATIENCE_MS,
   runOf,
 } from "../server.ts";
+import { findEnvironment } from "../unit/environment.ts";
+import { inspectMysqlAlias } from "../unit/stand_ins.ts";
 import { Client, findOption, LONG_MS } from "./client.ts";
+import { Comparison } from "./comparison.ts";
 import { Connection, endsWithin, type Fields, quoteText } from "./connection.ts";
 import { Copies } from "./copies.ts";
+import { CopyState } from "./copy_state.ts";
 import { Followers } from "./followers.ts";
 import { inspectWriter } from "./inspection.ts";
 import { Launcher } from "./launcher.ts";
 import { EVENT_CHANGES, indexOf, isErrant, markStatements, positionOf } from "./marker.ts";
 import { Plugins } from "./plugins.ts";
+import { allowLargePackets, PACKET_BYTES_MAX, tolerateMemoryTables } from "./row_format.ts";
 import { endFollowerSessions, overrideLocks, stopWrites } from "./sessions.ts";
 import { Settings } from "./settings.ts";
 import {
@@ -42,6 +50,7 @@ import {
   isReplicating,
   isWriter,
   READ_ROLE,
+  READ_ZONE,
   StateReader,
   WAIT_FOR_FOLLOWER,
 } from "./state.ts";
@@ -52,6 +61,8 @@ const MARK_MS = 60_000;
 const MARK_WAIT_MS = 1000;
 const SETTLE_MS = 10_000;
 const LOOK_MS = 50;
+/** How long a start may look for MEMORY tables. With very many tables, the inspection does that. */
+const TABLES_MS = 3000;
 /** More transactions than a writer can have made since its last marker. */
 const RESET_GAP = 1_000_000_000;
 /** MariaDB's data directory on Debian. */
@@ -75,7 +86,7 @@ cd "$1"
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
 { if mariadb-binlog --skip-gtid-strict-mode \${2:+"--start-position=$2"} $(cat ${RELAY_LOG}.index) \\
-  2>"$folder/fault"; then : >"$folder/whole"; fi; } | log_in "$3"
+  2>"$folder/fault"; then : >"$folder/whole"; fi; } | log_in "$3" --max-allowed-packet=${PACKET_BYTES_MAX}
 [ -e "$folder/whole" ] || grep -q "Event truncated" "$folder/fault" || {
   cat "$folder/fault" >&2; exit 1
 }`;
@@ -90,6 +101,8 @@ export class MariaDb implements DatabaseServer {
   readonly #plugins: Plugins;
   readonly #settings: Settings;
   readonly #copies: Copies;
+  readonly #copyState: CopyState;
+  readonly #comparison: Comparison;
   /** The server's synchronous followers, and its run and index when that list was set. */
   #waits:
     | { readonly nodes: readonly string[]; readonly run: string; readonly index: number }
@@ -114,6 +127,8 @@ export class MariaDb implements DatabaseServer {
     this.#plugins = new Plugins(this.#client);
     this.#settings = new Settings(this.#client);
     this.#copies = new Copies(agent, this.#client, addressOf);
+    this.#copyState = new CopyState(this.#client);
+    this.#comparison = new Comparison(this.#client, this.#copyState);
   }
 
   async look(): Promise<Instance> {
@@ -123,7 +138,8 @@ export class MariaDb implements DatabaseServer {
     const position = positionOf(self, await this.#pointOf(self), this.#serverId);
     const seen = { ...DOWN, run, position, folder: this.#data, warning: filterFault(self) };
     if (!isWriter(self)) {
-      const isFollowing = isReplicating(self) && !isErrant(self, this.#serverId);
+      const isFollowing = isReplicating(self) && !isErrant(self, this.#serverId) &&
+        await this.#copyState.read() !== "condemned";
       if (isFollowing) this.#plugins.follow(self);
       const warning = seen.warning ?? describeLag(self);
       return {
@@ -171,13 +187,45 @@ export class MariaDb implements DatabaseServer {
 
   async inspect(role: "writer" | "follower"): Promise<readonly Requirement[]> {
     await this.#client.keepReplicationAccount();
-    const upgrade = await this.#launcher.inspectUpgrade();
-    if (role === "follower") return upgrade;
+    const common = [
+      ...await this.#launcher.inspectUpgrade(),
+      ...await inspectMysqlAlias(this.#agent.parts.node),
+      ...await this.#inspectCopies(role),
+    ];
+    if (role === "follower") {
+      await tolerateMemoryTables(this.#client);
+      return common;
+    }
     // mariadb-upgrade resets the scheduler to its state at the start, which was a follower's.
     if (await this.#launcher.readUpgradeStamp() !== this.#upgradeStamp) {
       await this.#startScheduler();
     }
-    return [...upgrade, ...await inspectWriter(this.#client), ...await this.#settings.inspect()];
+    return [...common, ...await inspectWriter(this.#client), ...await this.#settings.inspect()];
+  }
+
+  /** Reports why the two copies may give different answers. */
+  async #inspectCopies(role: "writer" | "follower"): Promise<readonly Requirement[]> {
+    const { id, node } = this.#agent.parts;
+    const [row] = await this.#client.runApart(READ_ZONE);
+    const zone = row?.get("zone");
+    const other = zone && role === "writer" ? this.#followers.findInOtherZone(zone) : undefined;
+    const isOverridden = zone && await findEnvironment(this.#agent)?.isOverridden();
+
+    const found = await this.#copyState.inspect(
+      id.replace("ocf:", ""),
+      Boolean(other || isOverridden),
+    );
+    return other === undefined ? found : [...found, {
+      kind: "unreplicated",
+      key: "time-zone",
+      what: `a move would shift NOW(), because the server on ${other} runs in another time zone`,
+      remedy:
+        `give ${other} the zone of ${node} with timedatectl set-timezone, and run pentad ha restart ${id}`,
+    }];
+  }
+
+  compare(step: ComparisonStep, askNode: AskNode): Promise<Answer> {
+    return this.#comparison.serve(step, askNode);
   }
 
   checkConfig(): Promise<void> {
@@ -253,7 +301,7 @@ export class MariaDb implements DatabaseServer {
     // resuming from there would leave out.
     if (isErrant(stopped, this.#serverId)) return;
     const words = [this.#data, await this.#pointOf(stopped), client.parameters.client_binary];
-    if (!isDiscarded) await client.script(APPLY, words);
+    if (!isDiscarded) await allowLargePackets(client, () => client.script(APPLY, words));
     await client.runApart("reset slave all");
   }
 
@@ -277,6 +325,7 @@ export class MariaDb implements DatabaseServer {
       throw new Error(`There is no database in "${this.#data}"; ${NEEDS_COPY}`);
     }
     await this.#launcher.start(mayDiscard);
+    await tolerateMemoryTables(this.#client, TABLES_MS).catch(() => {});
   }
 
   async mark(wanted: Marker): Promise<void> {
@@ -332,6 +381,7 @@ export class MariaDb implements DatabaseServer {
 
   async #finishPromotion(): Promise<void> {
     await this.#launcher.forgetCrash();
+    if (await this.#copyState.read() === "condemned") await this.#copyState.write("different");
     this.#isNewWriter = this.#isLeaving = false;
     await this.#startScheduler();
   }
@@ -376,6 +426,9 @@ export class MariaDb implements DatabaseServer {
     }
     if (await this.#launcher.mayHaveLostRows()) {
       return { why: "It has crashed with tables that have no transactions", isOutdated: true };
+    }
+    if (await this.#copyState.read() === "condemned") {
+      return { why: "Its rows differ from the writer's", isOutdated: true };
     }
     if (self.get("Master_Host") === writer) return await this.#resume(self, sinceMs);
     await this.prepare(false);

@@ -5,6 +5,7 @@ import { pause } from "../../../host/linux/process/process_tracker.ts";
 import type { Client } from "./client.ts";
 import { endsWithin, ERRORS, hasErrno, MariaDbError } from "./connection.ts";
 import { END_ROLE, isLockWait } from "./state.ts";
+import { CHECKSUM_MARK } from "./table_view.ts";
 
 const LOCK_MS: Millis = 500;
 /** A session that was killed confirms nothing more, but may roll back for a long time. */
@@ -17,7 +18,7 @@ const IS_FOLLOWER = "command = 'Binlog Dump'";
 /** A session without a user may be the follower's daemon logging in. */
 const IS_OTHER = `id <> connection_id() and not ${IS_FOLLOWER} and command not like 'Slave%'
   and user not in ('system user', 'event_scheduler', 'unauthenticated user')`;
-const IS_CLIENT = `${IS_OTHER} and user <> '${AGENT_ACCOUNT}'`;
+const IS_CLIENT = `${IS_OTHER} and (user <> '${AGENT_ACCOUNT}' or info like '${CHECKSUM_MARK}%')`;
 const IS_OWN = `command like 'Slave%' or user in ('system user', '${AGENT_ACCOUNT}')`;
 
 /** Turns the writer into a follower. Statements that are under way get a second to finish. */

@@ -28,7 +28,7 @@ const CHANGED = `select lower(variable_name) as name, global_value as value, def
 
 /** Variables that pentad manages, that hold a position, or whose assignment is a command. */
 const IGNORED =
-  /^(rpl_semi_sync_|gtid_\w+_(pos|state)$|key_cache_division_limit$|innodb_(monitor_|ft_aux_table$))|_(now|abort)$/;
+  /^(rpl_semi_sync_|binlog_format$|slave_exec_mode$|gtid_\w+_(pos|state)$|key_cache_division_limit$|innodb_(monitor_|ft_aux_table$))|_(now|abort)$/;
 
 /** The values that the writer has whatever its configuration says. */
 const PINNED: ReadonlyMap<string, string> = new Map([

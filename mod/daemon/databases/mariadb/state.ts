@@ -21,12 +21,16 @@ const [FOLLOWER, WRITER] = [1, 2];
 export const READ_ROLE = `select @@read_only as follows, ${ROLE} as role; show slave status`;
 export const END_ROLE = `set ${ROLE} = ${FOLLOWER}`;
 
+/** Shows the zone of the server's process by a winter's and a summer's day; empty if it uses another. */
+export const READ_ZONE = `select if(@@time_zone = 'SYSTEM',
+  concat(from_unixtime(1894708800), from_unixtime(1910347200)), '') as zone`;
+
 export const WAIT_FOR_FOLLOWER = `set global rpl_semi_sync_master_wait_no_slave = on,
   rpl_semi_sync_master_timeout = ${SEMI_SYNC_TIMEOUT_MS}, rpl_semi_sync_master_enabled = on`;
 
 const LOOK =
   `set ${ROLE} = if(concat(@@read_only) in ('0', 'OFF') or ${ROLE} = ${WRITER}, ${WRITER}, ${FOLLOWER});
-select @@report_host as host, @@log_bin as logs, @@have_ssl as tls,
+select @@report_host as host, @@log_bin as logs, @@have_ssl as tls, @@global.binlog_format as format,
   @@rpl_semi_sync_master_enabled as waits,
   @@rpl_semi_sync_master_wait_no_slave and @@rpl_semi_sync_master_timeout = ${SEMI_SYNC_TIMEOUT_MS} as insists,
   @@gtid_binlog_pos as written, @@gtid_slave_pos as received, @@event_scheduler as scheduler;
@@ -78,6 +82,8 @@ export class StateReader {
     const marked = fresh?.has("marker_index") ? Number(fresh.get("marker_index")) + 1 : 0;
     const reached = Math.max(memory.index, marked);
     const self = new Map(await this.#client.ask(LOOK));
+    // An earlier version has started this server, or an administrator has changed the format.
+    if (self.get("format") !== "ROW") await this.#client.ask("set global binlog_format = ROW");
     // Version 0.2.0 hands over without ending the role.
     if (!isWriter(self) && self.get("role") === String(WRITER)) await this.#client.ask(END_ROLE);
     if (marked > 0) memory.markedAt = performance.now();

@@ -16,7 +16,7 @@ import type { Millis } from "../../../base/time.ts";
 import { commandOf } from "../../../host/linux/system/command.ts";
 import { randomBytes } from "../../../host/linux/system/random.ts";
 import { meetHello, sayHello, type SealedStream } from "../../../host/witness/sealed_stream.ts";
-import { lastLineOf, runScript, scriptCommand } from "../script.ts";
+import { lastLineOf, runScriptAs, scriptCommandAs } from "../script.ts";
 
 const HANDSHAKE_MS: Millis = 10_000;
 const WRITER_MS: Millis = 30_000;
@@ -35,7 +35,8 @@ export const STAGE = ".pentad-copy";
 const BACK_UP = `ulimit -n "$(ulimit -Hn)"
 options=$(mktemp); trap 'rm -f "$options"' EXIT
 printf '!include %s\\n[client]\\npassword=%s\\n' "$1" "$MYSQL_PWD" >"$options"
-mariadb-backup --defaults-file="$options" --datadir="$2" -S "$3" -u "$4" --backup --stream=xbstream`;
+mariadb-backup --defaults-file="$options" --datadir="$2" -S "$3" -u "$4" --backup --stream=xbstream \\
+  --databases-exclude=lost+found --target-dir="$2"`;
 
 const EXTRACT = `rm -rf "$1/${STAGE}"; mkdir -m 700 "$1/${STAGE}"
 exec mbstream -x -C "$1/${STAGE}"`;
@@ -43,7 +44,7 @@ exec mbstream -x -C "$1/${STAGE}"`;
 const PREPARE = `cd "$1/${STAGE}"; ulimit -n "$(ulimit -Hn)"
 mariadb-backup --no-defaults --prepare --target-dir="$PWD" 2>.log ||
   { grep -i error .log | tail -n 1 >&2; exit 1; }
-rm .log; chown -hR "$2:" .; sync -f .`;
+rm .log; sync -f .`;
 
 /** Deletes the data. `mysql` goes first, because a directory without it is never started. */
 const CLEAR = `rm -rf "$1/mysql"
@@ -70,6 +71,8 @@ export interface Meeting {
 
 /** The writer's server, and the account with which its host logs in. */
 export interface Origin {
+  /** The user that runs the server. */
+  readonly owner: string;
   readonly config: string;
   readonly data: string;
   readonly socket: string;
@@ -77,7 +80,7 @@ export interface Origin {
   readonly password: string;
 }
 
-/** Sends a copy to a follower. Returns false if something else answers, such as its server. */
+/** Sends a copy to a follower. Returns false if the backup fails, or something else answers. */
 export async function sendCopy(meeting: Meeting, origin: Origin): Promise<boolean> {
   const { hostname, port } = meeting;
   using socket = await Deno.connect({ hostname, port, signal: AbortSignal.timeout(HANDSHAKE_MS) });
@@ -87,19 +90,22 @@ export async function sendCopy(meeting: Meeting, origin: Origin): Promise<boolea
   const send = (bytes: Uint8Array) => within(SILENCE_MS, socket, hello.stream.send(bytes));
   await send(NOTHING);
   const { config, data, user, password } = origin;
-  const child = commandOf(scriptCommand(BACK_UP, [config, data, origin.socket, user]), {
-    env: { MYSQL_PWD: password },
-    stdin: "null",
-    stdout: "piped",
-    stderr: "piped",
-  }).spawn();
+  const child = commandOf(
+    scriptCommandAs(origin.owner, BACK_UP, [config, data, origin.socket, user]),
+    {
+      env: { MYSQL_PWD: password },
+      stdin: "null",
+      stdout: "piped",
+      stderr: "piped",
+    },
+  ).spawn();
   const complaint = complaintOf(child.stderr);
   // Leaving the loop closes the pipe, which ends the program.
   for await (const piece of child.stdout) if (piece.length > 0) await send(piece);
   const { success } = await child.status;
   await send(NOTHING);
   await send(encodeText(success ? "" : await complaint || "it was killed"));
-  return true;
+  return success;
 }
 
 /** Waits for the writer to begin. The caller must close the connection. */
@@ -125,25 +131,25 @@ export async function awaitWriter(meeting: Meeting): Promise<SealedStream> {
 /** Receives a copy into {@link STAGE}, and makes it consistent. Leaves nothing there if it fails. */
 export async function receiveCopy(stream: SealedStream, data: string, user: string): Promise<void> {
   try {
-    await extract(stream, data);
-    await runScript(PREPARE, [data, user]);
+    await extract(stream, data, user);
+    await runScriptAs(user, PREPARE, [data]);
   } catch (error) {
-    await runScript(`rm -rf "$1/${STAGE}"`, [data]);
+    await runScriptAs(user, `rm -rf "$1/${STAGE}"`, [data]);
     throw error;
   }
 }
 
-export async function deleteData(data: string): Promise<void> {
-  await runScript(CLEAR, [data]);
+export async function deleteData(data: string, user: string): Promise<void> {
+  await runScriptAs(user, CLEAR, [data]);
 }
 
 /** Replaces the data with the received copy. `log` is the path of the log files, without a number. */
-export async function installCopy(data: string, log: string): Promise<void> {
-  await runScript(INSTALL, [data, log]);
+export async function installCopy(data: string, user: string, log: string): Promise<void> {
+  await runScriptAs(user, INSTALL, [data, log]);
 }
 
-async function extract(stream: SealedStream, data: string): Promise<void> {
-  const child = commandOf(scriptCommand(EXTRACT, [data]), {
+async function extract(stream: SealedStream, data: string, user: string): Promise<void> {
+  const child = commandOf(scriptCommandAs(user, EXTRACT, [data]), {
     stdin: "piped",
     stdout: "null",
     stderr: "piped",

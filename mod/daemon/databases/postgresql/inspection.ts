@@ -2,6 +2,7 @@
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import type { Millis } from "../../../base/time.ts";
 import { readSmallText, statPath } from "../../../host/linux/fs/off_thread.ts";
+import { readHostZone } from "../unit/environment.ts";
 import type { Archive } from "./archive.ts";
 import type { Client } from "./client.ts";
 import type { Programs } from "./programs.ts";
@@ -36,8 +37,13 @@ const SERVER_QUERY = `select jsonb_build_object(
     order by 1),
   'limits', array(select jsonb_build_array(name, setting) from pg_settings
     where name ~ '^max_' and unit is null and source = 'command line'),
+  'zone', (select setting from pg_file_settings where lower(name) = 'timezone' order by seqno desc limit 1),
   'keptSegments', pg_size_bytes(coalesce(current_setting('wal_keep_size', true), '1GB')) /
     pg_size_bytes(current_setting('wal_segment_size')))`;
+
+const ACTUAL_COLLATION = "pg_database_collation_actual_version";
+const OTHER_COLLATIONS = `select to_jsonb(array(select datname from pg_database
+  where not datistemplate and datcollversion <> ${ACTUAL_COLLATION}(oid) order by 1))`;
 
 /** Further unlogged tables of a database share one finding. */
 const UNLOGGED_MAX = 10;
@@ -78,6 +84,7 @@ interface ServerFacts {
   readonly slots: readonly string[];
   readonly limits: Pairs;
   readonly keptSegments: number;
+  readonly zone: string | null;
 }
 
 interface DatabaseFacts {
@@ -114,6 +121,23 @@ export class Inspection {
     }));
   }
 
+  /** Reports the databases whose text this host's C library or ICU may sort in another order. */
+  async inspectCollations(node: string): Promise<readonly Requirement[]> {
+    // The query fails before version 15, and for a missing locale, which has a finding of its own.
+    const [canTell] = await this.#client.sql([
+      `select to_regproc('${ACTUAL_COLLATION}') is not null`,
+    ]);
+    if (canTell !== "t") return [];
+    const [name] = await this.#client.query<readonly string[]>(OTHER_COLLATIONS).catch(() => []);
+    return name === undefined ? [] : [{
+      kind: "advice",
+      key: `collation:${node}`,
+      what: `${node} has other collation rules than the database ${name} was indexed with`,
+      remedy: "give both hosts the same release of their system; if this remains, run REINDEX " +
+        "DATABASE and ALTER DATABASE … REFRESH COLLATION VERSION",
+    }];
+  }
+
   async inspectWriter(): Promise<readonly Requirement[]> {
     const facts = await this.#client.query<ServerFacts>(SERVER_QUERY);
     const settings = await readSettings(this.#client);
@@ -122,9 +146,11 @@ export class Inspection {
       .map(([path, name]) => ({ path, usedBy: `the tablespace ${name}` }));
     return [
       ...facts.slots.map(describeSlot),
+      ...facts.zone === "localtime" ? [describeHostZone(await readHostZone())] : [],
       ...facts.databases.toSorted().flatMap((name) => this.#databases.get(name)?.found ?? []),
       ...await this.#requireFiles([
         ...tablespaces,
+        { path: `/usr/share/zoneinfo/${facts.zone}`, usedBy: "the setting timezone" },
         ...listSettingFiles(settings, this.#programs.data),
       ]),
       ...requireLocales(facts.locales),
@@ -258,6 +284,15 @@ function describeUnlogged(
       `in the database ${database}`,
     remedy: `run ALTER TABLE ${table} SET LOGGED`,
   }));
+}
+
+function describeHostZone(zone: string): Requirement {
+  return {
+    kind: "unreplicated",
+    key: "time-zone",
+    what: "with timezone = 'localtime', a move gives the database the other host's time zone",
+    remedy: `run ALTER SYSTEM SET timezone = '${zone}', and reload the server`,
+  };
 }
 
 function describeSlot(slot: string): Requirement {

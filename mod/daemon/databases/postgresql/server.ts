@@ -125,6 +125,7 @@ export class PostgreSql implements DatabaseServer {
     const inspection = this.#inspection;
     return [
       ...await (role === "writer" ? inspection.inspectWriter() : inspection.inspectFollower()),
+      ...await inspection.inspectCollations(this.#agent.parts.node),
       ...this.#upkeep.faults.map(([chore, why]): Requirement => ({
         kind: "advice",
         key: `upkeep:${chore}`,

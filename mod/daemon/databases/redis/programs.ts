@@ -9,7 +9,7 @@ import type { Millis } from "../../../base/time.ts";
 import { pidFile, REDIS_DEFAULTS, REDIS_PROMOTION } from "../../../ha/mod.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
-import { lastLineOf, runScript, scriptCommand } from "../script.ts";
+import { lastLineOf, runScript, scriptCommandAs } from "../script.ts";
 import { type Accounts, hasAccount } from "./accounts.ts";
 import { findRenames, type RedisConfig } from "./config.ts";
 import type { Command } from "./connection.ts";
@@ -20,9 +20,6 @@ const SCRIPT_MS: Millis = 30_000;
 const OUTPUT_BYTES_MAX = 64 * 1024;
 const OPTIONS = ["--daemonize", "no", "--supervised", "no", "--replicaof", ...NOWHERE];
 const NEEDED_COMMANDS = ["config", "info", "replicaof"];
-
-const AS_USER = `user=$1 script=$2; shift 2
-exec setpriv --reuid "$user" --regid "$(id -g "$user")" --init-groups sh -ec "$script" sh "$@"`;
 
 /** Replaces the lines of the file `$1` that match `$2`. Appending cannot undo a concurrent edit. */
 const PUT_LINES = `file=$(readlink -e "$1"); [ -r "$file" ]
@@ -104,7 +101,7 @@ export class Programs {
   /** `text` is passed in the environment, which other users cannot read. */
   async #run(script: string, words: readonly string[], text = ""): Promise<string> {
     const { code, out, err } = await resultOf(
-      scriptCommand(AS_USER, [this.parameters.user, script, ...words]),
+      scriptCommandAs(this.parameters.user, script, words),
       { limitMs: SCRIPT_MS, bytesMax: OUTPUT_BYTES_MAX, env: { TEXT: text } },
     );
     if (code !== 0) throw new Error(lastLineOf(err) || `"${words[0]}" cannot be read`);

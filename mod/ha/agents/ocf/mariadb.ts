@@ -87,6 +87,8 @@ const OPTIONS = [
   ...["--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1", "--sync-relay-log=1"],
   `--relay-log=${RELAY_LOG}`,
   "--sync-master-info=1",
+  // A statement that runs again can give another result.
+  "--binlog-format=ROW",
   "--skip-slave-start",
   // Events would write despite --read-only. The daemon starts the scheduler on the writer.
   "--event-scheduler=OFF",

@@ -1,5 +1,7 @@
 /** What administrators do to MariaDB must not harm a pair more than it would harm one server. */
 import assert from "node:assert/strict";
+import type { ComparisonReport } from "../../../../mod/base/cluster/database_comparison.ts";
+import type { AskNode } from "../../../../mod/daemon/databases/server.ts";
 import { serverProcess } from "../../../../mod/daemon/control/server_restarts.ts";
 import {
   Connection,
@@ -78,6 +80,31 @@ class Pair {
     await this.hosts.until("it is applied", async () => await sql(this.follower, query) === "0");
   }
 
+  readonly askNode: AskNode = (node, step) =>
+    this.hosts.hosts.find(({ name }) => name === node)?.local.server.compare?.(
+      step,
+      this.askNode,
+    ) ?? assert.fail();
+
+  /** Compares the copies. A client writes between the two servers' snapshots, if it can. */
+  async compare(): Promise<ComparisonReport> {
+    const follower = this.hosts.host(this.follower).name;
+    const run = { kind: "run", key: crypto.randomUUID(), follower } as const;
+    const askLate: AskNode = async (node, step) => {
+      if (step.kind === "open" && step.table.name === "hot") {
+        await sql(this.writer, "set lock_wait_timeout = 0; update shop.hot set a = a + 1")
+          .then(() => this.untilApplied(), (error) => assert.match(error.message, /Lock wait/));
+      }
+      return await this.askNode(node, step);
+    };
+
+    const poll = () => this.server.compare?.(run, askLate) ?? assert.fail();
+    await this.hosts.until("it has compared", async () => (await poll()).outcome !== "pending");
+    const { outcome, text } = await poll();
+    assert.equal(outcome, "done", text);
+    return JSON.parse(text);
+  }
+
   async inspect(): Promise<string[]> {
     const found = await this.server.inspect?.("writer") ?? [];
     const keys = found.map((each) => "key" in each ? each.key : "path" in each ? each.path : "");
@@ -112,6 +139,54 @@ const STEPS: Record<string, (pair: Pair) => Promise<void>> = {
     await pair.run(`alter table shop.visits engine = innodb; drop role chief;
       revoke read_only admin on *.* from boss; set global time_zone = default`);
     assert.deepEqual(await pair.inspect(), []);
+  },
+
+  async "a comparison finds exactly the tables that differ, and a new copy mends them"(pair) {
+    await pair.run(`use shop; create table hot select 1 as a; create table gone (a int);
+      create table plain engine = aria select seq from seq_1_to_3;
+      create table \`odd \`\`'\` (a float, b blob, c point, d bit(3), e inet6, f json, g timestamp,
+        h text charset latin1, i double as (rand()) virtual);
+      insert into \`odd \`\`'\` values (1.0000001, 0xff, point(1, 2), 5, '::1', '{}', now(), null, default)`);
+    assert.deepEqual(await pair.compare(), { tables: 6, differing: 0, differences: [] });
+
+    await sql(
+      pair.follower,
+      `use shop; set sql_log_bin = 0; drop table gone; delete from plain limit 1;
+      update \`odd \`\`'\` set a = 1.0000002`,
+    );
+    assert.deepEqual((await pair.compare()).differences, [
+      "shop.gone is missing on nodeB",
+      "shop.odd `' has other values on nodeB",
+      "shop.plain has 3 rows on the writer, and 2 on nodeB",
+    ]);
+    assert.ok((await pair.inspect()).includes("copies-differ"));
+
+    // The data may have a file system of its own.
+    await Deno.mkdir(`${pair.hosts.dataOf(pair.writer)}/lost+found`, { mode: 0o700 });
+    const renew = () => pair.askNode("nodeB", { kind: "renew" });
+    await pair.hosts.until("it is renewed", async () => (await renew()).outcome === "done");
+    await pair.hosts.untilAllCurrent();
+    await Deno.stat(`${pair.hosts.keptData()}/shop/plain.MAD`);
+    pair.hosts.said.length = 0;
+    await pair.run("drop table shop.plain");
+    assert.deepEqual(await pair.inspect(), []);
+    assert.equal((await pair.compare()).differing, 0);
+  },
+
+  async "a restarted follower applies a large statement, and one on a MEMORY table"(pair) {
+    await pair.run(`use shop; create table cache engine = memory select 1 as a;
+      create table big (a text)`);
+    await pair.untilApplied();
+    await using lock = await pair.connect(pair.follower);
+    await lock.query("lock tables shop.big read");
+    await pair.run(`use shop; insert into big select repeat('x', 1000) from seq_1_to_15000;
+      analyze local table big`);
+    assert.ok((await pair.inspect()).includes("keyless:shop.big"));
+
+    await pair.crashFollower(() => pair.run("update shop.cache set a = 2"));
+    await pair.untilApplied();
+    assert.equal(await sql(pair.follower, "select count(*) from shop.big"), "15000");
+    await pair.run("drop table shop.cache, shop.big");
   },
 
   async "a daemon without an account gets in although root has a password"(pair) {
@@ -196,10 +271,9 @@ const STEPS: Record<string, (pair: Pair) => Promise<void>> = {
     const data = pair.hosts.dataOf(pair.follower);
     await pair.crashFollower(async () => {
       await Deno.remove(`${pair.findPath(pair.follower, "pid")}.pentad`);
-      for await (const { name } of Deno.readDir(data)) {
-        if (name.endsWith("_upgrade_info")) {
-          await Deno.writeTextFile(`${data}/${name}`, "10.6.1-MariaDB");
-        }
+      // As under the package's unit, these files are root's.
+      for (const name of ["mysql_upgrade_info", "mariadb_upgrade_info"]) {
+        await Deno.writeTextFile(`${data}/${name}`, "10.6.1-MariaDB");
       }
     });
     assert.equal(await sql(pair.follower, "select count(*) from mysql.time_zone_leap_second"), "0");
@@ -219,6 +293,16 @@ const STEPS: Record<string, (pair: Pair) => Promise<void>> = {
       Deno.truncate(`${pair.hosts.dataOf(pair.follower)}/shop/old.MYD`)
     );
     assert.equal(await sql(pair.follower, "select a from shop.old"), "7");
+  },
+
+  async "a server that logs statements goes over to rows, and keeps its sessions"(pair) {
+    await pair.run("set global binlog_format = MIXED");
+    await using open = await pair.connect(pair.writer);
+    await pair.server.look();
+    assert.equal(await pair.run("select @@binlog_format"), "ROW");
+    assert.ok((await pair.inspect()).includes("statement-sessions"));
+    await open.query("set binlog_format = MIXED; insert into shop.numbers values (-3)");
+    await pair.untilApplied();
   },
 
   async "RESET MASTER loses nothing, and does not make the data look restored"(pair) {
