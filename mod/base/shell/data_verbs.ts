@@ -37,6 +37,12 @@ export interface ProjectVolumes extends ProjectStore {
 /** `real` is null if the path is no directory. A `refusal` names a link that root does not follow. */
 export type ResolvedDirectory = { readonly real: string | null } | { readonly refusal: string };
 
+/** The data directory of a database, and the user that runs its server. */
+export interface DatabaseDirectory {
+  readonly data: string;
+  readonly user: string;
+}
+
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
 export interface DataVerbs {
   "format-disk"(request: { device: string; inodes: number }): void;
@@ -57,6 +63,9 @@ export interface DataVerbs {
   "set-aside"(request: Originals): void;
   "put-back"(request: Originals): void;
   "resolve-directories"(request: { paths: readonly string[] }): readonly ResolvedDirectory[];
+  "reserve-old-data"(request: DatabaseDirectory): boolean;
+  "is-old-data-reserved"(request: DatabaseDirectory): boolean;
+  "keep-old-data"(request: DatabaseDirectory & { tests: readonly string[] }): string | null;
   "list-users"(request: { paths: readonly string[]; scope: ServiceScope }): readonly DataUser[];
 }
 

@@ -41,6 +41,10 @@ end_server() (
   while runs "$2"; do sleep 0.05; done
 )`;
 
+/** `as_user COMMAND…` runs a command as `$user`, whose links could lead root elsewhere. */
+export const AS_USER =
+  `as_user() { setpriv --reuid "$user" --regid "$(id -g "$user")" --init-groups -- "$@"; }`;
+
 /** Begins a find(1) that leaves out what the server cannot read, and the files of editors and dpkg. */
 const FIND =
   `find . \\( ! -type l ! -readable -o -name ".*.sw?" -o -name "*~" -o -name "*.dpkg-*" \\) \\
@@ -53,8 +57,8 @@ const FIND =
  */
 export const CONFIG_FILES = `
 in_config() (
-  cd "$config"
-  setpriv --reuid "$owner" --regid "$(id -g "$owner")" --init-groups sh -ec "$1"
+  cd /
+  setpriv --reuid "$owner" --regid "$(id -g "$owner")" --init-groups sh -ec 'cd "$1"; shift; '"$1" sh "$config"
 )
 digest_config() {
   in_config 'owners=; [ "$(id -u)" != 0 ] || owners="%u %g"

@@ -5,9 +5,9 @@
  * @module
  */
 import type { DatabaseNeed } from "../../api/node/membership_node.ts";
-import { findPackageUnit } from "../../base/cluster/database_units.ts";
+import { findPackageUnit } from "../../base/databases/package_units.ts";
 import { DATA_WORKER } from "../../base/shell/data_worker.ts";
-import { END_SERVER, HAS_DATA } from "../../base/shell/database_functions.ts";
+import { AS_USER, END_SERVER, HAS_DATA } from "../../base/shell/database_functions.ts";
 import { script } from "./host_script.ts";
 
 export interface DatabaseScripts {
@@ -21,11 +21,25 @@ export interface DatabaseScripts {
   };
 }
 
-/** Archives those of its arguments that exist. */
-const PACK = `
+/**
+ * `as_owner COMMAND…` handles the configuration as the server's user if that can change `$home`
+ * or a directory above, because its links could lead root to any file.
+ */
+const AS_OWNER = `${AS_USER}
+as_owner() {
+  place=$home
+  until [ "$place" = / ] || [ "$place" = . ]; do
+    if [ ! -k "$place" ] && as_user test -w "$place" || as_user test -O "$place"; then as_user "$@"; return; fi
+    place=$(dirname "$place")
+  done
+  "$@"
+}`;
+
+/** Archives those of its arguments that the server can read. */
+const PACK = `${AS_OWNER}
 for each; do shift; [ ! -e "$each" ] || set -- "$@" "$each"; done
-exec tar -cPh -f - "$@"`;
-const UNPACK = "exec tar -xPp --backup=numbered -f -";
+as_owner tar -cPh --ignore-failed-read -f - "$@"`;
+const UNPACK = `${AS_OWNER}\nas_owner tar -xPp --backup=numbered -f -`;
 
 const POSTGRESQL_CHECK = `${HAS_DATA.postgresql}
 [ -x "$bin/pg_basebackup" ] ||
@@ -47,16 +61,17 @@ control() { runuser -u "$user" -- "$bin/pg_ctl" -D "$data" -s "$@"; }
 ! control status >/dev/null 2>&1 || control -w -m fast stop`;
 
 const SET_ASIDE = `${DATA_WORKER}
-data_worker set-entries-aside "$data" "\${data%/}.before-pentad.$(date -u +%FT%H%M%SZ)"`;
+data_worker clear-data "$data" "$user" ".before-pentad.$(date -u +%FT%H%M%SZ)"`;
 
 /** As on the hosts that `protect` has set up, which is what a shared configuration shows. */
 const MASK = `
 [ -z "$unit" ] || [ ! -d /run/systemd/system ] ||
   { systemctl -q disable --now "$unit"; systemctl reset-failed "$unit" || :; systemctl -q mask "$unit"; } >&2`;
 
-const POSTGRESQL_CLEAR = `
+const POSTGRESQL_CLEAR = `${DATA_WORKER}
+${AS_USER}
 if [ -e "$data/PG_VERSION" ]; then ${SET_ASIDE}; fi
-install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"`;
+data_worker assign-directory "$data" "$user"; as_user chmod 700 "$data"`;
 
 const REDIS_CHECK = `${HAS_DATA.redis}
 [ -x "$bin" ] || refuse "there is no \\"$bin\\": install the package redis-server"
@@ -102,8 +117,8 @@ export function databaseScripts({ engine, parameters }: DatabaseNeed): DatabaseS
 
 function mariadbScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { datadir: data = "/var/lib/mysql", config = "/etc/mysql/my.cnf" } = parameters;
-  const { pid = "/var/run/mysqld/mysqld.pid" } = parameters;
-  const values = { data, config, pid, unit: findPackageUnit(parameters) ?? "" };
+  const { pid = "/var/run/mysqld/mysqld.pid", user = "mysql" } = parameters;
+  const values = { data, config, home: config, user, pid, unit: findPackageUnit(parameters) ?? "" };
   return {
     check: script(values, MARIADB_CHECK),
     setUp: {
@@ -137,12 +152,24 @@ function postgresqlScripts(parameters: DatabaseNeed["parameters"]): DatabaseScri
 
 function redisScripts(parameters: DatabaseNeed["parameters"]): DatabaseScripts {
   const { bin = "/usr/bin/redis-server", client_bin: client = "/usr/bin/redis-cli" } = parameters;
-  const { config = "/etc/redis/redis.conf", port = "6379" } = parameters;
-  const values = { bin, client, config, port, unit: findPackageUnit(parameters) ?? "" };
+  const { config = "/etc/redis/redis.conf", port = "6379", user = "redis" } = parameters;
+  const values = {
+    bin,
+    client,
+    config,
+    home: config,
+    user,
+    port,
+    unit: findPackageUnit(parameters) ?? "",
+  };
   return {
     check: script(values, REDIS_CHECK),
     setUp: {
-      pack: script({ files: parameters.shared_config || config }, 'set -- "$files"', PACK),
+      pack: script(
+        { ...values, files: parameters.shared_config || config },
+        'set -- "$files"',
+        PACK,
+      ),
       unpack: script(values, REDIS_CHECK, REDIS_STOP, MASK, UNPACK),
     },
   };

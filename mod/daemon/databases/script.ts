@@ -1,6 +1,5 @@
 /** Runs the shell scripts with which the daemon handles the files of a database. @module */
 import type { Millis } from "../../base/time.ts";
-import { workerEnvironment } from "../../host/linux/data/worker_command.ts";
 import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
 import { resultOf } from "../../host/linux/system/command.ts";
 
@@ -43,7 +42,7 @@ export async function runScript(
   words: readonly string[],
   limitMs = COPY_MS,
 ): Promise<string> {
-  const bounds = { limitMs, bytesMax: BYTES_MAX, env: workerEnvironment() };
+  const bounds = { limitMs, bytesMax: BYTES_MAX };
   const { code, out, err } = await resultOf(scriptCommand(script, words), bounds);
   if (code === 0) return out.trim();
   throw new Error(lastLineOf(err) || `a script exited with ${code}`);

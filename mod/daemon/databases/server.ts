@@ -1,5 +1,5 @@
 /** What the daemon needs from the server of a replicated database on this host. @module */
-import type { ComparisonStep } from "../../base/cluster/database_comparison.ts";
+import type { ComparisonStep } from "../../base/databases/comparison.ts";
 import type { Position } from "../../base/cluster/database_lineage.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { Millis } from "../../base/time.ts";

@@ -9,7 +9,7 @@ import { parseAddress } from "../../base/address.ts";
 import { SECOND_RELEASE } from "../../base/build/build.ts";
 import { nameOf } from "../../base/cluster/cluster.ts";
 import { notesOf } from "../../base/cluster/database_lineage.ts";
-import { findPackageUnit } from "../../base/cluster/database_units.ts";
+import { findPackageUnit } from "../../base/databases/package_units.ts";
 import {
   databaseAt,
   databasePath,

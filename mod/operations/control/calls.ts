@@ -1,6 +1,6 @@
 /** What one member may ask of another about the resources there. Pure. @module */
 import { predates } from "../../base/build/build.ts";
-import { COMPARISON_STEP } from "../../base/cluster/database_comparison.ts";
+import { COMPARISON_STEP } from "../../base/databases/comparison.ts";
 import { bool, type Infer, list, option, struct, text } from "../../base/codec/schema.ts";
 import { u32, union } from "../../base/codec/schema.ts";
 import { TRIAL } from "../../base/platform/trial.ts";

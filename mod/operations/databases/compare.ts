@@ -6,7 +6,7 @@
  */
 import * as z from "zod";
 import { predates } from "../../base/build/build.ts";
-import type { ComparisonReport, ComparisonStep } from "../../base/cluster/database_comparison.ts";
+import type { ComparisonReport, ComparisonStep } from "../../base/databases/comparison.ts";
 import { databaseResource } from "../../base/cluster/replicated_database.ts";
 import { problem, ProblemError } from "../../base/problem/problem.ts";
 import { ENGINES } from "../../ha/mod.ts";

@@ -150,6 +150,7 @@ Deno.test(
       });
       const sh = (script: string) => must("sh", "-ec", `cd ${folder}\n${script}`);
       await sh("mkdir -p data/mysql data/shop; touch my.cnf data/ibdata1 data/mysql/db.frm");
+      await sh("chown -R mysql: data");
       await sh(`touch data/debian-10.11.flag data/shop/db.opt; exec >sent\n${setUp.pack}`);
       const unpack = `exec <${folder}/sent\n${setUp.unpack}`;
       for (const script of [check, unpack]) assert.match(await refusalOf(script), /with data/);

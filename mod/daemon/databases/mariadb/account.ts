@@ -5,23 +5,20 @@
  * @module
  */
 import { AGENT_ACCOUNT, PASSWORD_PATTERN, PASSWORD_SUFFIX } from "../../../base/shell/mariadb.ts";
-import { nullIfAbsent, offThread, readSmallText } from "../../../host/linux/fs/off_thread.ts";
+import { readSmallText } from "../../../host/linux/fs/off_thread.ts";
+import { writeSecret } from "../../../host/linux/fs/server_paths.ts";
 import { randomBytes } from "../../../host/linux/system/random.ts";
 import { type Account, hashPassword, quoteText } from "./connection.ts";
 
 /** Returns the account of the server with this PID file, and gives it a password if it has none. */
-export async function loadAccount(pidFile: string): Promise<Account> {
+export async function loadAccount(pidFile: string, user: string): Promise<Account> {
   const path = `${pidFile}${PASSWORD_SUFFIX}`;
   const stored = await readSmallText(path) ?? "";
   if (new RegExp(`^${PASSWORD_PATTERN}$`).test(stored)) {
     return { user: AGENT_ACCOUNT, password: stored };
   }
   const password = `pentad1-${randomBytes(16).toHex()}`;
-  await offThread(path, async () => {
-    // The directory belongs to the server's user, who could have put a link there.
-    await Deno.remove(path).catch(nullIfAbsent);
-    await Deno.writeTextFile(path, password, { createNew: true, mode: 0o600 });
-  });
+  await writeSecret(path, user, password);
   return { user: AGENT_ACCOUNT, password };
 }
 

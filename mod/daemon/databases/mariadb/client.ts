@@ -136,7 +136,7 @@ export class Client {
   }
 
   agentAccount(): Promise<Account> {
-    return loadAccount(this.parameters.pid);
+    return loadAccount(this.parameters.pid, this.parameters.user);
   }
 
   /** Like {@link ask}, for the server on another host. */

@@ -9,7 +9,7 @@ import type {
   ComparedTable,
   ComparisonReport,
   ComparisonStep,
-} from "../../../base/cluster/database_comparison.ts";
+} from "../../../base/databases/comparison.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
 import type { Millis } from "../../../base/time.ts";
 import { pause } from "../../../host/linux/process/process_tracker.ts";

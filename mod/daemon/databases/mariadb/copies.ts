@@ -1,10 +1,11 @@
 /** Replaces the data of a MariaDB follower with a copy of the writer's, at both ends. @module */
 import type { Millis } from "../../../base/time.ts";
 import { dataFolder } from "../../../ha/mod.ts";
+import { callDataWorker } from "../../../host/linux/data/worker_call.ts";
 import { pathExists } from "../../../host/linux/fs/off_thread.ts";
+import { provideDirectory } from "../../../host/linux/fs/server_paths.ts";
 import { pause } from "../../../host/linux/process/process_tracker.ts";
 import type { DatabaseAgent } from "../agent.ts";
-import { isAsideReserved, moveAside, reserveAside } from "../old_data.ts";
 import { runScript } from "../script.ts";
 import { CopyAttempts, type Following } from "../server.ts";
 import type { Client } from "./client.ts";
@@ -75,19 +76,24 @@ export class Copies {
     if (option !== undefined) return `with ${option}, you have to make it with mariadb-backup`;
     // Once the old data has moved, whatever is left is an earlier attempt at this copy.
     const isKept = how.isPartial
-      ? await isAsideReserved(data)
-      : await pathExists(`${data}/mysql`) && await reserveAside(data);
+      ? await callDataWorker("is-old-data-reserved", { data, user })
+      : await pathExists(`${data}/mysql`) &&
+        await callDataWorker("reserve-old-data", { data, user });
     if (!isKept && !how.isDiscarded && !how.isPartial) {
       return "there is no room to keep the old data";
     }
     await how.willOverwrite();
     await this.#agent.kill();
-    await runScript('[ -d "$1" ] || install -d -o "$2" -m 700 "$1"', [data, user]);
+    await provideDirectory(data, user, 0o700);
     const stream = await awaitWriter(await this.#meeting(node, how.epoch));
     await this.#attempts.run(async () => {
       if (!isKept) await deleteData(data, user);
       await receiveCopy(stream, data, user);
-      const kept = await moveAside(data, ["!", "-name", STAGE]);
+      const kept = await callDataWorker("keep-old-data", {
+        data,
+        user,
+        tests: ["!", "-name", STAGE],
+      });
       if (kept !== null) how.onKept?.(kept);
       await installCopy(data, user, logOf(options));
       await new CopyState(this.#client).write("equal");

@@ -2,16 +2,13 @@
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import type { Millis } from "../../../base/time.ts";
 import { formatMariaDbCommand } from "../../../ha/mod.ts";
-import {
-  pathExists,
-  readSmallText,
-  removePath,
-  statPath,
-} from "../../../host/linux/fs/off_thread.ts";
+import { folderOf } from "../../../host/linux/fs/files.ts";
+import { pathExists, readSmallText, statPath } from "../../../host/linux/fs/off_thread.ts";
+import { provideDirectory, provideFile } from "../../../host/linux/fs/server_paths.ts";
 import { pause } from "../../../host/linux/process/process_tracker.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
-import { lastLineOf, runScript, runScriptAs, scriptCommandAs } from "../script.ts";
+import { lastLineOf, runScriptAs, scriptCommandAs } from "../script.ts";
 import { lackOfRoom } from "../server.ts";
 import { formatAccount } from "./account.ts";
 import { type Client, findOption, LONG_MS } from "./client.ts";
@@ -28,11 +25,6 @@ const VERSION_FILES = [
   "mariadb_backup_info",
   "xtrabackup_info",
 ];
-
-/** Debian's package logs to the journal, and has no directory for a log. */
-const MAKE_PLACES = `user=$1 log=$2; shift
-for file; do [ -d "\${file%/*}/" ] || install -d -o "$user" -g "$(id -g "$user")" "\${file%/*}"; done
-[ -e "$log" ] || install -o "$user" -g "$(id -g "$user")" -m 640 /dev/null "$log"`;
 
 /** The package's unit leaves a version file of root's, which the server's user can only replace. */
 const UPGRADE = `for file in "$1"/*_upgrade_info; do
@@ -83,8 +75,11 @@ export class Launcher {
   }
 
   /** The writer's data counts as it is. */
-  forgetCrash(): Promise<void> {
-    return removePath(`${this.#client.parameters.datadir}/${CRASHED}`);
+  async forgetCrash(): Promise<void> {
+    const { user, datadir } = this.#client.parameters;
+    if (await this.mayHaveLostRows()) {
+      await runScriptAs(user, 'rm -f "$1"', [`${datadir}/${CRASHED}`]);
+    }
   }
 
   /** Returns a text that changes whenever `mariadb-upgrade` has run. */
@@ -107,16 +102,15 @@ export class Launcher {
 
   async #launch(isOld: boolean): Promise<void> {
     const { parameters } = this.#client;
-    const { user, datadir, pid, socket } = parameters;
+    const { user, datadir, pid } = parameters;
     // The server would wait for space before it has a pid file, and no other node could take over.
     const lack = await lackOfRoom(datadir);
     if (lack !== null) throw new Error(lack);
-    await removePath(pid);
-    await runScript(MAKE_PLACES, [user, this.#log, pid, socket]);
+    await this.#makePlaces();
     const options = await this.#client.serverOptions();
     const initFile = `${pid}.sql`;
-    const script = `cd "$3"\n${WRITE_INIT_FILE}\n${NOTE_CRASH}`;
-    const words = [initFile, findOption(options, "init_file") ?? "", datadir];
+    const script = `rm -f "$4"; cd "$3"\n${WRITE_INIT_FILE}\n${NOTE_CRASH}`;
+    const words = [initFile, findOption(options, "init_file") ?? "", datadir, pid];
     const { code, err } = await resultOf(scriptCommandAs(user, script, words), {
       limitMs: LONG_MS,
       bytesMax: LOG_BYTES_MAX,
@@ -135,6 +129,17 @@ export class Launcher {
       packageUnit: "mariadb.service",
       optionsVariable: "MYSQLD_OPTS",
     });
+  }
+
+  /** Debian's package logs to the journal, and has no directory for a log. */
+  async #makePlaces(): Promise<void> {
+    const { user, pid, socket } = this.#client.parameters;
+    for (const file of [this.#log, pid, socket].filter((path) => path.startsWith("/"))) {
+      await provideDirectory(folderOf(file), user, 0o755);
+    }
+    if (this.#log.startsWith("/")) {
+      await provideFile(this.#log, user, 0o640);
+    }
   }
 
   /** Returns false if the server has exited. It writes its PID file after its recovery. */

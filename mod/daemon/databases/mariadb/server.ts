@@ -10,7 +10,7 @@
  *
  * @module
  */
-import type { ComparisonStep } from "../../../base/cluster/database_comparison.ts";
+import type { ComparisonStep } from "../../../base/databases/comparison.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { RELAY_LOG, serverId } from "../../../ha/mod.ts";
 import { pathExists, readSmallText } from "../../../host/linux/fs/off_thread.ts";

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { ComparedTable } from "../../../base/cluster/database_comparison.ts";
+import type { ComparedTable } from "../../../base/databases/comparison.ts";
 import type { Client } from "./client.ts";
 import { type Connection, type Fields, quoteText } from "./connection.ts";
 

@@ -7,12 +7,7 @@
 import type { Position } from "../../../base/cluster/database_lineage.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import type { Millis } from "../../../base/time.ts";
-import {
-  listFolder,
-  pathExists,
-  readSmallText,
-  removePath,
-} from "../../../host/linux/fs/off_thread.ts";
+import { listFolder, pathExists, readSmallText } from "../../../host/linux/fs/off_thread.ts";
 import { ArchiveQueue, findInherited, nameHistory, nameSegment, SEGMENT } from "./archive_queue.ts";
 import type { Programs } from "./programs.ts";
 import type { DataState, Replication } from "./state.ts";
@@ -95,7 +90,7 @@ export class Archive {
 
   /** A note from before archiving was turned off would look like a gap. */
   async forget(): Promise<void> {
-    await removePath(this.#path);
+    if (await pathExists(this.#path)) await this.#programs.removeFile(this.#path);
   }
 
   /** Only for the writer. `keptSegments` is how much log the followers keep. */

@@ -282,6 +282,10 @@ export class Programs {
     return await this.#script('cat "$1"', [path]);
   }
 
+  async removeFile(path: string): Promise<void> {
+    await this.#script('rm -f "$1"', [path]);
+  }
+
   /** Each character of `text` is a byte. */
   async writeFile(path: string, text: string, formerDigest = ""): Promise<void> {
     const bytes = new Blob([Uint8Array.from(text, (each) => each.charCodeAt(0))]).stream();

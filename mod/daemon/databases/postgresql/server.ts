@@ -11,11 +11,12 @@
 import type { Position } from "../../../base/cluster/database_lineage.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { UNLOGGED_SAVED } from "../../../base/postgresql/unlogged_tables.ts";
+import type { DatabaseDirectory } from "../../../base/shell/data_verbs.ts";
 import type { Millis } from "../../../base/time.ts";
+import { callDataWorker } from "../../../host/linux/data/worker_call.ts";
 import { pathExists, readSmallText } from "../../../host/linux/fs/off_thread.ts";
 import type { Follower, Marker } from "../../../storage/mod.ts";
 import type { DatabaseAgent } from "../agent.ts";
-import { moveAside, reserveAside } from "../old_data.ts";
 import {
   CopyAttempts,
   type DatabaseServer,
@@ -297,7 +298,7 @@ export class PostgreSql implements DatabaseServer {
     const obstacle = await this.#rejoin(conninfo, writer, how);
     if (obstacle === null) return;
     const isKept = (obstacle.isOutdated || how.isDiscarded) && !await this.isEmpty() &&
-      await reserveAside(this.#programs.data);
+      await callDataWorker("reserve-old-data", this.#directory);
     if (!isKept && !how.isDiscarded) throw new Error(`${obstacle.why}; it needs a new copy`);
     await this.#copy(conninfo, how);
   }
@@ -368,7 +369,10 @@ export class PostgreSql implements DatabaseServer {
     await how.willOverwrite();
     await this.#agent.kill();
     await this.#copies.run(async () => {
-      const kept = await moveAside(this.#programs.data, DATA_ENTRIES);
+      const kept = await callDataWorker("keep-old-data", {
+        ...this.#directory,
+        tests: DATA_ENTRIES,
+      });
       if (kept !== null) how.onKept?.(kept);
       await this.#programs.copy(conninfo);
       await this.#mustBeFromWriter(how);
@@ -385,6 +389,10 @@ export class PostgreSql implements DatabaseServer {
     throw new Error("Its new data came from a server that is not the writer");
   }
 
+  get #directory(): DatabaseDirectory {
+    return { data: this.#programs.data, user: this.#programs.parameter("system_user") };
+  }
+
   /** Each timeline but the first has a history file. */
   async #hasReached(timeline: number): Promise<boolean> {
     return timeline === 1 ||
@@ -393,7 +401,8 @@ export class PostgreSql implements DatabaseServer {
 
   /** Returns what ALTER SYSTEM has set. */
   async storedSettings(): Promise<string> {
-    const text = await readSmallText(`${this.#programs.data}/postgresql.auto.conf`) ?? "";
+    const path = `${this.#programs.data}/postgresql.auto.conf`;
+    const text = await pathExists(path) ? await this.#programs.readFile(path) : "";
     const own = new RegExp(OWN_SETTINGS);
     return text.split("\n").filter((line) => /^\s*\w/.test(line) && !own.test(line)).join("\n");
   }

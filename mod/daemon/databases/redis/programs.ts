@@ -7,9 +7,10 @@
 import { REDIS_TRIAL, REDIS_TRIAL_TLS } from "../../../base/shell/redis_trial.ts";
 import type { Millis } from "../../../base/time.ts";
 import { pidFile, REDIS_DEFAULTS, REDIS_PROMOTION } from "../../../ha/mod.ts";
+import { assignDirectory } from "../../../host/linux/fs/server_paths.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
-import { lastLineOf, runScript, scriptCommandAs } from "../script.ts";
+import { lastLineOf, scriptCommandAs } from "../script.ts";
 import { type Accounts, hasAccount } from "./accounts.ts";
 import { findRenames, type RedisConfig } from "./config.ts";
 import type { Command } from "./connection.ts";
@@ -41,7 +42,7 @@ export class Programs {
   /** Starts a detached follower into which pentad can log in. */
   async start(config: RedisConfig, accounts: Accounts): Promise<void> {
     const { bin, config: main, user, rundir } = this.parameters;
-    await runScript('mkdir -p "$2"; chown "$1" "$2"', [user, rundir], SCRIPT_MS);
+    await assignDirectory(rundir, user);
     // An administrator's login may do instead, and the inspection reports the failure.
     await this.saveAccounts(config, accounts).catch(() => {});
     const { name, rules } = accounts.daemon;

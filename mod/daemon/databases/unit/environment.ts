@@ -9,7 +9,7 @@
  *
  * @module
  */
-import { ENVIRONMENT_DROP_IN, findPackageUnit } from "../../../base/cluster/database_units.ts";
+import { ENVIRONMENT_DROP_IN, findPackageUnit } from "../../../base/databases/package_units.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { folderOf } from "../../../host/linux/fs/files.ts";
 import {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { ENVIRONMENT_DROP_IN } from "../../../base/cluster/database_units.ts";
+import { ENVIRONMENT_DROP_IN } from "../../../base/databases/package_units.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
 import type { Millis } from "../../../base/time.ts";
 import {

@@ -27,6 +27,14 @@ import {
 import { copyToDisk, dropCopies, dropKeptDisk, keepDisk } from "./disk_copies.ts";
 import { deleteVolume, formatDisk, growFileSystem } from "./service_disk.ts";
 import { dropStaged, stageFromDisk, useStaged } from "./staging.ts";
+import {
+  clearData,
+  isAsideReserved,
+  moveAside,
+  reserveAside,
+  restoreData,
+} from "./database_directories.ts";
+import { assignDirectory } from "../fs/server_paths.ts";
 import { mustFitInto, mustHaveRoom, NoRoomError } from "./room.ts";
 import { displace, putBack, putInPlace, setAside, setEntriesAside } from "./set_aside.ts";
 import { findUsers } from "./users.ts";
@@ -61,12 +69,19 @@ const HANDLERS: VerbHandlers = {
     for (const { path, kept } of originals) await putBack(path, kept);
   },
   "resolve-directories": ({ paths }) => Array.fromAsync(paths, resolveDirectory),
+  "reserve-old-data": reserveAside,
+  "is-old-data-reserved": isAsideReserved,
+  "keep-old-data": moveAside,
   "list-users": ({ paths, scope }) => findUsers(paths, { scope }),
 };
 
 /** The verbs that take words, for scripts. */
 const VERBS: Readonly<Record<string, (...args: string[]) => Promise<void> | void>> = {
   "call": handleCall,
+  "clear-data": clearData,
+  "restore-data": restoreData,
+  "assign-directory": assignDirectory,
+  // Version 0.3.0 has stored scripts with this verb, for a standby that is away.
   "set-entries-aside": (directory, folder, ...tests) => setEntriesAside(directory, folder, tests),
   "displace": displace,
   "put-in-place": putInPlace,

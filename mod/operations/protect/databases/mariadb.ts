@@ -2,6 +2,7 @@
 import { HAS_DATA } from "../../../base/shell/database_functions.ts";
 import {
   AGENT_ACCOUNT,
+  COPY_STATE_FILE,
   HELP_OPTIONS,
   MARIADB_LOGIN,
   NON_TRANSACTIONAL_TABLES,
@@ -35,6 +36,7 @@ bad=$(my_print_defaults --mysqld | sed 's/^--//; s/=.*//; y/-/_/' | grep -Ex -m 
   -e 'innodb_(data_home_dir|log_group_home_dir|undo_directory)|aria_log_dir_path' || :)
 [ -z "$bad" ] || refuse "pentad cannot replicate a server with $bad: remove that from its configuration in /etc/mysql"
 data=$(value @@datadir); data=\${data%/}
+must_own mysql "$data"
 outside=$(find "$data/" -maxdepth 2 \\( -name '*.isl' -o -type l \\) | head -n 1)
 [ -z "$outside" ] || refuse "$outside leads to data outside $data, which pentad cannot copy: move it inside"
 case $(value "if(@@skip_networking, 'none', coalesce(@@bind_address, ''))") in
@@ -102,13 +104,13 @@ configure() {
   [ -z "$opens" ] || [ "$(option 'bind[-_]address')" = '*' ] ||
     fail "another file overrides the bind_address in $config/${DROP_IN}: remove that line"
 }
-make_plain() { rm -f "$config/${CREDENTIALS}" "$data/master.info"; }
+make_plain() { rm -f "$config/${CREDENTIALS}"; as_user rm -f "$data/master.info" "$data/${COPY_STATE_FILE}"; }
 is_plain() { :; }
 boot() { :; }
 drop_account() {
   sql -e "set sql_log_bin = 0; drop table if exists mysql.pentad_position;
     drop user if exists ${ACCOUNT}@'%', ${AGENT_ACCOUNT}@localhost"
-  rm -f "$pid_file${PASSWORD_SUFFIX}" "$pid_file.sql"
+  as_user rm -f "$pid_file${PASSWORD_SUFFIX}" "$pid_file.sql"
 }`;
 
 export const MARIADB: DatabaseEngine = {

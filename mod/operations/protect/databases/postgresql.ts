@@ -44,6 +44,8 @@ found=$(pg_lsclusters -h | awk -v wanted="$wanted" '
 set -- $found
 [ $# = 4 ] || refuse "several clusters of PostgreSQL run here: name one, as in postgresql@$1-$2"
 version=$1 cluster=$2 port=$3 user=$4
+[ "$(id -u "$user" 2>/dev/null)" != 0 ] ||
+  refuse "the data of the cluster $version/$cluster belongs to root: change its owner"
 unit=postgresql@$version-$cluster config=/etc/postgresql/$version/$cluster
 must_run "$unit"
 [ "$version" -ge 13 ] || refuse "PostgreSQL $version is too old: run pg_upgradecluster $version $cluster"
@@ -84,7 +86,7 @@ if [ "$listens" != '*' ]; then
   fact opens yes
 fi
 printf '%s\\n' "$listens" | tr , '\\n' | grep -Evq '^ *(localhost|127\\.[0-9.]+|::1|) *$' || fact is_local yes
-data=$(sql 'show data_directory')
+data=$(sql 'show data_directory'); must_own "$user" "$data"
 socket=$(sql 'show unix_socket_directories' | cut -d , -f 1)
 [ -d "$socket" ] || refuse "the server has no socket: set unix_socket_directories to /var/run/postgresql"
 unlogged=$(sql "select datname from pg_database where datallowconn" | while IFS= read -r database; do
@@ -166,10 +168,11 @@ check_standby() {
   [ -d "$config" ] || [ "\${former_unit:-$unit}" != "$unit" ] ||
     lack "there is no cluster $version/$cluster" "run pg_createcluster $version $cluster"
   pg_lsclusters -h | while read -r its_version its_name its_port _; do
+    its_unit=postgresql@$its_version-$its_name
     [ "$its_port" != "$port" ] || [ "$its_version-$its_name" = "$version-$cluster" ] ||
-      [ "postgresql@$its_version-$its_name" = "$former_unit" ] ||
+      [ "$its_unit" = "$former_unit" ] ||
       lack "the cluster $its_version/$its_name uses the port $port" \\
-        "run pg_conftool $its_version $its_name set port $((port + 10)) && systemctl try-restart postgresql@$its_version-$its_name"
+        "run pg_conftool $its_version $its_name set port $((port + 10)) && systemctl try-restart $its_unit"
   done
   each "$locales" need_locale; each "$tablespaces" need_tablespace; each "$files" need_copy_of
 }
@@ -206,10 +209,12 @@ hand_over() {
 replace_former() {
   former=\${former_unit#*@}; set -- "\${former%%-*}" "\${former#*-}"
   if [ "$(pg_conftool -s "$@" show port 2>/dev/null)" = "$port" ]; then
-    pg_conftool "$@" set port "$(perl -MPgCommon -e 'print next_free_port')"
+    as_user pg_conftool "$@" set port "$(perl -MPgCommon -e 'print next_free_port')"
   fi
   [ ! -e "$config/postgresql.conf" ] || return 0
-  install -d -o "$user" -g "$(id -g "$user")" "\${config%/*}" "$config" "/var/lib/postgresql/$version"
+  for each in "\${config%/*}" "$config" "/var/lib/postgresql/$version"; do
+    data_worker assign-directory "$each" "$user"
+  done
 }
 configure() {
   put ${DROP_IN} 644 <<END

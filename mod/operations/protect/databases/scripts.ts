@@ -5,9 +5,10 @@
  *
  * @module
  */
-import { ENVIRONMENT_DROP_IN } from "../../../base/cluster/database_units.ts";
+import { ENVIRONMENT_DROP_IN } from "../../../base/databases/package_units.ts";
 import { DATA_WORKER } from "../../../base/shell/data_worker.ts";
 import {
+  AS_USER,
   CONFIG_BACKUPS,
   CONFIG_FILES,
   END_SERVER,
@@ -34,6 +35,9 @@ must_run() {
     refuse "$1 is masked on this host: see whether pentad database list has it already"
   systemctl -q is-active "$1" || refuse "$1 is not running on this host: run systemctl start $1"
 }
+must_own() {
+  stat -Lc ' %U %G ' "$2" | grep -qF " $1 " || refuse "its directory $2 does not belong to $1: change its owner"
+}
 flags() { for flag; do fact "$flag" ""; done; }
 size_of() { du -skL "$1" 2>/dev/null | cut -f 1; }`;
 
@@ -47,8 +51,11 @@ size_of() { du -skL "$1" 2>/dev/null | cut -f 1; }`;
 export const FUNCTIONS = `cd /
 ${CONFIG_FILES}${END_SERVER}
 ${DATA_WORKER}
+${AS_USER}
 saved=${CONFIG_BACKUPS}/$name/before-protect.$stamp
-aside=$(readlink -m "$data").before-pentad.$stamp
+aside=.before-pentad.$stamp
+clear_data() { data_worker clear-data "$data" "$user" "$1"; }
+drop_draft() { [ ! -e "$config/${DRAFT}" ] || in_config 'rm -f ${DRAFT}'; }
 fail() { printf '%s\\n' "$1" >&2; exit 1; }
 lack() { printf '%s\\t%s\\n' "$1" "$2"; }
 lack_package() { printf '%s\\t\\t%s\\n' "$1" "$2"; }
@@ -124,22 +131,21 @@ place=$data; until [ -d "$place" ]; do place=$(dirname "$place"); done
 export const CLEAR = {
   run: `must_be_empty() { ! holds_data || fail "$unit has data of its own on this host"; }
 must_be_empty; save_state; leave_boot; must_be_empty
-data_worker set-entries-aside "$data" "$aside"
-[ -d "$data" ] || install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"
+clear_data "$aside"
 mark cleared`,
-  undo: `rm -f "$config/${DRAFT}"
+  undo: `drop_draft
 [ -e "$saved/config.tar.gz" ] || exit 0
 if [ -e "$saved/cleared" ]; then
-  stop_server; data_worker set-entries-aside "$data" "$aside.copy"; unmark cleared
+  stop_server; clear_data "$aside.copy"; unmark cleared
 fi
-data_worker set-entries-aside "$aside" "$data"; [ ! -d "$aside" ] || rmdir "$aside"
+data_worker restore-data "$data" "$user" "$aside"
 drop_environment; restore_state; rm -r "$saved"`,
 } as const;
 
 /** After a power cut, pentad may be back before the server is. */
 export const SET_UP = {
   run: `systemctl start "$unit"; set_up`,
-  undo: `rm -f "$config/${DRAFT}"
+  undo: `drop_draft
 [ -e "$saved/config.tar.gz" ] || exit 0
 systemctl start "$unit"; drop_account
 unpack_config <"$saved/config.tar.gz"; rm -r "$saved"`,
@@ -163,9 +169,9 @@ systemctl -q enable "$boot_unit"; sync -f /etc/systemd
 start_unit; drop_account`;
 
 /** The lock waits for a copy that is still under way. A copy that cannot move is safe under the mask. */
-export const RETIRE = `[ ! -d "$data" ] || { exec 9<"$data"; flock 9; }
+export const RETIRE = `[ ! -d "$data" ] || as_user flock "$data/" true || :
 stop_server
-why=$(data_worker set-entries-aside "$data" "$(readlink -m "$data").unprotected.$stamp" 2>&1) ||
+why=$(clear_data ".unprotected.$stamp" 2>&1) ||
   printf '${NOTE}%s\\n' "the standby's outdated copy stays in $data, to be moved or deleted by you: $why" >&2
 drop_environment; make_plain`;
 
@@ -195,8 +201,6 @@ export const RENEW = `for package in $packages; do
 done
 [ "$unit" = "$former_unit" ] || replace_former
 leave_boot
-[ ! -d "$data" ] || { exec 9<"$data"; flock 9; }
-data_worker set-entries-aside "$data" "$aside"
-[ -d "$data" ] || install -d -o "$user" -g "$(id -g "$user")" -m 700 "$data"
-[ "$data" = "$former_data" ] || aside=$former_data
-[ ! -d "$aside" ] || echo "${NOTE}$standby keeps the old copy in $aside, until you delete it" >&2`;
+clear_data "$aside"
+kept=$former_data; [ "$data" != "$former_data" ] || kept=$(readlink -m "$data")$aside
+[ ! -d "$kept" ] || echo "${NOTE}$standby keeps the old copy in $kept, until you delete it" >&2`;

@@ -1,6 +1,6 @@
 /** What administrators do to MariaDB must not harm a pair more than it would harm one server. */
 import assert from "node:assert/strict";
-import type { ComparisonReport } from "../../../../mod/base/cluster/database_comparison.ts";
+import type { ComparisonReport } from "../../../../mod/base/databases/comparison.ts";
 import type { AskNode } from "../../../../mod/daemon/databases/server.ts";
 import { serverProcess } from "../../../../mod/daemon/control/server_restarts.ts";
 import {
@@ -271,10 +271,9 @@ const STEPS: Record<string, (pair: Pair) => Promise<void>> = {
     const data = pair.hosts.dataOf(pair.follower);
     await pair.crashFollower(async () => {
       await Deno.remove(`${pair.findPath(pair.follower, "pid")}.pentad`);
-      // As under the package's unit, these files are root's.
-      for (const name of ["mysql_upgrade_info", "mariadb_upgrade_info"]) {
-        await Deno.writeTextFile(`${data}/${name}`, "10.6.1-MariaDB");
-      }
+      // As under the package's unit, this file is root's.
+      await must("rm", "-f", `${data}/mysql_upgrade_info`, `${data}/mariadb_upgrade_info`);
+      await Deno.writeTextFile(`${data}/mysql_upgrade_info`, "10.6.1-MariaDB");
     });
     assert.equal(await sql(pair.follower, "select count(*) from mysql.time_zone_leap_second"), "0");
     assert.deepEqual(await pair.hosts.host(pair.follower).local.server.inspect?.("follower"), []);
