@@ -37,6 +37,8 @@ export interface StandbySettings {
   readonly units: readonly string[];
   /** The mount points of its data. */
   readonly directories: readonly string[];
+  /** The mount points of its data and of its configuration. */
+  readonly mountPoints: readonly string[];
   /** The text of each, by its path. */
   readonly dropIns: Readonly<Record<string, string>>;
   readonly packages: readonly string[];

@@ -68,7 +68,8 @@ export function describeStandby({ recipe, service, address }: Plan): StandbySett
     path
   );
   const dropIns = recipe === "nfs" ? { [DROP_IN]: formatNameDropIn(name) } : {};
-  return { name, units, directories, dropIns, packages, address };
+  const mountPoints = service.directories.map(({ path }) => path);
+  return { name, units, directories, mountPoints, dropIns, packages, address };
 }
 
 /** A database that replicates itself has its unit and its data in the details. */

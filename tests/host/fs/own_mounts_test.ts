@@ -108,3 +108,62 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
   await until("the keeper unmounts", 120, () => node.held().length === 0);
   assert.deepEqual([root, directory].map(countMounts), [0, 0]);
 });
+
+const LINKS = "no start, probe, stop or cleanup follows a user's link at a mount point";
+
+Deno.test({ name: LINKS, ignore: isSkipped(LINKS, missing) }, async () => {
+  await using stack = new AsyncDisposableStack();
+  const node = stack.adopt(new AgentNode(), (each) => each.close()).boot();
+  const root = `${MOUNTS_FOLDER}/links-${Deno.pid}`;
+  const directory = `${node.folder}/home/app/data`;
+  const foreign = `${node.folder}/outside/data`;
+  const sh = (script: string) => must("sh", "-ec", `cd ${node.folder}; ${script}`);
+  const bind = (path: string, options = "bind") =>
+    define({ device: `${root}/data`, directory: path, fstype: "none", options });
+  const files = define({ device: "none", directory: root, fstype: "tmpfs" });
+  stack.defer(async () => {
+    await sh(`umount -l home/*/data ${foreign} ${root} || :; rmdir ${root} ${MOUNTS_FOLDER} || :`);
+  });
+  assert.equal((await node.start(FILES, files)).failure, null);
+  await sh(`mkdir -p ${root}/data home ${foreign}; touch ${root}/data/mine; chown 65534 home`);
+
+  // First the link leads to a plain directory, and then to another file system.
+  for (const count of [0, 1]) {
+    if (count === 1) await sh(`mount -t tmpfs none ${foreign}`);
+    for (
+      const plant of ["ln -s ../outside home/app", `mkdir home/app; ln -s ${foreign} home/app/`]
+    ) {
+      await sh(plant);
+      for (const action of [bind(directory), bind(directory, "bind,noexec")]) {
+        assert.match((await node.start(BOUND, action)).failure ?? "", /ha.untrusted-link/);
+        assert.deepEqual(await node.health(BOUND, action), { state: "stopped" });
+        assert.equal((await node.stop(BOUND)).failure, null);
+        assert.equal(countMounts(foreign), count);
+      }
+      await sh("rm -r home/app");
+    }
+  }
+
+  // Root's links and the administrator's options work, and a stop ends whoever is in the way.
+  await sh("mkdir fixed; ln -s fixed first; ln -s home/app second");
+  for (const path of [`${node.folder}/first`, `${node.folder}/second/data`]) {
+    const action = bind(path, "bind,noexec");
+    assert.equal((await node.start(BOUND, action)).failure, null);
+    assert.partialDeepStrictEqual(await node.health(BOUND, action), { state: "running" });
+    assert.match(await sh(`ls ${path}/; findmnt -no OPTIONS ${path}`), /^mine\n.*noexec/);
+    await using user = new Deno.Command("sleep", { args: ["600"], cwd: path }).spawn();
+    assert.equal((await node.stop(BOUND)).failure, null);
+    assert.equal((await user.status).signal, "SIGTERM");
+    assert.equal(await sh(`ls ${path}/`), "");
+  }
+
+  // The user takes the running mount along, and leaves a link. Then the daemon hangs.
+  assert.equal((await node.start(BOUND, bind(directory))).failure, null);
+  await sh("mv home/app home/moved; ln -s ../outside home/app");
+  await node.lease(boottime() + 300);
+  await node.list();
+  node.signal("SIGSTOP");
+  stack.defer(() => node.signal("SIGCONT"));
+  await until("the keeper unmounts", 120, () => node.held().length === 0);
+  assert.deepEqual([root, `${node.folder}/home/moved/data`, foreign].map(countMounts), [0, 0, 1]);
+});

@@ -174,7 +174,7 @@ export class OcfDriver implements KindDriver<OcfAction> {
     // Otherwise the unmount would write all that the service has left in the cache.
     this.#processes.operate({
       id: spec.id,
-      command: ["sync", "-f", own.target],
+      command: ["sync", "-f", own.type === "bind" ? own.source : own.target],
       environment: { PATH: this.#processes.places.path },
       timeoutMs: TIMEOUT_MS,
       role: "look",

@@ -13,6 +13,7 @@ import { NOTICE, registerSeals, sealDirectory, unsealDirectory } from "../data/s
 import { isInFstab } from "../data/volumes.ts";
 import { isThere } from "../fs/files.ts";
 import { replaceFile } from "../fs/off_thread.ts";
+import { findUntrustedLink } from "../fs/resolver.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { attempt, readText, statFile, walkTree } from "./files.ts";
 import { DPKG_STATUS, type Packages } from "./packages.ts";
@@ -63,9 +64,19 @@ export async function prepareStandby(
     `${name} runs on ${host}, so its files are there. Nothing written here would be used.\n` +
     "pentad has made this directory immutable; chattr -R -i undoes that.\n";
   const findings: HostFinding[] = [];
+  for (const path of settings.mountPoints) findings.push(...await checkMountPoint(path));
   for (const path of directories) findings.push(...await guardDirectory(path, notice));
   if (hasMail) findings.push(...await keepMail(root, address?.split("/")[0] ?? host));
   return findings;
+}
+
+/** Reports a user's link before a takeover fails at it. */
+async function checkMountPoint(path: string): Promise<HostFinding[]> {
+  const link = await findUntrustedLink(path).catch(() => null);
+  if (link === null) return [];
+  const what =
+    `${link} is a symbolic link that a user could have placed, so nothing is mounted there`;
+  return [{ kind: "lack", key: path, what, remedy: "put a directory in its place" }];
 }
 
 async function guardDirectory(path: string, notice: string): Promise<HostFinding[]> {

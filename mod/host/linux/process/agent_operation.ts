@@ -12,6 +12,7 @@ import type { GroupKind } from "./cgroup.ts";
 import { type ProcessName, readStat } from "./proc.ts";
 import { describeLeft, type ProcessHunt, signalAll } from "./process_tracker.ts";
 import { boundLog } from "./log_limit.ts";
+import { findMountOperation, guardMount, type MountCreator } from "./mount_guard.ts";
 import { describeStatus, startFault, startLook } from "./session.ts";
 import { startSession, wordsOf } from "./session.ts";
 import { inMemory } from "../fs/lease_thread.ts";
@@ -51,6 +52,7 @@ export interface OperationOwner {
   /** Called right before the fork; returns why the operation must not start, or null. */
   readonly refusal?: () => string | null;
   readonly forked?: (main: ProcessName) => void;
+  readonly create?: MountCreator;
 }
 
 /** Runs one operation. Never throws. */
@@ -59,6 +61,10 @@ export async function runOperation(
   owner: OperationOwner,
 ): Promise<OperationResult> {
   const { id, command, environment, role } = operation;
+  const mount = findMountOperation(operation);
+  const guarded = mount && await guardMount(mount, owner.create);
+  if (guarded !== null) return guarded;
+
   const spec = { id, command, environment, directory: null };
   try {
     const fault = await startFault(spec, operation.timeoutMs);

@@ -1,8 +1,14 @@
-/** Mounts and unmounts for resources without starting a program. @module */
+/**
+ * Mounts and unmounts for resources without starting a program. It works by name, so it declines a
+ * path that a user can redirect, which `mount_guard.ts` then takes in the agent's place.
+ *
+ * @module
+ */
 import type { Millis } from "../../../base/time.ts";
 import { mount, UMOUNT_NOFOLLOW, unmount } from "../../ffi/fuse_device.ts";
 import type { MountOutcome, MountPort, MountSpec } from "../../process_port.ts";
 import { offThread } from "../fs/off_thread.ts";
+import { isRedirectable } from "../fs/resolver.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import type { Holdings } from "./cleanup.ts";
 
@@ -28,6 +34,8 @@ export class LinuxMounts implements MountPort {
   mount(spec: MountSpec, limitMs: Millis, done: (outcome: MountOutcome) => void): void {
     const { id, type, source, target } = spec;
     offThreadWithin(target, limitMs, async () => {
+      if (await isRedirectable(target)) return false;
+      if (type === "bind" && await isRedirectable(source)) return false;
       await Deno.mkdir(target, { recursive: true, mode: 0o755 });
       if (await Deno.realPath(target) !== target) return false;
       if (readMounts().some((each) => `${each.target}/`.startsWith(`${target}/`))) return false;
@@ -43,6 +51,7 @@ export class LinuxMounts implements MountPort {
 
 /** Unmounts the target, unless more than that one mount would have to go. */
 async function unmountOnly({ type, target }: MountSpec): Promise<boolean> {
+  if (await isRedirectable(target)) return false;
   const mounts = readMounts();
   const own = mountAt(mounts, target);
   const related = mounts.filter((each) =>

@@ -335,6 +335,7 @@ export class LinuxProcessPort implements ProcessPort {
     const kind = KIND_OF[role];
     const start = {
       refusal: () => this.refusal(id),
+      create: this.#holdings.create.bind(this.#holdings, id),
       forked: (main: ProcessName) => {
         this.#holdings.forked(id);
         this.#keeper.tell({ verb: "main", id, main });
