@@ -27,6 +27,8 @@ export interface UsedPath {
   readonly isSoftware: boolean;
   /** The mount of a file server that has the path. */
   readonly remote: { readonly path: string; readonly source: string } | null;
+  /** If only a user's link leads to the path, that link. Such a path moves only if it is named. */
+  readonly untrustedLink?: string;
 }
 
 export interface Subject extends Outline {
@@ -73,12 +75,12 @@ function classifyFile(used: UsedPath, subject: Subject): Disposition {
   const need = needContent(path, home ?? "");
   // Files that are only read are no reason for a disk, but later edits should use one that exists.
   const joins = home !== null && isConfiguration(home) && directories.length > 0 &&
-    used.use === "names" && !isForeign(used, subject);
+    used.use === "names" && !isForeign(used, subject) && used.untrustedLink === undefined;
   return joins ? { need, ...nominate(home, subject) } : { need };
 }
 
 function classifyPlace(used: UsedPath, subject: Subject): Disposition {
-  const { path, use, home, homePackages: [owner], isSoftware } = used;
+  const { path, use, home, homePackages: [owner], isSoftware, untrustedLink } = used;
   if (home === null) return classifyHomeless(used, subject);
   const isOthers = use !== "owns" && isForeign(used, subject);
   if (use !== "writes" && owner !== undefined && isWithin(home, "/opt")) {
@@ -88,9 +90,12 @@ function classifyPlace(used: UsedPath, subject: Subject): Disposition {
   if (use === "names" && (isOthers || isSoftware)) {
     return isOthers ? {} : { need: { kind: "file", path, usedBy: subject.name } };
   }
-  const isTaken = !isOthers && use !== "reads";
+  const isTaken = !isOthers && use !== "reads" && untrustedLink === undefined;
   const option = isConfiguration(home) || use === "reads" ? "--config" : "--data";
-  const what = `it ${use === "writes" ? "writes to" : "uses"} ${home}, which does not move with it`;
+  const how = untrustedLink === undefined
+    ? `it ${use === "writes" ? "writes to" : "uses"}`
+    : `${untrustedLink}, a link that a user could have placed, leads to`;
+  const what = `${how} ${home}, which does not move with it`;
   const remedy = adviseProtect(subject, isTaken ? [] : [option, home]);
   const need = { kind: "unreplicated", key: home, what, remedy } as const;
   return isTaken ? { need, ...nominate(home, subject) } : { need };

@@ -83,4 +83,37 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
   await host.sh("mkdir /news; echo 'location /news' >> /etc/shop/a");
   const { candidates } = await host.call("survey", { ...OUTLINE, directories }, NOTHING_OBSERVED);
   assert.deepEqual(candidates.map(({ path }) => path), ["/srv/apps/shop"]);
+
+  await expectOnlyCrediblePaths(host);
 });
+
+/** The service's user owns its configuration, so it can name any directory there, or link to it. */
+async function expectOnlyCrediblePaths(host: InspectedHost): Promise<void> {
+  await host.sh(`cd /srv; mkdir -m 700 linked named included granted rooted; mkdir -m 755 public
+    install -d -o nobody /etc/forum mine; chgrp daemon granted; chmod g+rx granted
+    echo 'store /srv/included' > /etc/stranger.conf; chmod 600 /etc/stranger.conf
+    ln -s /srv/linked /srv/public /srv/mine /etc/stranger.conf /etc/forum/
+    printf 'store /srv/%s\\n' named granted > /etc/forum/forum.conf
+    mkdir -m 755 /etc/fixed; ln -s /srv/rooted /etc/fixed/
+    systemd-run -q -u forum -p Type=exec -p User=nobody -p SupplementaryGroups=daemon sleep infinity`);
+  const directories = ["/etc/forum", "/etc/fixed"].map((
+    path,
+  ) => ({ path, role: "configuration" } as const));
+
+  const survey = await host.call(
+    "survey",
+    { ...outlineUnit("forum"), directories },
+    NOTHING_OBSERVED,
+  );
+  assert.deepEqual(survey.candidates.map(({ path }) => path), [
+    "/srv/granted",
+    "/srv/mine",
+    "/srv/rooted",
+  ]);
+  const reported = JSON.stringify(survey.requirements);
+  assert.match(
+    reported,
+    /forum\/public, a link that a user could have placed.*--data \/srv\/public/,
+  );
+  assert.doesNotMatch(reported, /srv\/(linked|named|included)|stranger/);
+}

@@ -80,7 +80,8 @@ export async function surveyService(given: Scene): Promise<Survey> {
 async function takeFootprint(units: readonly Shown[], scene: Scene): Promise<Footprint> {
   const { outline, observer, packages } = scene;
   const visible = units.filter((unit) => !hasOwnRoot(unit));
-  const sample = sampleProcesses(visible.map(locateControlGroup).flatMap(listPids));
+  const pids = visible.map(locateControlGroup).flatMap(listPids);
+  const sample = sampleProcesses(pids);
   const own = await findOwnPackages(units, packages);
   const servesPeople = own.hasLogins || own.deliversMail;
   const collect = (barriers: readonly string[]) => {
@@ -95,7 +96,7 @@ async function takeFootprint(units: readonly Shown[], scene: Scene): Promise<Foo
   const paths = shared.length === 0 ? first : collect([...first.barriers, ...shared]);
   const hasRestarted = units.some((unit) => measureAgeMs(unit) < YOUNG_MS);
   addSeen(paths, scene, { sample, hasRestarted });
-  const files = accountFor(await dropTemporary(await paths.list(packages)), outline, own);
+  const files = accountFor(await dropTemporary(await paths.list(packages, pids)), outline, own);
   const sockets = await inspectSockets(
     sample,
     paths.endpoints,

@@ -16,6 +16,7 @@ import { isSettingsFile, listSettingsFiles, scanFile, scanUnit } from "./configu
 import { attempt, holdsFiles, readLink, statFile, walkTree } from "./files.ts";
 import { isRemote } from "./observer.ts";
 import type { Packages } from "./packages.ts";
+import { keepCredible, type Route } from "./provenance.ts";
 
 const SCANNED_MAX = 2000;
 const SIBLINGS_MAX = 100;
@@ -51,7 +52,7 @@ export class UsedPaths {
   readonly barriers: readonly string[];
   readonly #conffiles: ReadonlyMap<string, string>;
   readonly #mounts = readMounts();
-  readonly #places = new Map<string, Place>();
+  readonly #places = new Map<string, Place & { readonly routes: Route[] }>();
   readonly #scanned = new Set<string>();
 
   constructor(
@@ -65,19 +66,20 @@ export class UsedPaths {
   }
 
   /** Returns false if nothing is at that path. */
-  add(path: string, use: Use): boolean {
+  add(path: string, use: Use, namedBy: Route = []): boolean {
     const place = this.#locate(path, use);
     // The kernel reports real paths, so a link has been put in the place of that one since.
     if (place === null || (use === "writes" && place.path !== path)) return false;
-    this.#places.set(`${place.path}\n${use}`, place);
-    if (place.path !== path) this.#addLink(path, place);
+    const route = place.path === path ? namedBy : [...namedBy, path];
+    this.#record(`${place.path}\n${use}`, place, route);
+    if (place.path !== path) this.#addLink(path, place, route);
     return true;
   }
 
   addUnit(unit: Shown): void {
     const mentions = scanUnit(unit);
     for (const path of filesOf(unit)) this.add(path, "names");
-    this.#addMentions(mentions, true);
+    this.#addMentions(mentions, true, []);
     const definitions = [...unit("FragmentPath"), ...listed(unit, "DropInPaths")];
     // The administrator's own script is configuration too.
     for (const path of [...filesOf(unit), ...mentions.paths]) {
@@ -91,18 +93,19 @@ export class UsedPaths {
     this.#scanned.add(directory);
     for (const path of listSettingsFiles(directory)) {
       const real = attempt(() => Deno.realPathSync(path)) ?? path;
-      if (!isWithin(real, directory)) this.add(real, "names");
-      this.scan(real);
+      const route = isWithin(real, directory) ? [] : [path];
+      if (route.length > 0) this.add(real, "names", route);
+      this.scan(real, route);
     }
   }
 
   /** Adds what a file names, and what the files that it includes name. */
-  scan(path: string): void {
+  scan(path: string, namedBy: Route = []): void {
     if (this.#scanned.has(path) || this.#scanned.size >= SCANNED_MAX) return;
     const file = this.mayTouch(path) ? scanFile(path) : null;
     if (file === null || (file.isScript && isConfiguration(path))) return;
     this.#scanned.add(path);
-    this.#addMentions(file, this.#conffiles.get(path) !== file.md5);
+    this.#addMentions(file, this.#conffiles.get(path) !== file.md5, [...namedBy, path]);
   }
 
   /** Returns barriers for the homes that hold several things, of which the service names only some. */
@@ -118,8 +121,9 @@ export class UsedPaths {
     }).map((home) => `${home}/`);
   }
 
-  async list(packages: Packages): Promise<readonly UsedPath[]> {
-    const places = [...this.#places.values()];
+  /** Returns the paths that count for the service with these processes. */
+  async list(packages: Packages, pids: readonly number[]): Promise<readonly UsedPath[]> {
+    const places = await keepCredible([...this.#places.values()], pids);
     const findOwners = await packages.findOwners(
       places.flatMap(({ path, home }) => [path, home ?? path]),
     );
@@ -131,8 +135,15 @@ export class UsedPaths {
     }));
   }
 
+  #record(key: string, place: Place, route: Route): void {
+    const routes = this.#places.get(key)?.routes ?? [];
+    // What moves already, or must not be touched, cannot be adopted, so it needs no proof.
+    routes.push(isMoving(place.path, this.#outline) || !this.mayTouch(place.path) ? [] : route);
+    this.#places.set(key, { ...place, routes });
+  }
+
   /** A package's untouched file also names files as examples, so only its directories count. */
-  #addMentions({ paths, ports }: Mentions, isDeliberate: boolean): void {
+  #addMentions({ paths, ports }: Mentions, isDeliberate: boolean, route: Route): void {
     if (isDeliberate) ports.forEach((port) => this.endpoints.add(port));
     const expand = (path: string) =>
       path[0] === "~" ? this.homeDirectories.map((home) => home + path.slice(1)) : [path];
@@ -148,16 +159,18 @@ export class UsedPaths {
       if (stripFileName(present) === "/" && place.home !== null && !holdsFiles(place.path)) {
         continue;
       }
-      this.add(present, "names");
+      this.add(present, "names", route);
       // A program opens the compiled form of the table that it names.
-      if (place.type === "file" && isConfiguration(path)) this.add(`${path}.db`, "names");
+      if (place.type === "file" && isConfiguration(path)) this.add(`${path}.db`, "names", route);
       const isOwn = place.home !== null || isMoving(place.path, this.#outline);
-      if (isOwn && place.type === "file" && isSettingsFile(place.path)) this.scan(place.path);
+      if (isOwn && place.type === "file" && isSettingsFile(place.path)) {
+        this.scan(place.path, place.path === present ? route : [...route, present]);
+      }
     }
   }
 
   /** Without the same link, the service would find the standby's own files at that path. */
-  #addLink(given: string, place: Place): void {
+  #addLink(given: string, place: Place, route: Route): void {
     const names = given.split("/");
     const path = names.map((_, at) => names.slice(0, at + 1).join("/")).find((each) =>
       readLink(each)
@@ -166,7 +179,7 @@ export class UsedPaths {
     const target = readLink(path);
     if (!isMoving(place.path, this.#outline)) {
       const home = findHome(stripFileName(path), this.barriers);
-      if (place.type === "file") this.#places.set(given, { ...place, path: given, home });
+      if (place.type === "file") this.#record(given, { ...place, path: given, home }, route);
     } else if (!target.startsWith("private/")) this.links.push({ kind: "link", path, target });
   }
 
