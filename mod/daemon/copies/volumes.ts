@@ -19,13 +19,8 @@ import { formatBytes } from "../../base/size.ts";
 import { capacity } from "../../host/ffi/statvfs.ts";
 import { isThere } from "../../host/linux/fs/files.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
-import {
-  makeFolder,
-  offThread,
-  pathExists,
-  removePath,
-  statPath,
-} from "../../host/linux/fs/off_thread.ts";
+import { offThread, pathExists, removePath, statPath } from "../../host/linux/fs/off_thread.ts";
+import { openEntry, openPath, type PathHandle } from "../../host/linux/fs/resolver.ts";
 import { readableValue } from "../../host/linux/fs/readable.ts";
 import { signatureOf } from "./identity.ts";
 import { LVM } from "./managers/lvm.ts";
@@ -212,9 +207,9 @@ async function volumeGroups(): Promise<
 export async function makeVolume(path: string, size: number, wish = ANYWHERE): Promise<void> {
   const bytes = volumeBytes(size);
   if (isFilePath(path)) {
-    await makeFolder(path.slice(0, path.lastIndexOf("/")));
-    await reserve(path, bytes);
-    await offThread(path, () => Deno.chmod(path, 0o600));
+    using file = await openOrCreateFile(path);
+    await reserve(file, bytes);
+    await offThread(path, () => Deno.chmod(file.pinned, 0o600));
   } else if (!await isOwnVolume(path)) {
     const [, , group = ""] = path.split("/");
     const pool = await choosePool(wish === ANYWHERE ? group : wish, await volumeGroups(), bytes);
@@ -237,18 +232,30 @@ export async function remakeVolume(
 /** Enlarges a volume that pentad has created; any other volume is left alone. */
 export async function growVolume(path: string, size: number): Promise<void> {
   const bytes = volumeBytes(size);
-  if (isFilePath(path)) await reserve(path, bytes);
-  else if (await isOwnVolume(path)) {
+  if (isFilePath(path)) {
+    using file = await offThread(path, openPath);
+    await reserve(file, bytes);
+  } else if (await isOwnVolume(path)) {
     await chooseManager(path).extend(path, bytes);
   }
+}
+
+function openOrCreateFile(path: string): Promise<PathHandle> {
+  return offThread(path, async () => {
+    using entry = await openEntry(path, { create: 0o700 });
+    await Deno.writeTextFile(entry.at, "", { createNew: true, mode: 0o600 }).catch((error) => {
+      if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
+    });
+    return await openPath(path);
+  });
 }
 
 /**
  * Reserves all blocks of a file: if the file system filled up later, writes to the disk would fail.
  */
-async function reserve(path: string, bytes: number): Promise<void> {
-  if (((await statPath(path))?.size ?? 0) >= bytes) return;
-  await must("fallocate", "--length", String(bytes), path);
+async function reserve(file: PathHandle, bytes: number): Promise<void> {
+  if (file.info.size >= bytes) return;
+  await must("fallocate", "--length", String(bytes), file.pinned);
 }
 
 function isOwnVolume(path: string): Promise<boolean> {
@@ -269,10 +276,16 @@ export async function openVolume(place: string): Promise<string> {
     return place;
   }
   if (!await pathExists(place)) throw new MissingVolumeError(`the file "${place}" is missing`);
-  const [open] = await loopsOf(place);
+  using file = await offThread(place, openPath);
+  const [open] = await loopsOf(file.pinned);
   if (open === undefined) {
     if (!inMemory("/sys/module/loop", isThere)) await must("modprobe", "loop");
-    const device = await attachFile(place);
+    const device = await attachFile(file.path);
+    // losetup resolves its argument by name, even a pinned one.
+    if (file.placers.length > 0 && !(await loopsOf(file.pinned)).includes(device)) {
+      await must("losetup", "--detach", device);
+      throw new Error(`the file "${place}" has been replaced in the meantime`);
+    }
     // Disable discards: mkfs discards the whole disk, which would free the file's reserved blocks.
     allowDiscard(device, false);
     return device;
@@ -302,7 +315,8 @@ async function attachFile(file: string): Promise<string> {
 /** Detaches a file from its loop devices, so that deleting it frees its space. */
 export async function closeVolume(place: string): Promise<void> {
   if (!isFilePath(place) || !await pathExists(place)) return;
-  for (const device of await loopsOf(place)) {
+  using file = await offThread(place, openPath);
+  for (const device of await loopsOf(file.pinned)) {
     allowDiscard(device, true);
     await must("losetup", "--detach", device);
   }
