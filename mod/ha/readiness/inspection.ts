@@ -33,6 +33,8 @@ export interface Subject {
   readonly mayGetMounts: boolean;
   /** True if it uses a disk that DRBD mirrors. */
   readonly usesDrbd: boolean;
+  /** For an address with a provider, this is the number of such addresses in the cluster. */
+  readonly routedCount?: number;
 }
 
 /** Finds out one fact about the host. All resources that ask for the same `key` share the work. */

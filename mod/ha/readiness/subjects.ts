@@ -59,6 +59,7 @@ export class Subjects {
     const isSame = sources.every((each, at) => each === this.#sources[at]);
     this.#sources = sources;
     const supplies = new Supplies(this.#files);
+    const routed = isSame ? [] : [...resources.values().filter(isRouted)];
     const changed: Subject[] = [];
     for (const resource of pausing(resources.values())) {
       const { id } = resource;
@@ -80,6 +81,7 @@ export class Subjects {
         mounts: supplies.mountsFor(id),
         mayGetMounts: supplies.before(id).isUnknown,
         usesDrbd: disks.some((disk) => records.isMirrored(disk)),
+        ...(isRouted(resource) && { routedCount: routed.length }),
       };
       const text = JSON.stringify(subject);
       const since = known?.text === text ? known.since : version;
@@ -90,6 +92,10 @@ export class Subjects {
     for (const id of removed) this.#known.delete(id);
     return { changed, removed };
   }
+}
+
+function isRouted({ action }: Pick<Subject, "action">): boolean {
+  return action.kind === "ip" && action.provider !== undefined;
 }
 
 /** Works out which directories are filled before each resource starts. */

@@ -146,3 +146,40 @@ Deno.test("a takeover goes on without the provider, and gets the route when that
   cloud.failing = [];
   assert.deepEqual([settle().detail, cloud.holder], ["", standby.name]);
 });
+
+/** Replaces the provider step on all hosts by one that only answers. */
+function answerCalls({ cluster }: Stage, answer: (verb: string) => number): void {
+  for (const { host } of cluster.nodes) {
+    host.processes.programs.set("route", ([verb = ""], end) => {
+      end(answer(verb));
+      return () => {};
+    });
+  }
+}
+
+Deno.test("a monitor that denies every successful start is reported until it sees the route", () => {
+  const { stage, settle } = setUpProvider();
+  answerCalls(stage, (verb) => verb === "monitor" ? 7 : 0);
+  settle();
+  assert.match(settle().detail, /may lack a permission/);
+  answerCalls(stage, () => 0);
+  assert.equal(settle().detail, "");
+});
+
+Deno.test("five addresses at rest cost a provider no more calls than one", () => {
+  const { stage, settle } = setUpProvider();
+  const calls: string[] = [];
+  answerCalls(stage, (verb) => calls.push(verb) && 0);
+  for (const last of [2, 3, 4, 5]) {
+    stage.admin.set(resourceId(`ip:10.9.0.${last}`), { provider: "route" });
+  }
+  stage.admin.apply();
+  settle();
+
+  calls.length = 0;
+  stage.run(300_000);
+  const { monitor = [], check = [] } = Object.groupBy(calls, (verb) => verb);
+  // Both hosts have addresses now, and each asks once in ten seconds.
+  assert.ok(monitor.length >= 30 && monitor.length <= 65, `${monitor.length} monitors`);
+  assert.equal(check.length, 10);
+});

@@ -8,6 +8,8 @@ import { checkProvider } from "./provider.ts";
 
 /** Probes are repeated every few seconds during a repair, which a provider's rate limit forbids. */
 const PROVIDER_PAUSE_MS: Millis = 20_000;
+/** The addresses share that limit, so each further one adds a round of the regular probes. */
+const TURN_MS: Millis = 30_000;
 
 type Found = Obstacle | "unknown" | null;
 
@@ -23,14 +25,15 @@ export function inspectIp(action: IpAction, host: Inspection): void {
 }
 
 function needProvider(address: string, provider: Provider, host: Inspection): void {
-  const { subject: { id }, node, ports: { process: processes, clock } } = host;
+  const { subject: { id, routedCount = 1 }, node, ports: { process: processes, clock } } = host;
+  const pauseMs = PROVIDER_PAUSE_MS + (routedCount - 1) * TURN_MS;
   const found = host.ask<{ readonly failure: string | null; readonly at?: Instant }>({
-    key: `provider ${id}`,
+    key: `provider ${id} ${pauseMs}`,
     repeat: "regularly",
     run: (done, known) => {
       // The holder's monitor asks the provider anyway.
       if (processes.note(id) !== null) return done({ failure: null });
-      if (known?.at !== undefined && clock.now() - known.at < PROVIDER_PAUSE_MS) return done(known);
+      if (known?.at !== undefined && clock.now() - known.at < pauseMs) return done(known);
       const target = { id, node, address, provider };
       checkProvider(processes, target, (failure) => done({ failure, at: clock.now() }));
     },

@@ -16,6 +16,10 @@ const WAIT_MS: Millis = 30_000;
 const PAUSES_MS: readonly Millis[] = [1000, 2000, 4000];
 const ASSIGN_MS: Millis = 120_000;
 const MONITOR_MS: Millis = 20_000;
+/** After this many repairs in a row that no monitor has confirmed, the monitor itself is in doubt. */
+const UNCONFIRMED_MAX = 3;
+const BLIND_MONITOR =
+  `${ROUTE_UNKNOWN}: its monitor denies every successful start, and may lack a permission`;
 
 interface Route {
   /** Whether the provider's last answer was that it points here; null if there was none. */
@@ -25,6 +29,8 @@ interface Route {
   /** For the status; empty if all is well. */
   why: string;
   isRepaired: boolean;
+  /** Counts the repairs since a monitor last found it here. */
+  unconfirmed: number;
   mayAssign: () => boolean;
 }
 
@@ -99,6 +105,7 @@ export class Routes {
       dueAt: EPOCH,
       why: "",
       isRepaired: false,
+      unconfirmed: 0,
       mayAssign: () => false,
     };
     this.#routes.set(id, route);
@@ -109,8 +116,10 @@ export class Routes {
     const before = route.why;
     const end = () => {
       route.isBusy = false;
+      // The addresses share a provider's rate limit, so those that need no repair take turns.
+      const turns = route.isHere === false ? 1 : this.#routes.size;
       // News causes a monitor, which must not cause the next call.
-      route.dueAt = after(this.#clock.now(), intervalMs / 2);
+      route.dueAt = after(this.#clock.now(), intervalMs * (turns - 0.5));
       if (route.why !== before || route.isRepaired) this.#onNews(target.id);
     };
     route.isBusy = true;
@@ -118,15 +127,18 @@ export class Routes {
     callProvider(this.#processes, call, ({ failure, isElsewhere }) => {
       if (this.#routes.get(target.id) !== route) return;
       if (failure === null || isElsewhere) route.isHere = !isElsewhere;
+      if (failure === null) route.unconfirmed = 0;
       if (route.isHere !== false) {
         route.why = failure === null ? "" : `${ROUTE_UNKNOWN}: ${failure}`;
         return end();
       }
-      if (!route.why.startsWith(UNROUTED)) route.why = `${UNROUTED}: it names another host`;
+      const isTold = route.why.startsWith(UNROUTED) || route.why === BLIND_MONITOR;
+      if (!isTold) route.why = `${UNROUTED}: it names another host`;
       if (!route.mayAssign()) return end();
       this.#processes.renew(target.id);
       this.#assign({ ...target, timeoutMs: ASSIGN_MS }, route, () => {
-        route.isRepaired = route.isHere === true;
+        if (route.isHere && ++route.unconfirmed >= UNCONFIRMED_MAX) route.why = BLIND_MONITOR;
+        else route.isRepaired = route.isHere === true;
         end();
       });
     });
