@@ -40,6 +40,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "ha.restarts": "a resource failed and is being restarted",
   "ha.similar-names": "two resources have names that differ only in letter case",
   "ha.health-url": "the health URLs are on, but this node does not answer them",
+  "ha.file-system": "the file system on the disk of a protected service has errors",
   "ha.provider": "the step that tells the provider where an address is has failed",
   "ha.late-check": "the check of a resource needs a resource that starts later, and delays it",
   "ha.starting": "a resource has been started, and has not passed its first check yet",

@@ -50,6 +50,7 @@ import { warningsOfBootTests, warningsOfDisks, warningsOfScheduled } from "./dis
 import { warningsOfRecords } from "./record_warnings.ts";
 import { noteGuestsOutsideHa, warningsOfHost } from "./host_warnings.ts";
 import { awaitedBy, awaitsStop, startsOf, startsUnderWay } from "./starts.ts";
+import { warnOfFileSystem } from "./services/file_system_warnings.ts";
 import type { Warning } from "./warning.ts";
 import { FORMER, whenTaken, wordOf } from "./outlook.ts";
 import {
@@ -494,7 +495,9 @@ function ofResources(status: StatusDocument): Warning[] {
   const judge = (each: ResourceStatus) =>
     starting.has(awaitedBy(each) ?? "") ? [] : ofResource(each, status);
   return [
-    ...resources.flatMap((each) => ofInstances(each, judge) ?? judge(each)),
+    ...resources.flatMap((each) =>
+      warnOfFileSystem(each, resources) ?? ofInstances(each, judge) ?? judge(each)
+    ),
     ...resources.flatMap(warnOfSilence),
     ...startsOf(resources, { isLong: true }).map((each): Warning => ({ grade: "warn", ...each })),
   ];

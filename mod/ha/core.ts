@@ -547,6 +547,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         return this.#agent.onExited(event.id, event.how, definitions);
       case "lost":
         return this.#agent.onLost(event.id, event.why, definitions);
+      case "start-progress":
+        return this.#agent.onProgress(event.id, event.text);
       case "expiring":
         this.#agent.onRenewed(event.ids);
         return this.#expiring.onOwn(event.ids);

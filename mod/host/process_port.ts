@@ -130,6 +130,21 @@ export interface MountPort {
   unmount(spec: MountSpec, limitMs: Millis, done: (outcome: MountOutcome) => void): void;
 }
 
+export interface MountedExt4 {
+  /** The kernel has met this many errors since the last check. */
+  readonly errorCount: number;
+  /** True if it would go on writing after an error. */
+  readonly ignoresErrors: boolean;
+}
+
+/** Reads what ext4 has recorded about its own errors. */
+export interface Ext4Port {
+  /** Answers false for a device that cannot be read, whose mount then says why. */
+  needsCheck(device: string, done: (isDue: boolean) => void): void;
+  /** Returns null unless ext4 is mounted there. It never waits for the disk. */
+  inspect(target: string): MountedExt4 | null;
+}
+
 /**
  * Manages the resources' processes, which are identified by a control group and a token in their
  * environment, and records anything else that was created for each resource. All of this outlives
@@ -138,6 +153,7 @@ export interface MountPort {
 export interface ProcessPort {
   readonly places: AgentPlaces;
   readonly mounts?: MountPort;
+  readonly ext4?: Ext4Port;
   /** Starts the resource in its own session; on failure, returns the reason. */
   start(spec: ProcessSpec, done: (failure: string | null) => void): void;
   /**

@@ -7,6 +7,15 @@ import type { Mutant } from "./mutant.ts";
 
 export const AGENT_MUTANTS: readonly Mutant[] = [
   {
+    name: "a file system is mounted although e2fsck has given up",
+    file: "ha/agents/ocf/file_system_check.ts",
+    find: "if ((status & UNCORRECTED) === 0) return null;",
+    put: "if (UNCORRECTED) return null;",
+    shape: "tests/host/fs/file_system_check_test.ts",
+    only: "gives up",
+    seeds: 1,
+  },
+  {
     name: "a resource is changed although If-Match is false",
     file: "api/routes/ha.ts",
     find: "if (!call.mayBeRetry || next !== text) mustMatch();",

@@ -38,3 +38,9 @@ export const PARTIAL = "only a part of it runs";
 export const UNROUTED = "its provider has failed to route it here";
 /** Prefix of a report that nothing is known against the route, but the provider gives no answer. */
 export const ROUTE_UNKNOWN = "it runs, but asking its provider has failed";
+/** Reports that the kernel has counted errors in the mounted file system of a service. */
+export const FS_ERRORS = "its file system has errors, and may refuse writes";
+/** Prefix of a report that a start waits for a check; the device follows. */
+export const FS_CHECKING = "e2fsck is checking";
+/** Prefix of a report that a check has given up; the device follows. */
+export const FS_UNREPAIRED = "e2fsck needs your consent to repair";

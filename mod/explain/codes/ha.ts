@@ -584,6 +584,11 @@ export const HA: Explanations = {
     "another program that listens on the port",
     "free the port, or run pentad ha health-url on --port PORT",
   ],
+  "ha.file-system": [
+    "it turns read-only, and is checked before its next mount; the standby has the same damage",
+    "a failing disk or memory; the kernel's log names the first error",
+    "run the commands in the warning, then look into lost+found on that disk",
+  ],
   "ha.provider": [
     "the service keeps running, but clients arrive only if the provider routes its address there",
     "an API that is down or limits the rate, or a token that has expired",

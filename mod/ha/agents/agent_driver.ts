@@ -130,6 +130,8 @@ export interface KindDriver<Of extends Action = Action> {
    * the exit of a process that it started is only such a suspicion, not a failure.
    */
   onSuspected?(listener: (id: ResourceId) => void): void;
+  /** Registers who is told what a long start is busy with. */
+  onProgress?(listener: (id: ResourceId, text: string) => void): void;
   /** Present for a kind that can move while it runs. */
   readonly migration?: MigrationDriver<Of>;
   /** Present, in place of `migration`, for guests whose host moves their definitions itself. */

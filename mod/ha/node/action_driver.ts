@@ -117,6 +117,7 @@ export class ActionDriver {
     for (const driver of this.#drivers.values()) {
       driver.onLost?.((id, why) => feed({ kind: "lost", id, why }));
       driver.onSuspected?.((id) => feed({ kind: "suspected", id }));
+      driver.onProgress?.((id, text) => feed({ kind: "start-progress", id, text }));
       driver.expiry?.onChange((ids) => feed({ kind: "expiring", ids }));
     }
   }

@@ -540,6 +540,15 @@ export class Agent {
     this.#context.say(`${spoken(id)} failed a check`, because);
   }
 
+  /** Shows what a start is busy with, in place of an earlier failure. */
+  onProgress(id: ResourceId, text: string): void {
+    const local = this.#locals.get(id);
+    if (local?.state !== "starting") return;
+    local.why = "";
+    local.unready = text;
+    if (text !== "") this.#context.say(`${spoken(id)}: ${text}`, null);
+  }
+
   onExited(id: ResourceId, how: string, definitions: Definitions): void {
     this.onLost(id, `its main process is no longer running: ${how}`, definitions);
   }
@@ -954,6 +963,7 @@ export class Agent {
 /** The status note shown to users for a resource on this node; empty if there is none. */
 function remarkOn({ held, state, why, isOutdated, isUp, unready, trial }: Local): string {
   if (held !== null) return formatReason(held);
+  if (state === "starting" && unready !== "") return unready;
   if (state === "running" && trial !== null) {
     if (!isUp) return unready || UNREADY;
     if (trial.isLate && why === "" && !isOutdated) return LATE_CHECK;

@@ -10,6 +10,7 @@ import { NOT_FOUND, once, type Starting, type StartSpec, takeOver } from "../age
 import { CALLED_OFF, unchecked } from "../agent_driver.ts";
 import { noReload, RELOAD_MS, reloadFailure } from "../reload.ts";
 import { DatabaseDriver } from "./database_driver.ts";
+import { FileSystemCheck } from "./file_system_check.ts";
 import type { Failure } from "./ocf.ts";
 import { agentPath, failureOf, forcedParameters, healthOf, isCertainlyDown } from "./ocf.ts";
 import { isNeverStarted, isRefusal, type OcfCall, ocfEnvironment, verdictOf } from "./ocf.ts";
@@ -31,6 +32,7 @@ type Operate = (result: OperationResult) => void;
 export class OcfDriver implements KindDriver<OcfAction> {
   readonly #processes: ProcessPort;
   readonly #databases: DatabaseDriver;
+  readonly #fileSystems: FileSystemCheck;
   /** Agent metadata for each resource that was started or monitored in this incarnation. */
   readonly #metadata = new Map<ResourceId, OcfMetadata>();
   /**
@@ -45,6 +47,11 @@ export class OcfDriver implements KindDriver<OcfAction> {
   constructor(processes: ProcessPort) {
     this.#processes = processes;
     this.#databases = new DatabaseDriver(processes);
+    this.#fileSystems = new FileSystemCheck(processes);
+  }
+
+  onProgress(listener: (id: ResourceId, text: string) => void): void {
+    this.#fileSystems.onProgress = listener;
   }
 
   onSuspected(listener: (id: ResourceId) => void): void {
@@ -64,7 +71,10 @@ export class OcfDriver implements KindDriver<OcfAction> {
       if (engine !== null) return this.#databases.start(spec, engine, done);
       this.#judge(spec, (fault) => {
         if (fault !== null) return done(fault);
-        this.#start(spec, metadata, done);
+        this.#fileSystems.start(spec, {
+          mount: (next) => this.#start(spec, metadata, next),
+          unmount: (next) => this.stop(spec, null, next),
+        }, done);
       });
     });
   }
@@ -219,7 +229,16 @@ export class OcfDriver implements KindDriver<OcfAction> {
     if (file !== null) this.#processes.watch?.(id, { pidFile: file }, () => this.#onSuspected(id));
   }
 
-  monitor(spec: MonitorSpec<OcfAction>, tell: (health: ProcessHealth) => void): void {
+  monitor(spec: MonitorSpec<OcfAction>, done: (health: ProcessHealth) => void): void {
+    this.#monitor(spec, (health) => {
+      if (health.state !== "running") return done(health);
+      this.#fileSystems.monitor(spec, (remark) => {
+        done(remark === undefined ? health : { ...health, why: remark || health.why || "" });
+      });
+    });
+  }
+
+  #monitor(spec: MonitorSpec<OcfAction>, tell: (health: ProcessHealth) => void): void {
     const { id, action, intervalMs } = spec;
     const own = findOwnMount(action);
     if (own && this.#processes.mounts?.isMounted({ id, ...own })) return tell({ state: "running" });

@@ -20,10 +20,20 @@ export function findOwnMount(action: OcfAction): Omit<MountSpec, "id"> | null {
   if (provider !== "heartbeat" || type !== "Filesystem" || checkLevel !== 0) return null;
   if (Object.keys(parameters).some((name) => !PARAMETERS.includes(name))) return null;
   const { device: source = "", directory: target = "", fstype, options } = parameters;
-  const isOwn = (path: string) => path.startsWith(`${MOUNTS_FOLDER}/`);
   if (fstype === "none" && options === "bind" && isOwn(source) && target.startsWith("/")) {
     return { type: "bind", source, target };
   }
-  const isDisk = fstype === "ext4" && options === undefined && /^\/dev\/drbd\d+$/.test(source);
+  return options === undefined ? findServiceDisk(action) : null;
+}
+
+/** Returns the mount of a service's disk, whichever options it has; null for any other resource. */
+export function findServiceDisk(action: OcfAction): Omit<MountSpec, "id"> | null {
+  if (action.provider !== "heartbeat" || action.type !== "Filesystem") return null;
+  const { device: source = "", directory: target = "", fstype } = action.parameters;
+  const isDisk = fstype === "ext4" && /^\/dev\/drbd\d+$/.test(source);
   return isDisk && isOwn(target) ? { type: "ext4", source, target } : null;
+}
+
+function isOwn(path: string): boolean {
+  return path.startsWith(`${MOUNTS_FOLDER}/`);
 }

@@ -28,6 +28,7 @@ import { hasMemory, isAlive, lookAt, type ProcessName, readStat } from "./proc.t
 import { UNREAD } from "./proc_file.ts";
 import { describeLeft, KILL_LIMIT_MS, livingOf, pause } from "./process_tracker.ts";
 import { ProcessHunt, signalAll } from "./process_tracker.ts";
+import { LINUX_EXT4 } from "../disk/ext4.ts";
 import { LinuxMounts } from "./mounts.ts";
 import { lastLine } from "./output.ts";
 import { runPaths } from "./run_directory.ts";
@@ -59,6 +60,7 @@ export type BuiltInCommand = (words: readonly string[], limitMs: Millis) => Prom
 /** Runs the resources of a Linux host. */
 export class LinuxProcessPort implements ProcessPort {
   readonly places: AgentPlaces;
+  readonly ext4 = LINUX_EXT4;
   readonly mounts: LinuxMounts;
   readonly #keeper: Keeper;
   readonly #hunt: ProcessHunt;
