@@ -3,6 +3,7 @@ import { findMentions } from "../requirements/mentions.ts";
 import { isWithin } from "../requirements/places.ts";
 import type { Finding } from "../requirements/requirement.ts";
 import { firstOf } from "../text/first_of.ts";
+import { formatFetch } from "../requirements/remedies.ts";
 import { shellWord } from "../text/shell_word.ts";
 import { adviseFollowing, nameJob } from "./source.ts";
 
@@ -111,7 +112,7 @@ function adviseFetching(paths: readonly string[], node: string): string {
   const reload = paths.some((path) => path.includes("/systemd/"))
     ? " && systemctl daemon-reload"
     : "";
-  return `run rsync -aRL ${paths.map((path) => shellWord(`${node}:${path}`)).join(" ")} /${reload}`;
+  return `run ${formatFetch(node, paths)}${reload}`;
 }
 
 export function isPackagePath(path: string): boolean {

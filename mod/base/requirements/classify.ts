@@ -9,6 +9,7 @@ import { needContent, needPackage } from "./compare.ts";
 import type { MovingDirectory, Outline } from "./inspector_calls.ts";
 import { findHome, isConfiguration, isGenerated, isHarmless, isWithin } from "./places.ts";
 import { matchesWaiver } from "./record.ts";
+import { quoteForPasting } from "./remedies.ts";
 import type { Requirement } from "./requirement.ts";
 
 /** `owns`: the directory comes with its package. `names`: its configuration or unit has the path. */
@@ -142,7 +143,7 @@ export function adviseProtect(
   { name, root, partners, address }: Outline,
   words: readonly string[],
 ): string {
-  const more = words.map((word) => ` ${shellWord(word)}`).join("");
+  const more = words.map((word) => ` ${quoteForPasting(word)}`).join("");
   if (root !== null) return `run pentad protect ${name}${more}`;
   const units = partners.toReversed().map(shellWord).join(" ");
   const options = `--name ${name}${address === null ? "" : ` --address ${address}`}`;

@@ -1,6 +1,7 @@
 /** Reads a requirement's values off one host, and compares them with another host. Pure. @module */
 import { adviseInstall, type Distribution } from "../platform/distribution.ts";
 import { shellWord } from "../text/shell_word.ts";
+import { formatFetch, quoteForPasting } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
 type Of<Kind> = Extract<Requirement, { readonly kind: Kind }>;
@@ -134,8 +135,8 @@ function compare(need: Requirement, host: HostView, source: string): Difference 
     case "link":
       return host.readLink(need.path) === need.target ? null : {
         what: `${need.path} is not a link to ${need.target}`,
-        remedy: `move away what is there, and run ln -sT ${shellWord(need.target)} ${
-          shellWord(need.path)
+        remedy: `move away what is there, and run ln -sT ${quoteForPasting(need.target)} ${
+          quoteForPasting(need.path)
         }`,
       };
     case "mount":
@@ -164,7 +165,7 @@ function adviseCopy(
     return { what: `${path} ${state}`, remedy };
   }
   const reload = path.includes("/systemd/") ? " && systemctl daemon-reload" : "";
-  const remedy = `run rsync -aRL ${shellWord(`${source}:${path}`)} /${reload}`;
+  const remedy = `run ${formatFetch(source, [path])}${reload}`;
   return { what: `${path} ${state}`, remedy };
 }
 
@@ -189,7 +190,9 @@ function comparePassword(
   source: string,
 ): Difference | null {
   if (own === digest) return null;
-  const remedy = `run ssh ${source} getent shadow ${shellWord(name)} | cut -d: -f1,2 | chpasswd -e`;
+  // The name passes through a shell on each host.
+  const word = shellWord(shellWord(name));
+  const remedy = `run ssh ${source} getent shadow ${word} | cut -d: -f1,2 | chpasswd -e`;
   return own === null
     ? { what: `the user ${name} has no password`, remedy }
     : { what: `the user ${name} may have another password`, remedy, isMinor: true };
@@ -209,7 +212,7 @@ function compareUnit(
   return extra === undefined ? null : {
     what: `${name} has the drop-in ${extra}, which it lacks on ${source}`,
     remedy: `run rsync -aR ${
-      shellWord(extra)
+      quoteForPasting(extra)
     } ${source}:/ && ssh ${source} systemctl daemon-reload`,
   };
 }

@@ -6,7 +6,7 @@
  * @module
  */
 import { isRecord } from "../cluster/database_lineage.ts";
-import { decodeText, encodeText } from "../codec/bytes.ts";
+import { decodeText, encodeText, textLength } from "../codec/bytes.ts";
 import { isWithin } from "./places.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
@@ -17,6 +17,13 @@ export const PROOF_KEY = "proof";
 /** Maximum length of each list in the record. */
 export const ENTRIES_MAX = 250;
 const TEXT_MAX = 400;
+/** The other hosts compare these fields with what they have, so they are kept as they are. */
+const EXACT_FIELDS = ["path", "home", "target", "source", "groups", "dropIns"];
+/** This is PATH_MAX. A remedy may name two paths. */
+const EXACT_MAX = 4096;
+const REMEDY_MAX = 2 * EXACT_MAX + TEXT_MAX;
+/** The lists of three nodes must fit into one file. */
+const LIST_BYTES_MAX = 256 * 1024;
 
 /** `lack`: a node does not meet a requirement. `doubt`: the inspection fails. */
 export const FINDING_KINDS = ["unreplicated", "lack", "doubt", "advice", "note"] as const;
@@ -146,27 +153,43 @@ export function printRequirements(
   return encodeText(`${JSON.stringify(record, null, 2)}\n`);
 }
 
-/** Names come from a database's users, and reach terminals, so control characters are replaced. */
 function readEntries<T>(list: unknown, fields: Readonly<Record<string, readonly string[]>>): T[] {
   return (Array.isArray(list) ? list : []).map(Object).flatMap((entry) => {
     const { kind } = entry;
     const names = typeof kind === "string" && Object.hasOwn(fields, kind) && fields[kind];
     if (!names || !names.every((name) => typeof entry[name] === "string")) return [];
-    const clean = (name: string) => entry[name].slice(0, TEXT_MAX).replace(/\p{Cc}/gu, "?");
+    const clean = (name: string) => boundField(name, entry[name]);
     return [{ kind, ...Object.fromEntries(names.map((name) => [name, clean(name)])) } as T];
   });
+}
+
+/**
+ * Names come from a service's users, so a text that reaches terminals loses its control characters. A
+ * remedy is never cut, because a part of a command is another command.
+ */
+function boundField(name: string, text: string): string {
+  if (EXACT_FIELDS.includes(name)) return text.slice(0, EXACT_MAX);
+  const printable = text.replace(/\p{Cc}/gu, "?");
+  if (name !== "remedy") return printable.slice(0, TEXT_MAX);
+  return text.length > REMEDY_MAX ? "give it a shorter name" : printable;
 }
 
 /** Stands for the entries that do not fit, so that waiving the others hides nothing. */
 const OVERFLOW = {
   kind: "unreplicated",
   key: "more",
-  what: `it has more than ${ENTRIES_MAX} requirements, and the others are not checked`,
+  what:
+    `it has more than ${ENTRIES_MAX} requirements, or very long ones, and the others are not checked`,
   remedy: "resolve the other findings",
 } as const;
 
 function limitEntries<T>(entries: readonly T[]): readonly (T | typeof OVERFLOW)[] {
-  return entries.length > ENTRIES_MAX ? [...entries.slice(0, ENTRIES_MAX), OVERFLOW] : entries;
+  let bytes = 0;
+  for (const [at, entry] of entries.entries()) {
+    bytes += textLength(JSON.stringify(entry));
+    if (at === ENTRIES_MAX || bytes > LIST_BYTES_MAX) return [...entries.slice(0, at), OVERFLOW];
+  }
+  return entries;
 }
 
 export function isFinding(requirement: Requirement): requirement is Extract<Requirement, Finding> {

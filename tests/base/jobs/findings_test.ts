@@ -33,9 +33,9 @@ Deno.test("compareHosts() has the newest edit copied, and a missing program inst
   assert.equal(advise({ "/x": old, "/own": old }, { "/x": { ...old, editedAt: 5 } }), "");
   assert.equal(
     advise({ "/x": old, "/usr/bin/tar": any }, { "/x": edited }),
-    "on a, run rsync -aRL b:/x /",
+    "on a, run rsync -saRL b:/x /",
   );
-  assert.equal(advise({ "/x": old, "/usr/bin/tar": any }, {}), "on b, run rsync -aRL a:/x /");
+  assert.equal(advise({ "/x": old, "/usr/bin/tar": any }, {}), "on b, run rsync -saRL a:/x /");
   assert.match(advise({ "/usr/bin/restic": any }, {}), /^on b, install the package/);
 });
 

@@ -180,7 +180,7 @@ const UNIT: Requirement = { kind: "unit", name: "a.service", dropIns: "" };
 const PASSWORD: Requirement = { kind: "password", name: "alice", digest: "" };
 
 const DIFFERENCES: readonly (readonly [Requirement, Partial<HostView>, RegExp])[] = [
-  [needContent("/etc/a $b"), { digestFile: () => "two" }, /^run rsync -aRL 'h1:\/etc\/a \$b' \/$/],
+  [needContent("/etc/a $b"), { digestFile: () => "two" }, /^run rsync -saRL 'h1:\/etc\/a \$b' \/$/],
   [needPackage("a"), { findVersion: () => "2" }, /^minor: run apt-get install a=1,/],
   [needPackage("a", ""), { findVersion: () => "2" }, /^$/],
   [needPackage("a", ""), BARE_HOST, /^run apt-get install a$/],

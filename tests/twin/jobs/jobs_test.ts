@@ -72,7 +72,7 @@ async function failAndMend(bed: Bed): Promise<void> {
   await bed.expectWarning("nodeB", /dump.timer of postgresql has failed on nodeA.*"dumps"/);
   assert.match(
     await bed.expectWarning("nodeA", /nodeB is not ready/),
-    /rsync -aRL nodeA:.usr.local.bin.dump/,
+    /rsync -saRL nodeA:.usr.local.bin.dump/,
   );
   // What a package's update does.
   await rack.must(
