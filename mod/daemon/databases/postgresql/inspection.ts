@@ -4,6 +4,7 @@ import type { Millis } from "../../../base/time.ts";
 import { readSmallText, statPath } from "../../../host/linux/fs/off_thread.ts";
 import { readHostZone } from "../unit/environment.ts";
 import type { Archive } from "./archive.ts";
+import { ARCHIVE_FOLDERS, tryArchive } from "./archive_access.ts";
 import type { Client } from "./client.ts";
 import type { Programs } from "./programs.ts";
 import {
@@ -112,13 +113,17 @@ export class Inspection {
   async inspectFollower(): Promise<readonly Requirement[]> {
     this.#databases.clear();
     const { slots } = await this.#client.query<ServerFacts>(SERVER_QUERY);
-    return slots.map((slot) => ({
+    const stayed = slots.map((slot): Requirement => ({
       kind: "advice",
       key: `slot:${slot}`,
       what: `the replication slot ${slot} has stayed behind on the follower`,
       remedy:
         `create it on the writer, and run SELECT pg_drop_replication_slot('${slot}') on the follower`,
     }));
+
+    const { values } = await readSettings(this.#client);
+    const command = isArchiving(values) ? values.archive_command ?? "" : "";
+    return [...stayed, ...await tryArchive(command, (words) => this.#programs.runAsOwner(words))];
   }
 
   /** Reports the databases whose text this host's C library or ICU may sort in another order. */
@@ -213,14 +218,17 @@ export class Inspection {
   }
 }
 
+function isArchiving({ archive_mode: mode }: Settings["values"]): boolean {
+  return isOn(mode) || mode === "always";
+}
+
 function listSettingFiles(settings: Settings, data: string): readonly UsedFile[] {
   const { values, files } = settings;
-  const isArchiving = isOn(values.archive_mode) || values.archive_mode === "always";
   const locate = (list?: string) => splitList(list).map((name) => locateLibrary(name, settings));
   const paths = {
     session_preload_libraries: locate(values.session_preload_libraries),
-    archive_library: isArchiving ? locate(values.archive_library) : [],
-    archive_command: isArchiving ? findCommandPaths(values.archive_command) : [],
+    archive_library: isArchiving(values) ? locate(values.archive_library) : [],
+    archive_command: isArchiving(values) ? findCommandPaths(values.archive_command) : [],
     log_directory: isOn(values.logging_collector) ? [values.log_directory ?? ""] : [],
     krb_server_keyfile: [values.krb_server_keyfile?.replace(/^FILE:/, "") ?? ""],
     include: files.filter((path) => !/\/postgresql(\.auto)?\.conf$/.test(path)).toSorted(),
@@ -235,7 +243,7 @@ function listSettingFiles(settings: Settings, data: string): readonly UsedFile[]
 /** Returns where the programs of a shell command may be, and the directories that it writes to. */
 function findCommandPaths(command = ""): readonly string[] {
   const programs = command.match(/(?<=(^|[;&|])\s*)[\w./-]+/g) ?? [];
-  const folders = command.match(/(?<=[\s>"'])\/[\w./-]+(?=\/%f)/g) ?? [];
+  const folders = command.match(ARCHIVE_FOLDERS) ?? [];
   const locate = (name: string) =>
     name.includes("/") ? [name] : [`/usr/bin/${name}`, `/usr/local/bin/${name}`];
   return [...new Set([...programs.flatMap(locate), ...folders])];

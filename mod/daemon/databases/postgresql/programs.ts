@@ -320,6 +320,11 @@ export class Programs {
     await this.#must(this.#shell(SET_OTHERS, []), ASK_MS, { PENTAD_LINES: lines });
   }
 
+  /** Runs a program as the server's user, whatever its exit status. */
+  runAsOwner(command: readonly string[]): Promise<BoundedResult> {
+    return resultOf(this.#asOwner(command), { limitMs: ASK_MS, bytesMax: BYTES_MAX });
+  }
+
   async controlData(): Promise<string> {
     return await this.#script('exec "$bin/pg_controldata" "$data"');
   }
