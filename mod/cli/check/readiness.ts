@@ -34,7 +34,7 @@ export interface NextProgram {
 export interface Installed {
   readonly version: string;
   readonly formats: Formats;
-  /** True if `/usr/local/bin/pentad` points to an installed version, and systemd starts it. */
+  /** True if a package or `pentad install` has installed it, and systemd starts it. */
   readonly managed: boolean;
   /**
    * Free space in bytes in the locations where the new executable would be stored and unpacked;

@@ -22,6 +22,7 @@ import {
   upgradeFindings,
 } from "../check/readiness.ts";
 import type { Cli } from "../cli.ts";
+import { packageKind } from "../install/packaged.ts";
 import { placesBelow } from "../install/places.ts";
 import { isOwnPlace, programItem } from "../install/plan.ts";
 import { versionOf } from "../install/program_file.ts";
@@ -51,7 +52,7 @@ export function upgradeCommand(cli: Cli): CommandUnknownOpts {
     .action(async (file) => {
       const status = await settledStatus(cli);
       const next = file === undefined ? null : await programIn(cli, file);
-      tell(cli, "upgrade", upgradeFindings(status, installedHere(), next));
+      tell(cli, "upgrade", upgradeFindings(status, installedHere(cli), next));
     });
 }
 
@@ -96,15 +97,17 @@ async function programIn(cli: Cli, file: string): Promise<NextProgram> {
   };
 }
 
-function installedHere(): Installed {
+function installedHere(cli: Cli): Installed {
   const places = placesBelow("");
+  const isInstalled = packageKind(cli) !== null ||
+    (infoAt(places.program) !== null && isOwnPlace(places, places.program));
   const free = [nearest(places.versions), "/var"].map(freeBytesAt).filter((bytes) =>
     bytes !== null
   );
   return {
     version: buildName(THIS_BUILD),
     formats: FORMATS,
-    managed: systemdRuns() && infoAt(places.program) !== null && isOwnPlace(places, places.program),
+    managed: systemdRuns() && isInstalled,
     freeBytes: free.length === 0 ? null : Math.min(...free),
   };
 }
