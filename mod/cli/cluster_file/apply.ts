@@ -81,7 +81,16 @@ async function protectListed(cli: Cli, file: unknown): Promise<ApplyResult["chan
     const [size, standby, disk] = ["size", "standby", "disk"]
       .map((key) => fields.find((field) => field.name === key)?.after ?? undefined);
     const subject = action === "add" ? { service, name } : { service: name };
-    const input = { ...given, ...subject, size, standby, disk: disk === "true" || undefined };
+    // A reference has its value by now, unless it keeps what the cluster has.
+    const provider = typeof given.provider === "object" ? given.provider?.value : given.provider;
+    const input = {
+      ...given,
+      ...subject,
+      provider,
+      size,
+      standby,
+      disk: disk === "true" || undefined,
+    };
     await runUnlessInterrupted(cli, {
       method: "POST",
       path: "/v1/protect",

@@ -81,7 +81,8 @@ export class Upkeep {
     const job = parseDeferredJobs(this.#readText(DEFERRED_FILE)).find((each) => each.node === node);
     try {
       if (job !== undefined && performance.now() >= this.#retryAt) await this.#runDeferred(job);
-      if (own.some(({ plan }) => plan.version === undefined)) await this.#migrate();
+      const isOld = own.some(({ plan }) => plan.version === undefined);
+      if (isOld || this.#recordsProvider()) await this.#migrate();
     } catch (error) {
       // Without a majority, the next call tries again.
       if (!(error instanceof ProblemError)) throw error;
@@ -142,6 +143,18 @@ export class Upkeep {
       return printDatabase({ ...next, checks: { ...record.checks, [node]: fault } });
     };
     return editFile(this.#parts, { path: databasePath(database), reason: name, edit });
+  }
+
+  /** Version 0.3.0 has also recorded the provider step, for databases too. */
+  #recordsProvider(): boolean {
+    const text = this.#readText(PROTECTED_FILE);
+    try {
+      const plans: readonly Plan[] = text.includes('"provider"') ? JSON.parse(text) : [];
+      return plans.some(({ request }) => request.provider !== undefined);
+    } catch {
+      // The commands that need a damaged record report it.
+      return false;
+    }
   }
 
   #migrate(): Promise<void> {

@@ -88,6 +88,9 @@ function planTiming(file: GivenFile, plan: Plan): void {
   const before = timingEntry(files);
   const given = file.heartbeat.get(item.name);
   if (given === undefined && (before === undefined || !plan.mayRemove(item))) return;
-  setPadding(files, toPadding(given ? given.padding : undefined));
+  // An empty entry means `on` in a file for 0.2.0, and `auto` in one for 0.3.0. Both leave the default
+  // alone; where they differ, the longer wait is the safe one.
+  const implied = before === undefined ? "auto" : true;
+  setPadding(files, toPadding(given ? given.padding ?? implied : "auto"));
   plan.record(item, before ?? {}, timingEntry(files) ?? {});
 }

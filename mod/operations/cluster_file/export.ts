@@ -34,7 +34,7 @@ export function* exportCluster(ground: Ground): Sliced<Exported> {
   };
   const warnings = warningsOf(ground, current);
   for (const [name, entry] of listServiceEntries(files)) {
-    // This section takes no references; the entry of the address has one instead.
+    // The entry of the address has the reference, and one place to fill in is enough.
     const { provider, ...rest } = entry;
     const address = { section: "resources", name: `ip:${name}` } as const;
     put("services", name, secrets.isSecret(address, ["provider"], provider) ? rest : entry);

@@ -234,10 +234,11 @@ function drills(): SectionSchema {
 }
 
 function heartbeat(): SectionSchema {
-  const padding = onOff().meta({
-    description: "false: a takeover waits only for the silent node's lease and watchdog. " +
-      "If absent, only that of a protected service does",
-  });
+  const padding = z.union([z.literal("auto"), onOff()], "must be true, false or auto").optional()
+    .meta({
+      description: "false: a takeover waits only for the silent node's lease and watchdog. " +
+        "auto: only that of a protected service does. If absent, no wait gets shorter",
+    });
   const name = z.string().regex(/^timing$/, 'is unknown; the only key is "timing"');
   return { description: "How long a takeover waits", name, entry: mapping({ padding }) };
 }
@@ -252,7 +253,7 @@ function services(): SectionSchema {
     with: names("Further units").optional(),
     address: LINE.optional(),
     interface: LINE.optional(),
-    provider: LINE.optional(),
+    provider: secret().optional(),
     data: paths,
     config: paths,
     jobs: z.array(LINE).optional().meta({ description: "Timers, and files of cron" }),

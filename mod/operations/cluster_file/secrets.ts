@@ -33,6 +33,7 @@ const KEY_ASSIGNMENT = /(?:key|pw|salt|pepper)=["']?[^\s"'/]/i;
 const BARE_URL = /^https?:\/\/[^/?#@]+\/?$/;
 /** The sections whose values may be references. */
 const GUARDED: readonly SectionName[] = [
+  "services",
   "databases",
   "resources",
   "checks",
@@ -60,6 +61,7 @@ export class Secrets {
 
   isSecret(item: Item, field: Field, value: unknown): boolean {
     if (typeof value !== "string" || !GUARDED.includes(item.section)) return false;
+    if (item.section === "services" && field[0] !== "provider") return false;
     if (mayBeSecret(field, value)) return true;
     const place = placeOf(item, field);
     return this.#before.has(place) || this.#after.has(place) || isRecognized(item, field, value);
@@ -140,8 +142,9 @@ function mapFields(
   );
 }
 
-/** The parameters of a database are stored in its resource. */
+/** The parameters of a database are stored in its resource, and the provider of a service in its address. */
 function placeOf({ section, name }: Item, field: Field): string {
+  if (section === "services" && field[0] === "provider") return `resources/ip:${name}/provider`;
   const owner = section === "databases" ? `resources/ocf:${name}` : keyOf({ section, name });
   return [owner, ...field].join("/");
 }

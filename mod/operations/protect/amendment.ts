@@ -14,6 +14,7 @@ import { membersOf } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
 import type { Asking } from "../calls.ts";
 import { describeLinkChange, type LinkChange, writeLink } from "../links/change.ts";
+import { isBare } from "./change.ts";
 import { planRelink } from "./link.ts";
 import { describeRecovery, readRecovery, setRecovery } from "./group/recovery.ts";
 import { readRequirements } from "./outline.ts";
@@ -69,7 +70,8 @@ export function* planAmendment(
     ),
   ];
   // A service that version 0.2.0 has protected keeps the host's mounts until its owner asks.
-  const isolated = plan.service.layout === undefined ? record.footprint?.isolable ?? [] : [];
+  const isAsked = plan.service.layout === undefined && isBare(request, revoked);
+  const isolated = isAsked ? record.footprint?.isolable ?? [] : [];
   if (isolated.length === 0) return { plan, waived, links, recovery, lines };
   const service = { ...plan.service, layout: { ...readUnitLayout(plan), isolated } };
   lines.push(`from its next start, ${isolated.join(", ")} has PrivateMounts=yes, and is observed`);

@@ -9,7 +9,6 @@ import type { Cluster } from "../operation.ts";
 import { GIB, measure, mustBeApart, USABLE } from "./directories.ts";
 import { addNeeds, mustAllTakePart } from "./first_look.ts";
 import { isWanted, partsOfService, rootOf, storageOf } from "./group/members.ts";
-import { readRecovery } from "./group/recovery.ts";
 import type { Needs } from "./needs.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import {
@@ -47,7 +46,11 @@ export function hasUnit({ service, request }: Plan, unit: string): boolean {
 }
 
 /** Asks no host, so that a script may repeat its command at any time. Throws if it cannot be done. */
-export function wantsChange(plan: Plan, request: ProtectRequest, cluster: Cluster): boolean {
+export function wantsChange(
+  plan: Plan,
+  { request, takesFindings }: { readonly request: ProtectRequest; readonly takesFindings: boolean },
+  cluster: Cluster,
+): boolean {
   const { name, resource } = plan.service;
   const defined = resourceIn(cluster, `ip:${name}`);
   for (const [key, value] of Object.entries(pickRouting(request))) {
@@ -68,9 +71,8 @@ export function wantsChange(plan: Plan, request: ProtectRequest, cluster: Cluste
       `them, first run pentad unprotect ${name}`;
     throw new ProblemError("ha.exists", why);
   }
-  if (
-    !isLarger(plan, request) && !namesMore(plan, request) && !takesFound(plan, request, cluster)
-  ) return false;
+  const addsFindings = takesFindings && hasCandidates(plan, request, cluster);
+  if (!isLarger(plan, request) && !namesMore(plan, request) && !addsFindings) return false;
   // A restore may need a larger disk.
   if (!isLarger(plan, request) || namesMore(plan, request)) mustBeManaged(cluster.files, resource);
   mustBeArmed(cluster);
@@ -96,16 +98,24 @@ function isLarger({ disk }: Plan, request: ProtectRequest): boolean {
   return disk !== null && readSize(request) > disk.size;
 }
 
-/** To take in what was found restarts the service, which nobody expects of a waiver, a job or `recover_on`. */
-function takesFound(plan: Plan, request: ProtectRequest, { files }: Cluster): boolean {
-  if (![undefined, readRecovery(plan, { files })].includes(request.recover_on)) return false;
-  const { footprint, waived } = readRequirements(files, plan.service.resource);
-  return canExtend(plan) && !request.jobs?.length &&
-    waived.toSorted().join() === request.waive?.join() &&
-    (footprint?.candidates.some((path) => !isWaived(path, request)) ?? false);
+/**
+ * True for `protect NAME` without any option. Only that asks for what the inspection has found, because
+ * a script that repeats its first command expects no restart.
+ */
+export function isBare(
+  { service: _, ...options }: ProtectRequest,
+  revoked: readonly string[],
+): boolean {
+  return [...Object.values(options), revoked].flat().every((value) => !value);
 }
 
-function readSize({ size: text }: ProtectRequest): number {
+function hasCandidates(plan: Plan, request: ProtectRequest, { files }: Cluster): boolean {
+  const { candidates = [] } = readRequirements(files, plan.service.resource).footprint ?? {};
+  return canExtend(plan) && candidates.some((path) => !isWaived(path, request));
+}
+
+/** Returns 0 if the request names no size, and throws if it is invalid. */
+export function readSize({ size: text }: Pick<ProtectRequest, "size">): number {
   const size = text === undefined ? 0 : parseSize(text);
   if (size === null) throw usage(`"${text}" is not a valid size (for example, 100G)`);
   return size;

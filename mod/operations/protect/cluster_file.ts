@@ -5,19 +5,25 @@
  *
  * @module
  */
+import { adviseFollowing, classifySource } from "../../base/jobs/source.ts";
 import { parseSize } from "../../base/size.ts";
+import { kindOf } from "../../ha/kinds.ts";
+import type { Complaints } from "../cluster_file/complaints.ts";
 import { type Entries, type Entry, entryOf, keyOf, listAt } from "../cluster_file/entries.ts";
 import type { GivenFile } from "../cluster_file/given.ts";
 import type { Plan as Comparison } from "../cluster_file/plan.ts";
 import type { Draft } from "../draft.ts";
 import { resourceIn } from "../files/definitions.ts";
-import { hasPath, hasUnit } from "./change.ts";
+import { hasPath, hasUnit, readSize } from "./change.ts";
+import { checkAddress } from "./first_look.ts";
 import { partsOfService } from "./group/members.ts";
 import { readRecovery } from "./group/recovery.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import { type Plan, readUnitLayout } from "./plan.ts";
 
 const UNITS = [["G", 1024 ** 3], ["M", 1024 ** 2]] as const;
+/** Stands in for a service's address while the other properties of its resource are checked. */
+const ANY_ADDRESS = "192.0.2.1";
 
 export function listServiceEntries(files: Draft): Entries {
   return new Map(
@@ -60,7 +66,8 @@ export function planServices(file: GivenFile, comparison: Comparison): void {
     const plan = listLivePlans(files).find(({ service }) => service.name === name);
     const before = plan && describeService(plan, files);
     for (const key of plan ? listParts(plan, files) : []) comparison.implied.add(key);
-    const wanted = entryOf(Object(given));
+    const wanted = entryOf(comparison.reveal(item, Object(given), before));
+    checkEntry(name, entryOf({ address: before?.address, ...wanted }), complaints);
     const dissenter = plan &&
       findDissenter(file, partsOfService({ files }, plan.service.resource), wanted);
     if (dissenter !== undefined) {
@@ -73,6 +80,24 @@ export function planServices(file: GivenFile, comparison: Comparison): void {
     const why =
       "it is not protected with these options yet; first pass them to pentad protect, on the host that runs it";
     complaints.addRisk([item.section, name], why);
+  }
+}
+
+/** Complains about what `protect` would refuse on any host, so that a dry run shows it, and no call is made. */
+function checkEntry(name: string, entry: Entry, complaints: Complaints): void {
+  const at = (key: string) => ["services", name, key];
+  const { address, size } = entry;
+  if (size !== undefined) complaints.check(at("size"), () => readSize({ size: `${size}` }));
+  if (address !== undefined) complaints.check(at("address"), () => checkAddress(`${address}`));
+
+  for (const key of ["interface", "provider"].filter((each) => entry[each])) {
+    const action = kindOf(`ip:${name}`)?.read(ANY_ADDRESS, new Map([[key, `${entry[key]}`]]));
+    if (address === undefined) complaints.add(at(key), `"${key}" needs an address`);
+    else if (typeof action === "string") complaints.add(at(key), action);
+  }
+
+  for (const job of listAt(entry, "jobs").filter((each) => classifySource(each) === null)) {
+    complaints.add(at("jobs"), `"${job}" cannot follow a service; ${adviseFollowing(job, name)}`);
   }
 }
 

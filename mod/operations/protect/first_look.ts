@@ -89,7 +89,8 @@ export function* addNeeds(
   return { plan: { ...plan, service: { ...service, notes }, owners: accounts }, needs };
 }
 
-function checkAddress(address: string): void {
+/** Throws unless this is a host's address, with or without a prefix. */
+export function checkAddress(address: string): void {
   const [, host = "", prefix = "1"] = /^([^/]*)(?:\/(\d{1,3}))?$/.exec(address) ?? [];
   const bytes = parseIp(host);
   const bits = Number(prefix);

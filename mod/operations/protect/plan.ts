@@ -190,8 +190,13 @@ function migratePlan(plan: Plan): Plan {
   return { version: 2, ...plan, service: { files, ...service, details } };
 }
 
+/** The provider step may hold a token, and once the address is defined, only its resource needs it. */
+function dropProvider(plan: Plan): Plan {
+  return { ...plan, request: { ...plan.request, provider: undefined } };
+}
+
 export function printPlans(plans: readonly Plan[]): string {
-  return `${JSON.stringify(plans.map(migratePlan), null, 1)}\n`;
+  return `${JSON.stringify(plans.map(migratePlan).map(dropProvider), null, 1)}\n`;
 }
 
 export function isWaived(key: string, { waive = [] }: ProtectRequest): boolean {

@@ -21,7 +21,7 @@ import {
 import { linkText } from "../links/choice.ts";
 import { LINE } from "../resource_properties.ts";
 import { addJobs, amend, planAmendment, recordProof } from "./amendment.ts";
-import { findActiveNode, findPlan, lookAgain, wantsChange } from "./change.ts";
+import { findActiveNode, findPlan, isBare, lookAgain, wantsChange } from "./change.ts";
 import { firstLook } from "./first_look.ts";
 import { growDisk } from "./group/extend.ts";
 import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
@@ -203,7 +203,8 @@ function* beginChange(
   const amendment = yield* addJobs(planned, request, cluster);
   const { plan, lines, waived } = amendment;
   const wish = { ...request, waive: waived };
-  const isChanging = wantsChange(plan, wish, cluster);
+  const takesFindings = isBare(request, revoked);
+  const isChanging = wantsChange(plan, { request: wish, takesFindings }, cluster);
   if (!terms.isPlanOnly) amend(amendment, cluster);
   if (isChanging) {
     const state = { ...terms, plan, request: wish };

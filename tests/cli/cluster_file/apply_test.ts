@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { diskOn, putDisk, settingUp } from "../../operations/disks/world.ts";
 import { checking } from "../../operations/interrupted/databases.ts";
+import { manage, withHostsInTurn } from "../../operations/protect/world.ts";
 import { done } from "../world.ts";
 import { preparing, withSite } from "./world.ts";
 
@@ -331,5 +332,57 @@ Deno.test("a disk that was ready outlives a failure, and the next run completes 
     done(await site.apply(DATA));
     await site.agreesWith(DATA);
     assert.doesNotMatch(site.node.text("ha/resources.cfg"), /stopped/);
+  });
+});
+
+Deno.test("a service that protect would refuse on any host is refused with its line", async () => {
+  const cases = [
+    ["address: 300.1.1.1", /not a valid address/],
+    ["jobs: [certbot]", /such as certbot.timer/],
+    ["size: big", /size/],
+    ["provider: route", /needs an address/],
+    ["address: 192.0.2.10, interface: a/b", /not a valid interface/],
+    [`address: 192.0.2.10, provider: "route 'x"`, /quote in provider/],
+    ["address: 192.0.2.10, provider: {keep: true}", /this cluster has none/],
+  ] as const;
+  await withSite(async (site) => {
+    for (const [entry, why] of cases) {
+      await site.refuses(`services: {nginx: {${entry}}}`, "apply.invalid", why);
+    }
+  });
+});
+
+Deno.test("the provider of a service may be a reference, and is then shown nowhere", async () => {
+  const file = `services:
+  nginx: {address: 192.0.2.10/24, data: [/var/www], provider: {from_env: STEP}}`;
+  await withSite(async (site) => {
+    withHostsInTurn(site.node);
+    site.react = manage;
+    site.given = { env: { STEP: "route s3cr3t" } };
+    const planned = await site.apply(file, "--dry-run");
+    const applied = done(await site.apply(file, "--json"));
+
+    assert.equal(planned.code, 10);
+    assert.match(site.node.text("ha/resources.cfg"), /provider route s3cr3t\n/);
+    assert.doesNotMatch(JSON.stringify([planned, applied, await site.export()]), /s3cr3t/);
+    await site.agreesWith(file);
+    await site.agreesWith(file.replace("from_env: STEP", "keep: true"));
+  });
+});
+
+Deno.test("an empty entry for the timing shortens no wait, and leaves the default alone", async () => {
+  const steps = [
+    ["", ""],
+    ["padding: false", "off\n"],
+    ["", "on\n"],
+    ["", "on\n"],
+    ["padding: auto", ""],
+  ];
+  await withSite(async (site) => {
+    for (const [entry, stored] of steps) {
+      done(await site.apply(`heartbeat: {timing: {${entry}}}`));
+      assert.equal(site.node.text("ha/padding"), stored);
+    }
+    await site.refuses("heartbeat: {timing: {padding: long}}", "apply.invalid", /true.*false/);
   });
 });

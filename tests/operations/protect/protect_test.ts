@@ -447,7 +447,7 @@ Deno.test("after ha remove, protect refers to unprotect, which returns the data"
   ]);
 });
 
-Deno.test("what the inspection has found is taken in by protect alone, but not by a waiver", async () => {
+Deno.test("what the inspection has found is taken in by protect alone, but not with any option", async () => {
   using pair = new Pair();
   const { node } = pair;
   withProtected(node);
@@ -460,7 +460,56 @@ Deno.test("what the inspection has found is taken in by protect alone, but not b
     (await ended(pair, "/v1/protect", { service: "nginx", waive: ["/srv/old"] })).why,
     "",
   );
-  assert.match((await ended(pair, "/v1/protect", { service: "nginx" })).why, /it was asked/);
+  for (
+    const options of [REQUEST, { waive: ["/srv/old"] }, { size: "1M" }, { recover_on: "death" }]
+  ) {
+    const { why, result } = await ended(pair, "/v1/protect", { service: "nginx", ...options });
+    assert.deepEqual([why, result.plan], ["", []]);
+  }
+  for (const empty of [{}, { with: [], data: [], revoke: [], disk: false }]) {
+    const { why } = await ended(pair, "/v1/protect", { service: "nginx", ...empty });
+    assert.match(why, /it was asked/);
+  }
+});
+
+Deno.test("a service of 0.2.0 gets private mounts from protect alone, but not from its first command", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  withProtected(node);
+  const [plan] = JSON.parse(node.text("ha/protected.json"));
+  delete plan.service.layout;
+  node.put("ha/protected.json", JSON.stringify([plan]));
+  node.put("ha/requirements/group-nginx", '{"footprint": {"isolable": ["nginx.service"]}}');
+
+  assert.deepEqual((await ended(pair, "/v1/protect", REQUEST)).result.plan, []);
+  const { notes } = await ended(pair, "/v1/protect", { service: "nginx" });
+  assert.match(notes.join(), /PrivateMounts/);
+});
+
+Deno.test("only the address keeps the provider's token", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  withHosts(node);
+  const request = { ...REQUEST, provider: "route --token s3cr3t" };
+  assert.equal((await ended(pair, "/v1/protect", request)).why, "");
+  assert.match((await ended(pair, "/v1/protect", request)).notes.join(), /nothing changes/);
+  assert.equal((await ended(pair, "/v1/protect", { ...request, data: ["/srv/uploads"] })).why, "");
+
+  const holders = [...node.tree.keys()].filter((path) => node.text(path).includes("s3cr3t"));
+  assert.deepEqual(holders, ["ha/resources.cfg"]);
+});
+
+Deno.test("the plan promises no takeover without padding beside a node of 0.2.0", async () => {
+  for (const [version, wait] of [["0.3.0", /waits 20.2 s/], ["0.2.0", /waits 1 m 0 s/]] as const) {
+    using pair = new Pair();
+    const { node } = pair;
+    withHosts(node);
+    setNode(node, "nodeB", { version });
+    const { cluster } = node.document;
+    node.document = { ...node.document, cluster: cluster && { ...cluster, profile: "standard" } };
+    const { result } = await ended(pair, "/v1/protect", { ...REQUEST, plan_only: true });
+    assert.match(result.plan.join(), wait);
+  }
 });
 
 Deno.test("a job is added in place and once, or refused with the reason", async () => {

@@ -39,7 +39,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .addHelpText("after", PROTECT_EXAMPLES)
     .argument(
       "<service>",
-      "a systemd unit, compose file, database or guest; a protected one takes in what is new",
+      "a systemd unit, compose file, database or guest; without options, a protected one takes in what is new",
     )
     .argument("[units...]", "further units, which move with it")
     .option("--data <directory>", "a directory with more of its data; may be repeated", addPath)

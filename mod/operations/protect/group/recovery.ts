@@ -1,4 +1,5 @@
 /** `recover_on` of a whole service. Only its resources store it, so `ha set` cannot outdate a record. Pure. @module */
+import { predates } from "../../../base/build/build.ts";
 import { waitMsOf } from "../../../base/padding.ts";
 import { formatMillis } from "../../../base/time.ts";
 import { timingOf } from "../../../base/timing.ts";
@@ -10,6 +11,8 @@ import type { Ground } from "../../operation.ts";
 import type { Plan, Recovery } from "../plan.ts";
 import { partsOfService } from "./members.ts";
 
+/** While a node is older, protected services keep the padding unless it is off for everything. */
+const AUTO_PADDING_SINCE = "0.3.0";
 const PRICE = "a host that hangs may then run the service until its watchdog fires, " +
   "though it cannot write to the disk";
 
@@ -36,7 +39,9 @@ export function describeRecovery(
     throw usage(`${service.name} has no replicated disk; leave out --recover-on storage`);
   }
   const timing = timingOf(profileOf(status));
-  const deathMs = waitMsOf(timing, readPadding(files) !== "on");
+  const padding = readPadding(files);
+  const hasOldNode = status.nodes.some(({ version }) => predates(version, AUTO_PADDING_SINCE));
+  const deathMs = waitMsOf(timing, padding === "off" || (padding === "auto" && !hasOldNode));
   const storageMs = address === null ? timing.leaseMs + timing.slackMs : timing.addressGoneMs;
   if (disk === null || storageMs >= deathMs) {
     return recovery === undefined ? [] : [`its resources get recover_on ${recovery}`];
