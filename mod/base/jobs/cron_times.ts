@@ -63,15 +63,33 @@ export function findCronTime(text: string, after: number, zone: string): number 
     const isWeekday = weekday.values.some((each) => each % 7 === date.dayOfWeek % 7);
     const matches = day.isStar || weekday.isStar ? isDay && isWeekday : isDay || isWeekday;
     if (!matches || !month.values.includes(date.month)) continue;
-    // When an hour is repeated, only a job without a fixed time runs in both.
-    const readings = ["compatible", hour.isStar || minute.isStar ? "later" : "compatible"] as const;
-    const later = hour.values.map((each) => date.toPlainDateTime({ hour: each }))
-      .flatMap((time) =>
-        readings.map((disambiguation) => time.toZonedDateTime(zone, { disambiguation }))
+    const start = date.toZonedDateTime(zone);
+    const isUsualDay = start.hoursInDay === 24;
+    const later = hour.values.flatMap((each) => minute.values.map((part) => 60 * each + part))
+      .flatMap((minutes) =>
+        isUsualDay ? start.epochMilliseconds + 60_000 * minutes : listInstants(
+          date.toPlainDateTime().add({ minutes }),
+          zone,
+          hour.isStar || minute.isStar,
+        )
       )
-      .flatMap(({ epochMilliseconds: start }) => minute.values.map((each) => start + 60_000 * each))
       .filter((time) => time > after);
     if (later.length > 0) return Math.min(...later);
   }
   return null;
+}
+
+/**
+ * Returns when cron acts on a time of a day on which the clocks change. A wildcard follows the clock.
+ * A fixed time comes once: in the first pass of a repeated hour, or right after a skipped one.
+ */
+function listInstants(time: Temporal.PlainDateTime, zone: string, isWildcard: boolean): number[] {
+  const first = time.toZonedDateTime(zone, { disambiguation: "earlier" });
+  if (!first.toPlainDateTime().equals(time)) {
+    const change = first.getTimeZoneTransition("next");
+    return isWildcard || change === null ? [] : [change.epochMilliseconds];
+  }
+
+  const second = time.toZonedDateTime(zone, { disambiguation: "later" });
+  return (isWildcard ? [first, second] : [first]).map((each) => each.epochMilliseconds);
 }
