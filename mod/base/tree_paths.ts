@@ -18,6 +18,8 @@ export const CHECKS_FILE = "ha/checks.cfg";
 export const PROTECTED_FILE = "ha/protected.json";
 /** Which runs of their timers and cron jobs have been claimed. */
 export const JOBS_FOLDER = "ha/jobs";
+/** Which host gets each job that no longer follows a service. */
+export const RELEASED_JOBS_FILE = "ha/released-jobs";
 /** What `unprotect` has left for absent nodes to do. */
 export const DEFERRED_FILE = "priv/deferred-jobs";
 

@@ -26,13 +26,13 @@ export function parseCrontab(text: string): { lines: CronLine[]; fault: string |
   const [lines, faults]: [CronLine[], string[]] = [[], []];
   const environment: Record<string, string> = {};
   for (const [at, line] of text.split(/\r\n?|\n/).map((each) => each.trim()).entries()) {
-    if (/^(#|$)/.test(line) || isGuard(line) || YIELDS_TO_TIMER.test(line)) continue;
+    if (/^(#|$)/.test(line) || isGuard(line)) continue;
     const [, name, value = ""] = VARIABLE.exec(line) ?? [];
     const [, fields = "", user = "", rest = ""] = ENTRY.exec(line) ?? [];
     const times = fields.replace(/\s+/g, " ");
     const refuse = (why: string) => faults.push(`line ${at + 1} ${why}`);
     if (/[\0\uFFFD]/.test(line)) refuse("is not UTF-8");
-    else if (name !== undefined) environment[name] = value.replace(/^(["'])(.*)\1$/, "$2");
+    else if (name !== undefined) environment[name] = unquote(value);
     else if (times === "@reboot") refuse("has @reboot, which belongs in a file of the host's own");
     else if (parseCronTimes(times) === null) {
       refuse("lacks five valid time fields, a user or a command");
@@ -40,6 +40,11 @@ export function parseCrontab(text: string): { lines: CronLine[]; fault: string |
     else lines.push({ times, user, ...splitInput(rest), environment: { ...environment } });
   }
   return { lines, fault: faults[0] ?? null };
+}
+
+/** Debian's cron drops trailing blanks even inside quotes. */
+function unquote(value: string): string {
+  return value.replace(/^(["'])(.*)\1$/, "$2").trimEnd();
 }
 
 /** The first bare `%` begins the standard input, and each further one is a line break. */

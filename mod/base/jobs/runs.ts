@@ -6,6 +6,7 @@
  */
 import { JOBS_FOLDER } from "../tree_paths.ts";
 import { nameJob } from "./source.ts";
+import { maskSecrets } from "../text/secrets.ts";
 
 /** As in cron, a clock that goes back by more than this was wrong, and nobody waits for it. */
 export const CORRECTION_MS = 3 * 3_600_000;
@@ -73,6 +74,7 @@ export function parseJobRecord(text: string): JobRecord {
     const record: JobRecord = JSON.parse(text);
     const entries = record.entries.filter(({ key, schedule, claimedUntil, run, last }) =>
       /^\w+$/.test(key) && typeof schedule === "string" && isTime(claimedUntil) &&
+      (last === undefined || typeof last.why === "string") &&
       [run, last].every((each) => each === undefined || isTime(each.startedAt))
     );
     return { ...record, entries };
@@ -101,6 +103,8 @@ export function reconcileRecord(record: JobRecord, view: JobView): JobRecord {
       claimedUntil,
       isRequested: record.isRequested ?? old?.isRequested,
       isRemoved: undefined,
+      // Version 0.3.0 stored the output unmasked.
+      last: old?.last && { ...old.last, why: maskSecrets(old.last.why) },
     };
   });
   // The runs of a line that this host cannot read are made up later, unless a new line may have
@@ -137,6 +141,18 @@ export function claimRun(
     return { ...entry, claimedUntil, isRequested: undefined, run: { node, startedAt: now, cause } };
   }
   return null;
+}
+
+/**
+ * Returns true if the script of `record` must wait with its run for `due`, because run-parts would run
+ * the script of `earlier` to its end first.
+ */
+export function mustFollow(record: JobRecord, earlier: JobRecord, due: number): boolean {
+  if (earlier.fault !== undefined || earlier.zone?.name !== record.zone?.name) return false;
+  return earlier.entries.some(({ schedule, claimedUntil, run, last }) =>
+    schedule === record.entries[0]?.schedule &&
+    (claimedUntil < due || (run !== undefined && (last?.startedAt ?? 0) < due))
+  );
 }
 
 export function endRun({ run, ...entry }: JobEntry, result: RunResult, now: number): JobEntry {

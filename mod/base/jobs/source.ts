@@ -26,6 +26,12 @@ export function nameRunPrefix(source: string): string {
   return nameJob(source).replace(/\W/g, "-").replace(/^_/, "0").slice(0, 48);
 }
 
+/** Returns true if both are scripts of one directory, and run-parts takes `first` first. */
+export function runsBefore(first: string, second: string): boolean {
+  return classifySource(first) === "script" && first < second &&
+    first.split("/")[2] === second.split("/")[2];
+}
+
 /** Says how to make a job follow a service. A crontab also has the host's own jobs, so it never does. */
 export function adviseFollowing(source: string, service: string): string {
   const command = `run pentad protect ${service} --job`;

@@ -33,6 +33,12 @@ export const OPERATION_PROBLEMS = {
     status: 404,
     exit: EXIT.notFound,
   },
+  "ha.cannot-release-job": {
+    title: "Cannot give the job back to cron or systemd",
+    remedy: "run pentad upgrade --all, and then this command again",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.job-failed": {
     title: "Cannot complete the job",
     remedy: "see its output in the journal of its host, remove the cause, and run it again",

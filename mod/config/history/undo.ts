@@ -15,6 +15,7 @@ import {
   JOBS_FOLDER,
   RECORD_FOLDERS,
   recordFolderOf,
+  RELEASED_JOBS_FILE,
 } from "../../base/tree_paths.ts";
 import type { HistoryRecord, StoredRow } from "../../host/ports.ts";
 import type { Expectation, Operation } from "../../streams.ts";
@@ -89,7 +90,7 @@ function whyFinal(path: string): string | null {
     return `"${path}" records an operation: use pentad operation cancel while it is open, and ` +
       "the opposite command afterwards";
   }
-  if (path.startsWith(`${JOBS_FOLDER}/`)) {
+  if (path.startsWith(`${JOBS_FOLDER}/`) || path === RELEASED_JOBS_FILE) {
     return `an undo of "${path}" could make a job run twice: use pentad job or pentad protect`;
   }
   if (CONSOLE_FILES.includes(path)) {

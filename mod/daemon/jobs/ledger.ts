@@ -2,15 +2,21 @@
 import { readSmallText, removePath, writeDurably } from "../../host/linux/fs/off_thread.ts";
 import { holdTrigger, isEnabled, isHeld, releaseTrigger } from "../../host/linux/jobs/triggers.ts";
 import { classifySource } from "../../base/jobs/source.ts";
+import { guardService, permitService } from "../../host/linux/jobs/service_guard.ts";
+
+/** Finding a timer's service takes a program, and an edit may name another service. */
+const GUARD_CHECK_MS = 20_000;
 
 interface Entry {
+  /** True if this host started the job by itself before; for a timer, if any host did. */
   readonly wasEnabled: boolean;
-  /** True if the service was here last, and some host had the job enabled. */
-  readonly isHeir: boolean;
 }
 
 export class Ledger {
   readonly #path: string;
+  /** The jobs whose data this daemon last saw here. It is not stored, as a host that is off sees no move. */
+  readonly #hosted = new Set<string>();
+  readonly #guardCheckAt = new Map<string, number>();
   #entries: ReadonlyMap<string, Entry> | null = null;
 
   constructor(stateDirectory: string) {
@@ -21,22 +27,47 @@ export class Ledger {
     return this.#entries ??= new Map(JSON.parse(await readSmallText(this.#path) || "[]"));
   }
 
-  /** `isHeir` is undefined while the service runs nowhere. Returns true if the job was not held. */
-  async hold(source: string, isHeir: boolean | undefined): Promise<boolean> {
-    const [known, isFree] = [(await this.read()).get(source), !await isHeld(source)];
-    const wasEnabled = known?.wasEnabled ?? await isEnabled(source);
-    const entry = { wasEnabled, isHeir: isHeir ?? known?.isHeir ?? false };
-    if (entry.isHeir !== known?.isHeir) await this.#write([...await this.read(), [source, entry]]);
+  /** `hasData` is undefined while the service runs nowhere. Returns true if the job was not held. */
+  async hold(
+    source: string,
+    hasData: boolean | undefined,
+    wasEnabledElsewhere = false,
+  ): Promise<boolean> {
+    const isTimer = classifySource(source) === "timer";
+    if (hasData) this.#hosted.add(source);
+    if (hasData === false) this.#hosted.delete(source);
+
+    const known = (await this.read()).get(source)?.wasEnabled;
+    const wasEnabled = (isTimer && wasEnabledElsewhere) || (known ?? await isEnabled(source));
+    if (wasEnabled !== known) await this.#write([...await this.read(), [source, { wasEnabled }]]);
+
+    if (isTimer) await this.#guardService(source, hasData === true);
+    const isFree = !await isHeld(source);
     if (isFree) await holdTrigger(source);
     return isFree;
   }
 
-  async release(source: string): Promise<void> {
+  /** Gives the job back if this host is its heir. Otherwise it stays off, with or without pentad. */
+  async release(source: string, isHeir = this.#hosted.has(source)): Promise<void> {
     const entries = await this.read();
-    const { wasEnabled = false, isHeir = false } = entries.get(source) ?? {};
-    // Whether a timer is enabled was never changed.
-    await releaseTrigger(source, isHeir || (wasEnabled && classifySource(source) !== "timer"));
+    if (isHeir) await releaseTrigger(source, entries.get(source)?.wasEnabled ?? false);
+    await permitService(source, false);
+
     await this.#write([...entries].filter(([each]) => each !== source));
+    this.#hosted.delete(source);
+    this.#guardCheckAt.delete(source);
+  }
+
+  /** Ends the permits, because a stopped daemon would not see the data leave. */
+  async revokePermits(): Promise<void> {
+    await Promise.all([...this.#hosted].map((source) => permitService(source, false)));
+  }
+
+  async #guardService(timer: string, isPermitted: boolean): Promise<void> {
+    await permitService(timer, isPermitted);
+    if (performance.now() < (this.#guardCheckAt.get(timer) ?? 0)) return;
+    this.#guardCheckAt.set(timer, performance.now() + GUARD_CHECK_MS);
+    await guardService(timer);
   }
 
   async #write(list: readonly (readonly [string, Entry])[]): Promise<void> {

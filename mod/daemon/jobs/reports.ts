@@ -13,10 +13,12 @@ import {
 } from "../../host/linux/jobs/survey.ts";
 import type { JobFinding, JobStatus } from "../../base/jobs/status.ts";
 import type { Ledger } from "./ledger.ts";
+import { maskSecrets } from "../../base/text/secrets.ts";
 
 export interface ServiceJobs extends JobOwner {
   readonly resource: string;
-  readonly isUnmanaged: boolean;
+  /** The node on which its administrator has it; null while it is managed. */
+  readonly unmanagedOn: string | null;
   readonly sources: readonly string[];
   /** The nodes that could run it. */
   readonly nodes: readonly string[];
@@ -114,7 +116,7 @@ export function describeJob(
           node: last.node,
           started_at: formatTime(last.startedAt),
           outcome: last.outcome,
-          why: last.why,
+          why: maskSecrets(last.why),
         }
         : null,
     })),

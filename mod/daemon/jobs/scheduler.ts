@@ -6,6 +6,7 @@ import {
   INTERRUPTED,
   type JobEntry,
   type JobRecord,
+  mustFollow,
   reconcileRecord,
   replaceEntry,
 } from "../../base/jobs/runs.ts";
@@ -24,6 +25,8 @@ export interface SchedulerParts {
   readonly readJob: (source: string) => Promise<JobDefinition>;
   readonly readTimeZone: () => Promise<string>;
   readonly read: () => JobRecord;
+  /** Returns the records of the scripts that run-parts would run before this one. */
+  readonly readEarlier: () => readonly JobRecord[];
   /** Commits `next` if the record is still `before`. Throws if the outcome is unknown. */
   readonly replace: (before: JobRecord, next: JobRecord, reason: string) => Promise<boolean>;
   /** True while all of the service runs on this node, under its lease. */
@@ -62,7 +65,11 @@ export class Scheduler {
         record = { ...record, fault: messageOf(error) };
         return new Map<string, number>();
       });
-      const claim = isPaused() ? null : claimRun(record, dueAt, view);
+      const earlier = this.#parts.readEarlier();
+      const inTurn = [...dueAt].filter(([, due]) =>
+        !earlier.some((each) => mustFollow(record, each, due))
+      );
+      const claim = isPaused() ? null : claimRun(record, new Map(inTurn), view);
       const reason = `job ${nameJob(source)}: ${node} ${claim ? "starts a run" : "has read it"}`;
       if (
         !isActive() || !await replace(before, claim ? replaceEntry(record, claim) : record, reason)

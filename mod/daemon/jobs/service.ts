@@ -3,7 +3,7 @@ import { databasePath, parseDatabase } from "../../base/cluster/replicated_datab
 import { diskPath, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { type JobRecord, locateJobRecord, parseJobRecord } from "../../base/jobs/runs.ts";
-import { classifySource, nameJob } from "../../base/jobs/source.ts";
+import { classifySource, nameJob, runsBefore } from "../../base/jobs/source.ts";
 import type { JobFinding, JobStatus } from "../../base/jobs/status.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { REQUIREMENTS_FOLDER } from "../../base/requirements/record.ts";
@@ -15,6 +15,7 @@ import {
   DISKS_FOLDER,
   JOBS_FOLDER,
   PROTECTED_FILE,
+  RELEASED_JOBS_FILE,
   touches,
 } from "../../base/tree_paths.ts";
 import { readJob, readTimeZone } from "../../host/linux/jobs/definition.ts";
@@ -39,6 +40,9 @@ import {
 import { Scheduler } from "./scheduler.ts";
 import { isJobPaused } from "../../operations/jobs/waiting.ts";
 import { openOperations } from "../../operations/journal.ts";
+import { listJobSecrets } from "../../host/linux/jobs/survey.ts";
+import { parseHeirs } from "../../base/jobs/heirs.ts";
+import type { ResourceId } from "../../base/id.ts";
 
 const TICK_MS: Millis = 1000;
 const SURVEY_MS: Millis = 20_000;
@@ -77,7 +81,11 @@ export class Jobs {
   constructor(parts: JobsParts) {
     this.#parts = parts;
     this.#faults = new RepeatedFaults(parts.recorder, "jobs");
-    this.#launcher = new Launcher(parts.processes, parts.settings.run);
+    this.#launcher = new Launcher(
+      parts.processes,
+      parts.settings.run,
+      (source) => listJobSecrets(source, this.#services.flatMap(({ directories }) => directories)),
+    );
     this.#ledger = new Ledger(parts.settings.state);
   }
 
@@ -103,6 +111,7 @@ export class Jobs {
   close(): void {
     this.#isClosed = true;
     clearTimeout(this.#timer);
+    this.#ledger.revokePermits().catch(this.#report);
   }
 
   get #self(): string {
@@ -123,7 +132,7 @@ export class Jobs {
         return {
           ...describeJobOwner(plan),
           resource,
-          isUnmanaged: "unmanaged" in plan,
+          unmanagedOn: plan.unmanaged?.node ?? null,
           sources: jobs.filter((source) => classifySource(source) !== null),
           nodes: nodes ?? this.#parts.runtime.spec.members.map((each) => each.name),
           waived: [...waive, ...readRequirements(this.#parts, resource).waived],
@@ -166,7 +175,7 @@ export class Jobs {
       await this.#parts.member.barrier();
       if (this.#listOwnSources().includes(source)) continue;
       this.#schedulers.delete(source);
-      await this.#ledger.release(source).catch(this.#report);
+      await this.#release(source).catch(this.#report);
     }
     if (!this.#isSurveying && performance.now() >= this.#surveyAt) {
       // It reads files all over the host, and no run must wait for that.
@@ -179,17 +188,28 @@ export class Jobs {
   async #tend(source: string, service: ServiceJobs): Promise<void> {
     const scheduler = this.#schedulers.get(source) ?? this.#createScheduler(source);
     this.#schedulers.set(source, scheduler);
-    const host = this.#findHost(service);
-    const wasEnabled = classifySource(source) !== "timer" ||
-      service.nodes.flatMap((node) => this.#readReport(node).jobs).some((each) =>
-        each.source === source && each.wasEnabled
-      );
-    const isHeir = host === null ? undefined : host === this.#self && wasEnabled;
-    if (await this.#ledger.hold(source, isHeir)) scheduler.wasReleased = true;
+
     // As on one server, a job outlasts a restart of the service that leaves its data in place.
     const members = this.#parts.runtime.node.ha.listMembers(service.resource);
     const data = members.filter((id) => /^(disk|ocf):/.test(id));
-    await scheduler.tend(this.#self, data.length > 0 ? data : members);
+    const resources = data.length > 0 ? data : members;
+    const host = service.unmanagedOn ?? this.#findCommonHost(resources);
+    const hasData = host === null || this.#isClosed ? undefined : host === this.#self;
+    const wasEnabled = service.nodes.flatMap((node) => this.#readReport(node).jobs)
+      .some((each) => each.source === source && each.wasEnabled);
+
+    if (await this.#ledger.hold(source, hasData, wasEnabled)) scheduler.wasReleased = true;
+    await scheduler.tend(this.#self, resources);
+  }
+
+  /** Without an heir in the tree, as after `config undo`, the ledger decides by what it has seen. */
+  async #release(source: string): Promise<void> {
+    const heir = parseHeirs(this.#readText(RELEASED_JOBS_FILE)).get(source);
+    // A failed `protect` removes its record before it puts the originals back.
+    const isUndoing = openOperations(this.#parts.runtime.node.config)
+      .some(({ kind, status }) => kind === "protect" && status === "undoing");
+    if (heir === null || isUndoing) return;
+    await this.#ledger.release(source, heir === undefined ? undefined : heir === this.#self);
   }
 
   #createScheduler(source: string): Scheduler {
@@ -200,6 +220,12 @@ export class Jobs {
       launcher: this.#launcher,
       now: Date.now,
       read: () => this.#readRecord(source),
+      readEarlier: () =>
+        this.#services.flatMap((service) =>
+          service.sources.filter((each) =>
+            runsBefore(each, source) && this.#findHost(service) !== null
+          )
+        ).map((each) => this.#readRecord(each)),
       isActive: () => {
         const { ha } = this.#parts.runtime.node;
         const service = this.#services.find(({ sources }) => sources.includes(source));
@@ -251,10 +277,14 @@ export class Jobs {
   }
 
   /** Null unless the manager has all of the service started on one node. */
-  #findHost({ resource, isUnmanaged }: ServiceJobs): string | null {
-    if (isUnmanaged) return null;
+  #findHost({ resource, unmanagedOn }: ServiceJobs): string | null {
+    if (unmanagedOn !== null) return null;
+    return this.#findCommonHost(this.#parts.runtime.node.ha.listMembers(resource));
+  }
+
+  #findCommonHost(ids: readonly ResourceId[]): string | null {
     const { node: { ha }, spec } = this.#parts.runtime;
-    const [host, ...others] = new Set(ha.listMembers(resource).map((id) => ha.findHost(id)));
+    const [host, ...others] = new Set(ids.map((id) => ha.findHost(id)));
     return others.length > 0 ? null : spec.members.find(({ id }) => id === host)?.name ?? null;
   }
 

@@ -7,6 +7,10 @@ export const OPERATIONS: Explanations = {
     "the service does not run here, a directory cannot move to another host, or a node is away",
   ],
   "ha.no-job": ["nothing was changed", "the name is mistyped, or the job was removed"],
+  "ha.cannot-release-job": [
+    "nothing was changed, and the job still follows its service",
+    "an upgrade has not reached every node",
+  ],
   "ha.job-failed": [
     "the service is not affected, and the job runs again when it is due",
     "its command has failed, or its timer or file cannot be read",

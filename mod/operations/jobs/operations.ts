@@ -8,6 +8,8 @@ import { PROTECT_LOCK } from "../protect/plan.ts";
 import { isThere } from "../../node/votes.ts";
 import { mustBeManaged, plansIn, writeRecord } from "../protect/record.ts";
 import { DEFERRED_MOVE } from "./deferred_move.ts";
+import { describeRelease, mustSpareStandbys, releaseJobs } from "./release.ts";
+import { recipeOf } from "../protect/recipes.ts";
 
 interface Job {
   readonly name: string;
@@ -79,15 +81,21 @@ const REMOVE = operation({
   name: "job remove",
   method: "DELETE",
   path: "/v1/jobs/{name}",
-  summary: "Gives a job back to cron or systemd",
-  problems: ["ha.no-job", "ha.bad-file"],
+  summary: "Gives a job back to cron or systemd, on the host of its service",
+  problems: ["ha.no-job", "ha.bad-file", "ha.cannot-release-job"],
   locks: () => [PROTECT_LOCK],
   begin({ name }, cluster) {
     const { job, plan } = findJob(name, cluster);
+    const heir = plan.unmanaged?.node ??
+      cluster.status.jobs?.find((each) => each.name === job.name)?.node ??
+      recipeOf(plan).handover.locate(plan, cluster).host;
+    mustSpareStandbys(cluster, heir);
+
     const jobs = plan.request.jobs?.filter((source) => source !== job.source);
     writeRecord(cluster.files, { ...plan, request: { ...plan.request, jobs } });
-    cluster.files.remove(locateJobRecord(job.source));
-    cluster.note(`${job.source} no longer follows ${job.service}; cron or systemd starts it again`);
+    releaseJobs(cluster.files, [job.source], heir);
+    cluster.note(describeRelease(job.source, heir));
+    cluster.note(`it no longer follows ${job.service}: after a move, it runs without the data`);
     return { result: job };
   },
 });

@@ -46,7 +46,12 @@ export function* planJobs(
   const { faults, strays } = yield* askInspector("reviewJobs", describeJobOwner(plan), added);
   if (faults.length > 0) throw cannotProtect(`on ${status.node?.name}, ${faults.join("; ")}`);
   return [
-    ...added.map((source) => `the job ${source} runs only where ${name} runs`),
+    ...added.map((source) =>
+      `the job ${source} runs only where ${name} runs` +
+      (classifySource(source) === "script"
+        ? ", and keeps its order only with the scripts that also follow a service"
+        : "")
+    ),
     ...strays.filter(({ key }) =>
       !all.some(({ source }) => source === key) && !isWaived(key, plan.request)
     )

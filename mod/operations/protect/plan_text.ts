@@ -6,6 +6,7 @@ import { formatBytes } from "../../base/size.ts";
 import { counted } from "../../base/text/counted.ts";
 import { listLinkLines } from "./link.ts";
 import { isGrowing, isRestarting, originalOf, pickRouting, type Plan } from "./plan.ts";
+import { describeRelease } from "../jobs/release.ts";
 
 /** For the manager's rounds and the commits between the stop and the start. */
 const BASE_PAUSE_S = 3;
@@ -121,7 +122,7 @@ export function unprotectLines(plan: Plan): string[] {
     `${service.resource} is removed; ${source} keeps the service, and starts it at boot`,
     ...(paths === "" ? [] : [`${source} gets the present content of ${paths}`]),
     ...(disk === null ? [] : ["the disk is no longer replicated; both hosts keep their volumes"]),
-    ...(plan.request.jobs ?? []).map((job) => `cron or systemd starts the job ${job} again`),
+    ...(plan.request.jobs ?? []).map((job) => describeRelease(job, source)),
     ...(address === null ? [] : [`the address ${address} goes away`]),
   ];
 }

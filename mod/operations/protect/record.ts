@@ -10,7 +10,7 @@ import {
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import type { Draft } from "../draft.ts";
 import { applyChange, type Plan, printPlans } from "./plan.ts";
-import { locateJobRecord } from "../../base/jobs/runs.ts";
+import { forgetHeirs, releaseJobs } from "../jobs/release.ts";
 
 export { PROTECTED_FILE };
 
@@ -65,6 +65,7 @@ export function isRecorded(files: Draft, { service }: Plan): boolean {
 
 export function writeRecord(files: Draft, plan: Plan): void {
   writePlans(files, [...othersThan(plan, files), applyChange(plan)]);
+  forgetHeirs(files, plan.request.jobs ?? []);
 }
 
 /** Until the nodes have inspected the service as it is now, it is not known to be protected. */
@@ -83,10 +84,11 @@ export function restartInspection(files: Draft, { service, request, owners = [] 
   );
 }
 
-export function removeRecord(files: Draft, plan: Plan): void {
+/** Removes the record of a service, and gives its jobs to `heir`. */
+export function removeRecord(files: Draft, plan: Plan, heir: string | null = plan.source): void {
   if (!isRecorded(files, plan)) return;
   const recorded = plansIn(files).find(({ service }) => service.name === plan.service.name);
-  for (const source of recorded?.request.jobs ?? []) files.remove(locateJobRecord(source));
+  releaseJobs(files, recorded?.request.jobs ?? [], heir);
   writePlans(files, othersThan(plan, files));
   files.remove(requirementsPath(plan.service.resource));
 }

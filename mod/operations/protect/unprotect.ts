@@ -55,6 +55,7 @@ export const UNPROTECT = operation({
   problems: [
     "ha.cannot-unprotect",
     "ha.cannot-protect",
+    "ha.cannot-release-job",
     "ha.service-unmanaged",
     "ha.task-failed",
     "ha.guest-task-failed",
@@ -159,7 +160,9 @@ function settle(
   { files }: Cluster,
 ): Step<State, Outcome> {
   if ("wait" in step) return step;
-  if ("isDone" in step || isPastReturn(tasksOf(plan), step.position)) removeRecord(files, plan);
+  if ("isDone" in step || isPastReturn(tasksOf(plan), step.position)) {
+    removeRecord(files, plan, null);
+  }
   if ("isDone" in step) return { result: outcome(plan), did: "done" };
   const { position, ...rest } = step;
   return { ...rest, state: { plan, position } };

@@ -89,7 +89,8 @@ if [ "$1" = purge ]; then
     deb-systemd-helper purge pentad.service pentad-witness.service > /dev/null || true
   fi
   rm -rf /etc/pentad /var/lib/pentad /var/cache/pentad
-  rm -f /etc/needrestart/conf.d/pentad.conf /var/log/pentad-update.log
+  rm -f /etc/needrestart/conf.d/pentad.conf /etc/needrestart/conf.d/pentad-jobs.conf
+  rm -f /var/log/pentad-update.log
   rm -rf /var/lib/pentad-witness /var/lib/private/pentad-witness
   rm -rf /var/cache/pentad-witness /var/cache/private/pentad-witness
   # An empty mount point that no other program uses.

@@ -10,6 +10,7 @@ const NODES = ["a", "b"] as const;
 class World {
   time = 1000 * MINUTE;
   skew = 0;
+  earlier: World | null = null;
   isPaused = false;
   active = "a";
   keys = ["dump"];
@@ -46,6 +47,7 @@ class World {
         }),
       readTimeZone: () => Promise.resolve(`zone of ${node}`),
       isActive: () => this.active === node,
+      readEarlier: () => this.earlier ? [this.earlier.record] : [],
       isPaused: () => this.isPaused,
       replace: (_before, next) => {
         const { commit } = this;
@@ -167,4 +169,35 @@ Deno.test("a request runs once, a wrong clock blocks nothing, and cron's own run
   world.time += MINUTE;
   await world.tend("a", true);
   assert.equal(world.starts.length, 2);
+});
+
+Deno.test("a script waits for the one before it, but not for that one's next run", async () => {
+  const dump = new World();
+  const upload = Object.assign(new World(), { keys: ["upload"], earlier: dump });
+  await dump.pass(0);
+  await upload.pass(0);
+
+  assert.equal(await upload.pass(1), "", "the dump is due");
+  assert.equal(await dump.pass(1), "dump");
+  assert.equal(await upload.pass(0), "", "the dump is running");
+  assert.equal(await dump.pass(1), "dump");
+  assert.equal(await upload.pass(1), "upload");
+
+  await Object.assign(dump, { keys: [] }).pass(1);
+  assert.equal(await upload.pass(1), "upload", "the dump cannot run");
+});
+
+Deno.test("a password that an older version has stored is masked", async () => {
+  const world = new World();
+  const last = {
+    node: "a",
+    startedAt: 0,
+    endedAt: 0,
+    cause: "due",
+    outcome: "failed",
+    why: "pg://u:Plum7@db",
+  } as const;
+  world.record = { entries: [{ key: "dump", schedule: "*", claimedUntil: world.time, last }] };
+  await world.pass(0);
+  assert.equal(world.record.entries[0]?.last?.why, "pg://u:(removed)@db");
 });

@@ -4,6 +4,7 @@ import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { withProtected } from "./protect.ts";
 import type { Row } from "./row.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
+import { setNode } from "./manager.ts";
 
 const RECORD = "ha/jobs/certbot.timer";
 const ENTRY = { key: "timer", schedule: "daily", claimedUntil: 0 };
@@ -14,6 +15,7 @@ const RUNNING = JSON.stringify({
 
 function prepare(node: FakeNode): void {
   withProtected(node);
+  for (const name of ["nodeA", "nodeB"]) setNode(node, name, { version: "0.4.0" });
   const [plan] = JSON.parse(node.text("ha/protected.json"));
   plan.request.jobs = ["certbot.timer"];
   node.put("ha/protected.json", JSON.stringify([plan]));

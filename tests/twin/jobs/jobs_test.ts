@@ -5,6 +5,7 @@ import { isSkipped } from "../../support/skip.ts";
 import { Bed, findMissing, finishAll, NODES } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
 import { FACTS } from "../services/all.ts";
+import { CRON_SOURCES, INSTALL_CRON_FILES, READ_OBSERVATIONS } from "./cron_files.ts";
 
 const NAME = "jobs follow their service through a move and a power cut";
 const MINUTE = String.raw`$(date +\%R) $(hostname) $(grep -c pentad-job /proc/self/cgroup)`;
@@ -12,8 +13,8 @@ const SHOP = `MAILTO=""\n* * * * * root cd /var/www && echo "${MINUTE}" >> /give
 const EXPORT = `#!/bin/sh
 cd /var/www; trap "mountpoint /var/www >> /given/export; exit 1" TERM
 hostname >> /given/export
-while [ -e /given/slow ]; do sleep 1; done`;
-const INSTALL = String.raw`apt-get install -qy --no-install-recommends cron certbot
+while [ -e /given/slow ]; do sleep 1; done; echo whole >> /given/export`;
+const INSTALL = String.raw`apt-get install -qy --no-install-recommends cron certbot needrestart
 echo '${SHOP}' > /etc/cron.d/shop
 echo '${EXPORT}' | install /dev/stdin /etc/cron.daily/export
 cd /etc/systemd/system
@@ -65,6 +66,34 @@ async function protect(bed: Bed): Promise<void> {
   );
 }
 
+/** These jobs run while the next scene does. */
+async function addCronFiles(bed: Bed): Promise<void> {
+  const { rack } = bed;
+  await rack.must("plain", "apt-get install -qy --no-install-recommends cron");
+  await finishAll(
+    [...NODES, "plain"].map((host) =>
+      rack.must(host, `systemctl stop cron\n${INSTALL_CRON_FILES}`)
+    ),
+  );
+  await rack.must("plain", "systemctl start cron");
+
+  // The first script is held first, so it cannot miss a minute that the second one has.
+  await rack.must("nodeA", `pentad protect nginx --job ${CRON_SOURCES.join(" --job ")} --yes`);
+  for (const node of NODES) {
+    await bed.expectTrue(node, "test ! -x /etc/cron.hourly/20-upload; systemctl start cron");
+  }
+}
+
+async function compareWithCron(bed: Bed): Promise<void> {
+  const { rack } = bed;
+  for (const host of ["plain", "nodeA"]) await bed.expectTrue(host, READ_OBSERVATIONS);
+  const expected = await rack.must("plain", READ_OBSERVATIONS);
+  assert.match(expected, /loaded-by-user.*Max processes +300/s);
+  assert.equal(await rack.must("nodeA", READ_OBSERVATIONS), expected);
+  // On the standby, cron starts `true` in place of the shell, and that loads the library too.
+  assert.equal(await rack.must("nodeB", "ls -A -I loaded-by-user /var/tmp/seen"), "");
+}
+
 async function failAndMend(bed: Bed): Promise<void> {
   const { rack } = bed;
   const { err } = await rack.run("nodeB", "pentad job run dump");
@@ -84,11 +113,20 @@ async function failAndMend(bed: Bed): Promise<void> {
     "nodeA",
     "runuser -u postgres -- psql shop -c 'create table dumps (n int)'; pentad job run dump",
   );
+
+  // A dependency starts the timer's service only beside the data.
+  await rack.must("nodeA", ": > /given/dumps");
+  for (const node of NODES) {
+    await rack.must(node, "systemd-run --wait -p Requires=dump.service -p After=dump.service true");
+  }
+  assert.deepEqual(readLines(bed, "dumps"), ["nodeA"]);
   await bed.expectQuiet("nodeA");
   await rack.must("nodeB", "grep -q pentad /etc/cron.d/shop; : > /given/minutes");
 }
 
 async function beginExport(bed: Bed, node: string): Promise<void> {
+  // While the previous request is open, the same one would only follow it.
+  await bed.expectTrue(node, "! pgrep -f '[p]entad job run export'");
   await bed.rack.must(
     node,
     ": > /given/slow; : > /given/export; systemd-run pentad job run export",
@@ -102,14 +140,38 @@ async function restartAndMove(bed: Bed): Promise<void> {
   await rack.must("nodeA", "systemctl restart pentad");
   await bed.expectTrue("nodeA", "pentad job run certbot");
   assert.match(await rack.must("nodeA", "pentad job list"), /^export\s.*running/m);
-  await rack.must(
+  const restarts = await rack.must(
     "nodeA",
-    "pentad ha relocate group:nginx nodeB; pentad ha switchover ocf:postgresql",
+    `libc=$(readlink -f /usr/lib/*/libc.so.6); cp -p $libc $libc.new; mv $libc.new $libc; sync -f /
+    needrestart -l -r l 2>&1`,
   );
+  assert.match(restarts, /being deferred:.*pentad-job-export/s);
+
+  for (const command of ["node drain nodeA --wait 5", "unprotect nginx --dry-run"]) {
+    const { code, err } = await rack.run("nodeB", `pentad ${command}`);
+    assert.ok(code !== 0 && err.includes("the job export is running"), err);
+  }
+  const said = await rack.must("nodeA", "pentad ha relocate group:nginx nodeB 2>&1");
+  assert.match(said, /the job export is running/);
+  await rack.must("nodeA", "pentad ha switchover ocf:postgresql --wait 300");
+  await rack.must("nodeA", "systemctl is-active nginx; rm /given/slow");
   await bed.expectAllOn("nodeB");
-  await bed.expectWarning("nodeB", /export of nginx was cut off on nodeA/);
-  assert.deepEqual(readLines(bed, "export"), ["nodeA", "/var/www is a mountpoint"]);
-  await rack.must("nodeA", "rm /given/slow; pentad job run export");
+  assert.deepEqual(readLines(bed, "export"), ["nodeA", "whole"]);
+
+  await beginExport(bed, "nodeB");
+  await rack.must("nodeB", "systemctl restart 'pentad-job-export-*'");
+  await bed.expectWarning("nodeB", /export of nginx was cut off on nodeB/);
+  assert.deepEqual(readLines(bed, "export"), ["nodeB", "/var/www is a mountpoint"]);
+
+  // A stop does not wait, but ends the run before the data goes.
+  await beginExport(bed, "nodeB");
+  await rack.must("nodeB", "pentad ha stop group:nginx --wait 300");
+  assert.deepEqual(readLines(bed, "export"), ["nodeB", "/var/www is a mountpoint"]);
+  await rack.must("nodeB", "rm /given/slow; pentad ha start group:nginx --wait 300");
+  await rack.must("nodeB", "pentad ha relocate group:nginx nodeB --wait 300");
+  for (const job of ["export", "shop", "erp", "10-dump", "20-upload"]) {
+    await rack.must("nodeB", `pentad job run ${job}`);
+  }
   await bed.expectQuiet("nodeB");
   await bed.expectTrue("nodeB", "grep nodeB /given/minutes");
 }
@@ -137,19 +199,23 @@ async function cutPower(bed: Bed): Promise<void> {
   assert.match(await rack.must("nodeA", "pentad config history ha/jobs/shop"), /starts a run/);
 }
 
-/** The standby is away meanwhile. */
+/** The standby is off meanwhile, and had the service when it went. */
 async function giveBack(bed: Bed): Promise<void> {
   const { rack } = bed;
   for (const block of shellBlocks("jobs.md", "Removing a job")) await rack.must("nodeA", block);
   await rack.must("nodeA", "pentad unprotect nginx --yes");
   await bed.boot("nodeB");
-  for (const node of NODES) {
-    await bed.expectTrue(
-      node,
-      `echo '${SHOP}' | cmp - /etc/cron.d/shop; test -x /etc/cron.daily/export
-      systemctl is-active certbot.timer`,
-    );
-  }
+  await bed.expectTrue(
+    "nodeA",
+    `echo '${SHOP}' | cmp - /etc/cron.d/shop; test -x /etc/cron.daily/export
+    systemctl is-active certbot.timer; test ! -e /etc/systemd/system/certbot.service.d`,
+  );
+  await bed.expectTrue("nodeB", "! grep -E 'shop|export|certbot' /var/lib/pentad/jobs.json");
+  await rack.must(
+    "nodeB",
+    `grep pentad /etc/cron.d/shop; test ! -x /etc/cron.daily/export
+    systemctl start certbot.timer; ! systemctl is-active certbot.timer`,
+  );
   await bed.expectTrue("nodeA", "grep 'nodeA 0' /given/minutes");
 }
 
@@ -170,7 +236,18 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async ()
   const bed = await Bed.make();
   try {
     await bed.open(await buildPackage(folder), ["postgresql", "nginx"]);
-    for (const scene of [protect, failAndMend, restartAndMove, cutPower, giveBack, hangDaemon]) {
+    for (
+      const scene of [
+        protect,
+        addCronFiles,
+        failAndMend,
+        compareWithCron,
+        restartAndMove,
+        cutPower,
+        giveBack,
+        hangDaemon,
+      ]
+    ) {
       await scene(bed);
       console.log(`${(performance.now() / 1000).toFixed(0)} s: ${scene.name}`);
     }

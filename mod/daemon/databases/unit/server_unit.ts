@@ -20,6 +20,7 @@ import { readProcFile } from "../../../host/linux/process/proc_file.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import { systemdRuns } from "../../../host/linux/system/systemd.ts";
 import { formatServerUnit, formatStartFile, nameStandIn, type ServerCommand } from "./unit_text.ts";
+import { exemptFromNeedrestart } from "../../../host/linux/jobs/needrestart.ts";
 
 export const ADMIN_UNITS = "/etc/systemd/system";
 const RUNTIME_UNITS = "/run/systemd/system";
@@ -37,18 +38,9 @@ const UNIT_FOLDERS = [
 /** A start may have to wait for a mount, or for the previous server to write its buffers. */
 const SYSTEMCTL_MS: Millis = 300_000;
 
-const NEEDRESTART_FOLDER = "/etc/needrestart/conf.d";
 const NEEDRESTART_RULE = `# Only pentad can start these servers again. pentad update restarts them.
 $nrconf{override_rc}{qr(^pentad-database-)} = 0;
 `;
-
-/** needrestart may be installed later. An administrator's edit stays. */
-async function exemptFromNeedrestart(): Promise<void> {
-  const path = `${NEEDRESTART_FOLDER}/pentad.conf`;
-  if (await statPath(path) !== null) return;
-  await offThread(NEEDRESTART_FOLDER, (at) => Deno.mkdir(at, { recursive: true, mode: 0o755 }));
-  await writeDurably(path, NEEDRESTART_RULE, 0o644);
-}
 
 function nameServerUnit(database: string): string {
   return `pentad-database-${database}.service`;
@@ -74,7 +66,7 @@ export async function startServerUnit(
   const before = await readSmallText(path);
   if (before !== text) {
     // A full or read-only /etc must not keep the server down.
-    await exemptFromNeedrestart().catch(() => {});
+    await exemptFromNeedrestart("pentad", NEEDRESTART_RULE).catch(() => {});
     await writeDurably(path, text, 0o644);
     if (before !== null) await runSystemctl("daemon-reload");
   }

@@ -4,7 +4,7 @@ import { findCronTime } from "../../../base/jobs/cron_times.ts";
 import { type CronLine, parseCrontab } from "../../../base/jobs/crontab.ts";
 import { formatCronScript, formatUnitScript } from "../../../base/jobs/run_script.ts";
 import type { JobEntry } from "../../../base/jobs/runs.ts";
-import { classifySource } from "../../../base/jobs/source.ts";
+import { classifySource, nameRunPrefix } from "../../../base/jobs/source.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
 import { stripFileName } from "../../../base/requirements/places.ts";
 import {
@@ -13,10 +13,13 @@ import {
   type Shown,
 } from "../../../base/requirements/unit_properties.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
-import { offThread, readSmallText, statPath } from "../fs/off_thread.ts";
+import { offThread } from "../fs/off_thread.ts";
 import { resultOf } from "../system/command.ts";
+import { readCronFile, readJobText } from "./job_files.ts";
+import { JOB_PREFIX, type ResourceId, resourceId } from "../../../base/id.ts";
 
-export const TEXT_BYTES_MAX = 128 * 1024;
+/** A timer has one entry, with this key. */
+export const TIMER_KEY = "timer";
 const BOUNDS = { limitMs: 60_000, bytesMax: 1024 ** 2, env: { LC_ALL: "C" } } as const;
 const PROPERTIES =
   "--property=Id,LoadState,Unit,TimersCalendar,TimersMonotonic,RandomizedDelayUSec," +
@@ -31,8 +34,16 @@ const SPAN_S: Readonly<Record<string, number>> = {
   month: 2_629_800,
   y: 31_557_600,
 };
+/** These are the ways in which scripts refer to their own file. */
+const OWN_PATH = /\$\{?0|BASH_SOURCE|__file__|argv\[0\]|PROGRAM_NAME/i;
+/** Comments, and uses of only a part of that path, start nothing. */
+const HARMLESS_USES = /^\s*#.*|\b(?:base|dir)name[ "-]+\S+|\$\{0[#%]/gm;
+/** Mounts an executable copy over the script `$0`, and runs that. /run may be mounted noexec. */
+const RUN_AS_EXECUTABLE = 'copy=$(mktemp -p /run); cp -p "$0" "$copy"; chmod a+x "$copy"; ' +
+  'mount --bind "$copy" "$0"; mount -o remount,bind,exec "$0"; rm "$copy"; exec "$0"';
 
 export interface EntryDefinition extends Pick<JobEntry, "key" | "schedule"> {
+  /** Prints the result of the run. */
   readonly script: string;
   readonly user: string;
   /** The units that the script starts. */
@@ -51,19 +62,18 @@ export interface JobDefinition {
 
 export async function readJob(source: string): Promise<JobDefinition> {
   try {
-    return await (classifySource(source) === "timer" ? readTimer(source) : readCronFile(source));
+    return await (classifySource(source) === "timer" ? readTimer(source) : readCronJob(source));
   } catch (error) {
     return { entries: [], fault: messageOf(error), files: [], commands: "" };
   }
 }
 
-async function readCronFile(path: string): Promise<JobDefinition> {
-  const [info, text] = [await statPath(path), await readSmallText(path, TEXT_BYTES_MAX)];
-  if (info === null || !text) throw new Error(`${path} is missing or empty`);
-  if (info.uid !== 0 || ((info.mode ?? 0) & 0o022) !== 0) {
-    throw new Error(`others than root may write to ${path}`);
-  }
-  const { lines, fault } = classifySource(path) === "table"
+async function readCronJob(path: string): Promise<JobDefinition> {
+  const text = new TextDecoder().decode((await readCronFile(path))?.bytes);
+  if (text === "") throw new Error(`${path} is missing or empty`);
+
+  const isTable = classifySource(path) === "table";
+  const { lines, fault } = isTable
     ? parseCrontab(text)
     : { lines: [await describeScript(path, text)], fault: null };
   const entries = lines.map((line, at): EntryDefinition => {
@@ -72,7 +82,7 @@ async function readCronFile(path: string): Promise<JobDefinition> {
     return {
       key: hashText(`${twins} ${command}`).slice(0, 8),
       schedule: times,
-      script: formatCronScript(line),
+      script: formatCronScript(isTable ? line : allowSelfCall(line, path, text)),
       user,
       units: [],
       findDue: ({ claimedUntil }, zone) =>
@@ -90,11 +100,22 @@ async function describeScript(path: string, text: string): Promise<CronLine> {
     throw new Error(`${path} is a link, or lacks #!; call it from a file in /etc/cron.d instead`);
   }
   const folder = stripFileName(path);
-  const { lines } = parseCrontab(await readSmallText("/etc/crontab") ?? "");
+  const { lines } = parseCrontab(await readJobText("/etc/crontab"));
   const { times = folder.replace("/etc/cron.", "@"), environment = {} } =
     lines.find(({ command }) => command.includes(folder)) ?? {};
   const words = [interpreter, ...argument ? [argument.trim()] : [], path].map(shellWord);
   return { times, environment, user: "root", command: `cd / && ${words.join(" ")}`, input: "" };
+}
+
+/**
+ * Lets a script that may call itself, as under flock(1), see its file as executable, while cron does
+ * not. That takes a mount namespace, which would hide the mounts that other scripts make for the host.
+ */
+function allowSelfCall(line: CronLine, path: string, text: string): CronLine {
+  const code = text.replace(HARMLESS_USES, "");
+  if (!OWN_PATH.test(code) && !code.includes(path)) return line;
+  const words = ["unshare", "--mount", "--propagation=slave", "sh", "-ec", RUN_AS_EXECUTABLE, path];
+  return { ...line, command: `cd / && ${words.map(shellWord).join(" ")}` };
 }
 
 async function readTimer(name: string): Promise<JobDefinition> {
@@ -111,7 +132,7 @@ async function readTimer(name: string): Promise<JobDefinition> {
     throw new Error(`${name} has none of OnCalendar=, OnUnitActiveSec= and OnUnitInactiveSec=`);
   }
   const entry: EntryDefinition = {
-    key: "timer",
+    key: TIMER_KEY,
     schedule: rules.join(", ").replaceAll("OnCalendar=", "").replaceAll("USec=", "Sec="),
     script: formatUnitScript(unit),
     user: "root",
@@ -195,6 +216,22 @@ export async function runTool(...command: readonly string[]): Promise<string> {
   throw new Error(err.trim() || `${command[0]} exited with ${code}`);
 }
 
+/** Returns true if this host knows the user. */
+export async function hasUser(user: string): Promise<boolean> {
+  return user === "root" || await runTool("id", "--", user).then(() => true, () => false);
+}
+
 export function hashText(text: string): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
+}
+
+/** Returns the ID of the cleanup record of an entry's runs. */
+export function identifyRun(source: string, { key }: Pick<JobEntry, "key">): ResourceId {
+  const digest = hashText(`${source} ${key}`).slice(0, 8);
+  return resourceId(`${JOB_PREFIX}${nameRunPrefix(source)}-${digest}`);
+}
+
+/** Returns the name of the transient unit of such a run. */
+export function nameRunUnit(id: ResourceId): string {
+  return `pentad-${id.replace(":", "-")}.service`;
 }

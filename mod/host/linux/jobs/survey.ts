@@ -11,18 +11,22 @@ import { classifySource } from "../../../base/jobs/source.ts";
 import { findMentions } from "../../../base/requirements/mentions.ts";
 import { isWithin, MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
 import type { Finding } from "../../../base/requirements/requirement.ts";
-import { listFolder, offThread, readSmallText, statPath } from "../fs/off_thread.ts";
+import { listFolder, offThread } from "../fs/off_thread.ts";
 import { systemdRuns } from "../system/systemd.ts";
 import {
   hashText,
+  hasUser,
   type JobDefinition,
   listCommands,
   readJob,
   runTool,
   showJobUnits,
-  TEXT_BYTES_MAX,
 } from "./definition.ts";
 import { isHeld, locateTimerDropIn } from "./triggers.ts";
+import { secretsOfProgram } from "../../../base/text/secrets.ts";
+import { openPath } from "../fs/resolver.ts";
+import { readJobText } from "./job_files.ts";
+import { SERVICE_GUARD } from "./service_guard.ts";
 
 const CRON_FOLDERS = ["d", "hourly", "daily", "weekly", "monthly", "yearly"].map((each) =>
   `/etc/cron.${each}`
@@ -51,16 +55,30 @@ export async function listJobFiles(
   const named = listNamedPaths(await addScripts(commands, moving));
   const found = [];
   for (const path of new Set([...files, ...named])) {
-    const info = path === locateTimerDropIn(source) ? null : await statOwnFile(path, moving);
+    if (path === locateTimerDropIn(source) || SERVICE_GUARD.test(path)) continue;
+    const info = await statOwnFile(path, moving);
     if (!info?.isFile) continue;
     const isCode = files.includes(path) || isProgram(path, info);
     if (!isCode && !isWithin(path, "/etc")) continue;
     const digest = isCode && !isPackagePath(path)
-      ? hashText(removeGuard(await readText(path)))
+      ? hashText(removeGuard(await readJobText(path)))
       : "";
     found.push([path, { digest, editedAt: digest === "" ? 0 : Number(info.mtime) }] as const);
   }
   return Object.fromEntries(found.slice(0, FILES_MAX));
+}
+
+/** Returns the secrets in a job's files and scripts, which it may print without their names. */
+export async function listJobSecrets(
+  source: string,
+  moving: readonly string[],
+): Promise<readonly string[]> {
+  const { files, commands } = await readJob(source);
+  const texts = [await addScripts(commands, moving)];
+  for (const path of files) {
+    if (await statOwnFile(path, moving)) texts.push(await readJobText(path));
+  }
+  return secretsOfProgram({ command: texts.join("\n").split(/\r?\n/), environment: {} });
 }
 
 export async function reviewJobs(owner: JobOwner, added: readonly string[]) {
@@ -71,7 +89,7 @@ export async function reviewJobs(owner: JobOwner, added: readonly string[]) {
 
 export async function findJobFault({ fault, entries }: JobDefinition): Promise<string | null> {
   for (const user of new Set(entries.map((each) => each.user))) {
-    if (user !== "root" && !await succeeds("id", "--", user)) return `the user ${user} is missing`;
+    if (!await hasUser(user)) return `the user ${user} is missing`;
   }
   return fault;
 }
@@ -89,7 +107,7 @@ export async function listLocalJobs(moving: readonly string[]): Promise<LocalJob
   }
   const jobs = [];
   for (const file of files) {
-    jobs.push({ source: file, file, commands: await addScripts(await readText(file), moving) });
+    jobs.push({ source: file, file, commands: await addScripts(await readJobText(file), moving) });
   }
   const timers = systemdRuns() ? await showJobUnits("--state=active", "*.timer") : [];
   const services = await showJobUnits(...timers.flatMap((timer) => timer("Unit")));
@@ -123,7 +141,7 @@ async function addScripts(commands: string, moving: readonly string[]): Promise<
   const texts = [commands];
   for (const path of listNamedPaths(commands).filter((each) => !isPackagePath(each))) {
     const info = await statOwnFile(path, moving);
-    if (info?.isFile && isProgram(path, info)) texts.push(await readText(path));
+    if (info?.isFile && isProgram(path, info)) texts.push(await readJobText(path));
   }
   return texts.join("\n").split("\n").filter((line) =>
     !/^\s*#/.test(line) && !YIELDS_TO_TIMER.test(line)
@@ -148,12 +166,11 @@ async function statOwnFile(path: string, moving: readonly string[]): Promise<Den
     [...moving, MOUNTS_FOLDER, "/etc/pve"].some((each) => isWithin(file, each));
   if (!PROGRAM_PLACES.test(path) || isShared(path)) return null;
   const real = await offThread(path, Deno.realPath).catch(() => null);
-  return real === null || isShared(real) ? null : await statPath(real);
-}
-
-async function readText(path: string): Promise<string> {
-  const text = await readSmallText(path, TEXT_BYTES_MAX).catch(() => null) ?? "";
-  return text.includes("\0") ? "" : text;
+  if (real === null || isShared(real)) return null;
+  return await offThread(path, async () => {
+    using file = await openPath(path);
+    return file.info;
+  }).catch(() => null);
 }
 
 function succeeds(...command: readonly string[]): Promise<boolean> {

@@ -7,8 +7,10 @@
 import { Buffer } from "node:buffer";
 import { addGuard, removeGuard } from "../../../base/jobs/crontab.ts";
 import { classifySource } from "../../../base/jobs/source.ts";
-import { offThread, pathExists, statPath, writeDurably } from "../fs/off_thread.ts";
-import { runTool, TEXT_BYTES_MAX } from "./definition.ts";
+import { offThread, pathExists } from "../fs/off_thread.ts";
+import { runTool } from "./definition.ts";
+import { changeJobMode, readCronFile, replaceJobFile } from "./job_files.ts";
+import { removeServiceGuard } from "./service_guard.ts";
 
 /** Unlike a mask, a condition lets a package enable and restart the timer without an error. */
 const HOLD_TIMER = `umask 022; mkdir -p "\${2%/*}"
@@ -39,32 +41,35 @@ export async function isHeld(source: string): Promise<boolean> {
   const kind = classifySource(source);
   if (kind === "timer") return await pathExists(locateTimerDropIn(source));
   if (kind === "script") return ((await readMode(source) ?? 0) & 0o111) === 0;
-  const text = await readTable(source);
+  // A file that pentad refuses is a fault of the job, and is not edited.
+  const file = await readCronFile(source).catch(() => null);
+  const text = file?.bytes.toString("latin1") ?? "";
   return text === "" || text === addGuard(text);
 }
 
 export async function holdTrigger(source: string): Promise<void> {
   const kind = classifySource(source);
   if (kind === "table") await editTable(source, addGuard);
-  else if (kind === "script") await changeMode(source, (mode) => mode & ~0o111);
+  else if (kind === "script") await changeJobMode(source, (mode) => mode & ~0o111);
   else await runTool("sh", "-ec", HOLD_TIMER, "sh", source, locateTimerDropIn(source));
 }
 
-/** Without `mustRun`, a file of cron stays switched off: it is only here as the standby's copy. */
-export async function releaseTrigger(source: string, mustRun: boolean): Promise<void> {
+/** Lets this host start the job again. With `mustEnable`, a timer starts even if it was disabled here. */
+export async function releaseTrigger(source: string, mustEnable: boolean): Promise<void> {
   const kind = classifySource(source);
-  if (kind === "timer") {
-    await runTool(
-      "sh",
-      "-ec",
-      RELEASE_TIMER,
-      "sh",
-      source,
-      locateTimerDropIn(source),
-      `${mustRun}`,
-    );
-  } else if (mustRun && kind === "table") await editTable(source, removeGuard);
-  else if (mustRun) await changeMode(source, (mode) => mode | (mode & 0o444) >> 2);
+  if (kind === "table") return await editTable(source, removeGuard);
+  if (kind === "script") return await changeJobMode(source, (mode) => mode | (mode & 0o444) >> 2);
+
+  await removeServiceGuard(source);
+  await runTool(
+    "sh",
+    "-ec",
+    RELEASE_TIMER,
+    "sh",
+    source,
+    locateTimerDropIn(source),
+    `${mustEnable}`,
+  );
 }
 
 async function readMode(path: string): Promise<number | null> {
@@ -72,27 +77,15 @@ async function readMode(path: string): Promise<number | null> {
   return info?.isFile ? info.mode : null;
 }
 
-async function changeMode(path: string, change: (mode: number) => number): Promise<void> {
-  const mode = await readMode(path);
-  if (mode !== null) await offThread(path, () => Deno.chmod(path, change(mode & 0o7777)));
-}
-
-/** Has one character for each byte, so that any encoding survives. cron ignores other owners' files. */
-async function readTable(path: string): Promise<string> {
-  const info = await statPath(path);
-  if (!info?.isFile || info.uid !== 0 || info.size > TEXT_BYTES_MAX) return "";
-  return Buffer.from(await offThread(path, Deno.readFile)).toString("latin1");
-}
-
+/** The text has one character for each byte, so that any encoding survives. */
 async function editTable(source: string, edit: (text: string) => string): Promise<void> {
-  const text = await readTable(source);
-  if (text === "") return;
+  const before = await readCronFile(source);
   await new Promise((resolve) => setTimeout(resolve, WRITING_MS));
-  const path = await offThread(source, Deno.realPath);
-  const { mode, mtime } = await offThread(path, Deno.stat);
-  if (await readTable(source) !== text) return await editTable(source, edit);
-  await writeDurably(path, Buffer.from(edit(text), "latin1"), (mode ?? 0o644) & 0o777);
+  const file = await readCronFile(source);
+  if (file === null || file.bytes.length === 0) return;
+  if (!before?.bytes.equals(file.bytes)) throw new Error(`${source} is being written`);
+
+  const bytes = Buffer.from(edit(file.bytes.toString("latin1")), "latin1");
   // cron needs another time to read the file again, and the hosts compare who has the newest edit.
-  const time = new Date(Number(mtime) - 1000);
-  await offThread(path, () => Deno.utime(path, time, time));
+  await replaceJobFile({ ...file, bytes }, new Date(Number(file.info.mtime) - 1000));
 }

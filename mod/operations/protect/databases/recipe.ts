@@ -22,6 +22,7 @@ import { REDIS } from "./redis.ts";
 import * as scripts from "./scripts.ts";
 import { addTasks, removeTasks, setDeferredJob } from "./tasks.ts";
 import { planJobWait } from "../../jobs/waiting.ts";
+import { planJobRelease } from "../../jobs/release.ts";
 
 export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB, REDIS]
   .map((engine) =>
@@ -131,6 +132,7 @@ function unprotect(engine: DatabaseEngine, plan: Plan<Facts>): readonly Task[] {
     ...planJobWait(plan),
     ...removeTasks(plan, () => inspectWayBack(engine, plan)),
     task("handing the server back to systemd", plan.source, scripts.RELEASE),
+    ...planJobRelease(plan),
     {
       ...task(`setting the copy on ${plan.standby} aside`, plan.standby, scripts.RETIRE),
       defer: (cluster) => deferRetirement(engine, plan, cluster),

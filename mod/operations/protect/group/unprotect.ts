@@ -23,6 +23,7 @@ import {
 } from "./members.ts";
 import { dropMembers } from "./protect.ts";
 import { planJobWait } from "../../jobs/waiting.ts";
+import { planJobRelease } from "../../jobs/release.ts";
 
 export interface UngroupRecipe {
   /** As given to `protectAsGroup`. */
@@ -38,7 +39,8 @@ export interface UngroupRecipe {
 }
 
 export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
-  const { members, prepare = [], stopped = [], start } = recipe;
+  const { members, prepare = [], stopped = [] } = recipe;
+  const start = [...recipe.start, ...planJobRelease(plan)];
   const ids = [...mountsOf(plan), ...members].map(({ id }) => id);
   const [stop, remove] = [stopTask(plan, ids, recipe.preflight), removeTask(plan, ids)];
   if (plan.disk === null) {

@@ -1,0 +1,27 @@
+/**
+ * A job that no longer follows its service goes back to one host, its heir, which has the data. On any
+ * other host, a mirror of the empty directory would erase the backup. A host that was off cannot know
+ * where the service went meanwhile, so the tree names the heir. Pure.
+ *
+ * @module
+ */
+
+/** A host that finds no entry after an absence keeps the job off, so old entries can go. */
+const ENTRIES_MAX = 256;
+
+/** The heir of each job, by its source. It is null until the data is in place there. */
+export type JobHeirs = Map<string, string | null>;
+
+/** Reads `ha/released-jobs`. A damaged file names no heir. */
+export function parseHeirs(text: string): JobHeirs {
+  try {
+    return new Map(JSON.parse(text));
+  } catch {
+    return new Map();
+  }
+}
+
+/** Formats that file, with the newest entries. */
+export function printHeirs(heirs: JobHeirs): string {
+  return JSON.stringify([...heirs].slice(-ENTRIES_MAX));
+}
