@@ -11,7 +11,7 @@ import type { Stepping } from "../../../mod/operations/operation.ts";
 import type { HostCommand } from "../../../mod/operations/protect/host_calls.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { SystemdHost } from "../../support/systemd_host.ts";
-import { asScript } from "../../support/as_script.ts";
+import { asScript } from "./as_script.ts";
 
 const DENO = "/given/deno run -A --no-check";
 const MAINS = {

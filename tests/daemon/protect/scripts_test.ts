@@ -17,7 +17,7 @@ import { outcomeOf } from "../../../mod/operations/protect/plan_text.ts";
 import { recipeFor } from "../../../mod/operations/protect/recipes.ts";
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import { type Ran, ran } from "../../../scripts/lab/shell.ts";
-import { asScript } from "../../support/as_script.ts";
+import { asScript } from "./as_script.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 
 const missing = Deno.uid() === 0

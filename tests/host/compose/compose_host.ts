@@ -18,7 +18,7 @@ import { until } from "../../../scripts/lab/shell.ts";
 import { ContainerEngine } from "../../support/container_engine.ts";
 import { provideDebianRoot } from "../../twin/bed/debian_root.ts";
 import { AgentNode } from "../agent_world.ts";
-import { asScript } from "../../support/as_script.ts";
+import { asScript } from "../../daemon/protect/as_script.ts";
 
 /** Nothing renews it, and it must outlast a test on a busy machine. */
 const LEASE_MS = 3_600_000;

@@ -14,7 +14,7 @@ import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { manage, withHosts } from "../protect/world.ts";
 import { Pair } from "./pair.ts";
 import type { Row } from "./row.ts";
-import { asScript } from "../../support/as_script.ts";
+import { asScript } from "../../daemon/protect/as_script.ts";
 
 const PROTECT = ["POST", "/v1/protect", { service: "mariadb", address: "192.0.2.13/24" }] as const;
 const UNPROTECT = ["POST", "/v1/unprotect", { service: "mariadb" }] as const;

@@ -5,7 +5,7 @@ import { parseSections, propertiesOf, RESOURCES_FILE } from "../../../mod/ha/mod
 import { openOperations, readOperation } from "../../../mod/operations/journal.ts";
 import type { Job } from "../../../mod/operations/protect/host_calls.ts";
 import { Pair, setNode } from "../interrupted/pair.ts";
-import { asScript } from "../../support/as_script.ts";
+import { asScript } from "../../daemon/protect/as_script.ts";
 
 const POOL = `pve;data;twi-aotz--;${100 * 1024 ** 3};10.00;4194304\n`;
 const THIN = "\tvgname pve\n\tthinpool data\n";

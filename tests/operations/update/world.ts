@@ -6,7 +6,7 @@ import type { Script } from "../../../mod/operations/protect/host_calls.ts";
 import { REFRESH_LISTS, SIMULATE_UPGRADE } from "../../../mod/operations/update/scripts.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { withoutSimulator } from "../interrupted/cluster.ts";
-import { asScript } from "../../support/as_script.ts";
+import { asScript } from "../../daemon/protect/as_script.ts";
 
 export class PlayedHosts {
   /** The installations and moves, in order. */

@@ -1,7 +1,7 @@
 /** Lets a test's host, which runs only scripts, take calls of the data worker too. @module */
-import { REQUEST_VARIABLE } from "../../mod/base/shell/data_verbs.ts";
-import type { HostCommand, Script } from "../../mod/operations/protect/host_calls.ts";
-import { shellWord } from "../../mod/base/text/shell_word.ts";
+import { REQUEST_VARIABLE } from "../../../mod/base/shell/data_verbs.ts";
+import type { HostCommand, Script } from "../../../mod/operations/protect/host_calls.ts";
+import { shellWord } from "../../../mod/base/text/shell_word.ts";
 
 /** Returns a script that does the same as the command. */
 export function asScript(command: HostCommand): Script {
