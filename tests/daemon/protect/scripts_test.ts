@@ -468,3 +468,20 @@ test("an unprotect that 0.3.0 has begun ends with the last copy, whichever versi
   await host.must(`${copy("stage-from-disk", "last")}; ${USE_STAGED}; ${USE_STAGED}`);
   assert.equal(await host.must(`cat "${DATA}/file" "${former}.old/file"`), "last\nformer\n");
 });
+
+test("a directory may become a link in the middle of a pass, and a directory again", async (host) => {
+  await host.must(`cd "${DATA}"; mkdir current; echo one > current/page`);
+  await host.must(copy("copy-to-disk", "live"));
+  // The deployment comes after the changed files have been listed.
+  const rsync = `#!/bin/sh
+    (cd "${DATA}"; [ -L current ] || { mv current v1; ln -s v1 current; })
+    PATH=\${PATH#*:} exec rsync "$@"`;
+  await host.must(`echo "$1" | install -D /dev/stdin /mnt/bin/rsync`, rsync);
+
+  await host.must(
+    `echo two > "${DATA}/current/page"; PATH=/mnt/bin:$PATH; ${copy("copy-to-disk", "live")}`,
+  );
+  assert.equal(await host.must(PICTURE, COPY), await host.must(PICTURE, DATA));
+  await host.must(`(cd "${DATA}"; rm current; cp -r v1 current); ${copy("copy-to-disk", "last")}`);
+  assert.equal(await host.must(PICTURE, COPY), await host.must(PICTURE, DATA));
+});

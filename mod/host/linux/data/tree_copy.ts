@@ -37,6 +37,9 @@ const ATTEMPTS_MAX = 3;
 const TIME_STEP_MS = 2000;
 const LARGE = ["-size", "+1M"];
 
+/** rsync has not been able to copy some files of a running service. */
+class PartialTransferError extends Error {}
+
 export interface TreeCopy {
   readonly from: PathHandle;
   readonly to: PathHandle;
@@ -56,8 +59,7 @@ export async function copyTree(copy: TreeCopy): Promise<void> {
   await using sandbox = await CopySandbox.open(from, to);
 
   await beginPass(copy);
-  if (isThere(stamp)) {
-    await copyChangedFiles(copy, sandbox);
+  if (isThere(stamp) && await copyChangedFiles(copy, sandbox)) {
     await transfer(copy, sandbox, ["--delete"]);
   } else {
     await run(...findFiles(to, ...LARGE, "-delete"));
@@ -90,8 +92,11 @@ async function beginPass({ from, stamp }: TreeCopy): Promise<void> {
   await run("sync", "-f", "--", next, from.pinned);
 }
 
-/** Copies the files whose status or inode has changed, whatever their size and time say. */
-async function copyChangedFiles(copy: TreeCopy, sandbox: CopySandbox): Promise<void> {
+/**
+ * Copies the files whose status or inode has changed, whatever their size and time say. Returns false
+ * if the running service has made their list useless, as by putting a link in a directory's place.
+ */
+async function copyChangedFiles(copy: TreeCopy, sandbox: CopySandbox): Promise<boolean> {
   const { from, stamp } = copy;
   const list = `${stamp}.list`;
   await run(...findFiles(from, "-cnewer", stamp, "-fprintf", list, "%P\\0"));
@@ -99,11 +104,17 @@ async function copyChangedFiles(copy: TreeCopy, sandbox: CopySandbox): Promise<v
     await Deno.writeFile(list, encodeRecords(paths), { append: true });
   }
 
-  if (Deno.statSync(list).size > 0) {
+  try {
+    if (Deno.statSync(list).size === 0) return true;
     await removeLargeOutdated(copy, sandbox, list);
     await transfer(copy, sandbox, ["--ignore-times", "--ignore-missing-args"], list);
+    return true;
+  } catch (error) {
+    if (error instanceof PartialTransferError) return false;
+    throw error;
+  } finally {
+    await Deno.remove(list);
   }
-  await Deno.remove(list);
 }
 
 /** rsync writes a file beside its old copy, which would take room for both. So large ones go first. */
@@ -147,8 +158,10 @@ async function transfer(
     const input = list === undefined ? undefined : Deno.openSync(list).readable;
     const { code, err } = await sandbox.attempt(command, input);
     if (code === 0 || (pass === "live" && code === FILE_VANISHED)) return;
-    const mayRetry = pass === "live" && code === PARTIAL_TRANSFER && attempt < ATTEMPTS_MAX;
-    if (!mayRetry) throw new Error(err || `rsync exited with ${code}`);
+    if (pass === "last" || code !== PARTIAL_TRANSFER) {
+      throw new Error(err || `rsync exited with ${code}`);
+    }
+    if (attempt === ATTEMPTS_MAX) throw new PartialTransferError(err);
   }
 }
 
