@@ -18,7 +18,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab", "upgrade/upgrade", "replace/replace"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities"),
-  ...nameTests("twin/stories", "programs", "life", "backups", "hands_on"),
+  ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
   ...nameTests("daemon", "demo", "readiness/truth", "failures/full_disk"),
   ...nameTests("daemon", "monitoring/console", "network/database_link"),
   ...nameTests("daemon/members", "members", "deploy", "ssh_cut", "ssh_rounds", "renewal_rounds"),

@@ -24,11 +24,14 @@ export async function buildPackage(folder: string): Promise<string> {
   return `${folder}/pentad.deb`;
 }
 
-/** Builds the package of a release in `folder`, with that release's own scripts. */
+/** Returns the package of a release, built with its own scripts. It never changes, so the user's cache keeps it. */
 export async function buildReleasedPackage(folder: string, release: Release): Promise<string> {
-  const script = `mkdir "$3"; git -C "$1" archive "$2" | tar -x -C "$3"; cd "$3"
+  const script =
+    `kept=\${XDG_CACHE_HOME:-$HOME/.cache}/pentad-releases/$2-deno-${Deno.version.deno}.deb
+    echo "$kept"; [ ! -e "$kept" ] || exit 0
+    mkdir "$3"; git -C "$1" archive "$2" | tar -x -C "$3"; cd "$3"
     PENTAD_COMMIT="$2" "$4" run -A --no-check scripts/build.ts --unpacking --quick >&2
-    ls "$3"/dist/*.deb`;
+    install -Dm 644 dist/*.deb "$kept.$$"; mv "$kept.$$" "$kept"`;
   const words = [ROOT, release.build, `${folder}/${release.build}`, Deno.execPath()];
   return (await must("sh", "-ec", script, "sh", ...words)).trim();
 }

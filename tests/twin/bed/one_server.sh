@@ -1,7 +1,7 @@
 #!/bin/sh
 # Says what each command of pentad in the manual's recipes means on one server.
 case "$*" in
-  "protect "* | "service unmanage "* | "service manage "*) ;;
+  "protect "* | "database compare "* | "service unmanage "* | "service manage "*) ;;
   "service paths nginx") printf '%s\n' /etc/nginx /var/www ;;
   "ha restart ocf:postgresql") systemctl restart postgresql@17-main ;;
   "job run "*)

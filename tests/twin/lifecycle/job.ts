@@ -5,7 +5,7 @@
  * @module
  */
 import { APT } from "../actions/action.ts";
-import { type Bed, findPeer, ONE_SERVER } from "../bed/bed.ts";
+import { type Bed, findPeer, type Node, ONE_SERVER } from "../bed/bed.ts";
 import type { Ledger } from "../ledger.ts";
 import { judgeBackup, type Violation } from "../oracle.ts";
 import { FACTS, type Service } from "../services/all.ts";
@@ -35,6 +35,15 @@ export function scriptJob(service: Service): string {
     printf '%s\\n' '#!/bin/sh' 'hostname >> /mnt/backup/${service}.runs' '${command}' |
       install /dev/stdin ${program}
     ${schedule}`;
+}
+
+/** Waits until a node's own scheduler has the job again. Its daemon sees to that just after `unprotect`. */
+export function awaitRelease(bed: Bed, node: Node, service: Service): Promise<void> {
+  const job = nameJob(service);
+  return bed.expectTrue(
+    node,
+    job.endsWith(".timer") ? `systemctl is-active ${job}` : `! grep pentad ${job}`,
+  );
 }
 
 export const JOB: Procedure = {

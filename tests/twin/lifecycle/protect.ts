@@ -2,7 +2,7 @@
 import { configure, inOrder, reload, sees, shell } from "../actions/action.ts";
 import { type Bed, NODES } from "../bed/bed.ts";
 import { FACTS } from "../services/all.ts";
-import { nameJob, scriptJob } from "./job.ts";
+import { awaitRelease, nameJob, scriptJob } from "./job.ts";
 import type { Procedure } from "./procedure.ts";
 
 /** Deletes what an earlier protection has kept, as the manual and `unprotect` tell their reader to. */
@@ -74,5 +74,6 @@ export const UNPROTECT: Procedure = {
     twin.pair.home = active;
     twin.pair.isProtected = false;
     twin.isBroken = said === null;
+    if (twin.hasJob && !twin.isBroken) await awaitRelease(bed, active, twin.service);
   },
 };

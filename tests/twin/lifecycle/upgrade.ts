@@ -1,12 +1,19 @@
 /** A newer package of pentad "upgrades the node without touching its services", so no write may fail. @module */
 import { pause } from "../../../mod/host/linux/process/process_tracker.ts";
 import { until } from "../../../scripts/lab/shell.ts";
-import { NEEDS_RESTART } from "../actions/action.ts";
+import { type Caveat, NEEDS_RESTART } from "../actions/action.ts";
 import { type Bed, COMMAND_LIMIT_S, findPeer, finishAll, type Node } from "../bed/bed.ts";
 import type { Procedure } from "./procedure.ts";
 
 /** Each mix of versions lasts for long enough that every periodic check meets it. */
 const LINGER_MS = 20_000;
+
+/** Older versions replicated MariaDB's statements, which a follower runs in its own time zone. */
+const MAY_DIFFER: Caveat = {
+  subject: /database compare/,
+  isKept: true,
+  remedy: (side) => side.follow("pentad database compare mariadb --repair"),
+};
 
 async function upgradeNode(bed: Bed, node: Node): Promise<void> {
   const readVersion = async () =>
@@ -27,6 +34,7 @@ export const UPGRADE: Procedure = {
     bed.givePackage(deb);
     for (const twin of twins) {
       if (twin.service === "nginx") continue;
+      if (twin.service === "mariadb") twin.addCaveat("replicated statements", MAY_DIFFER);
       twin.addCaveat(`${twin.service}'s old process`, { ...NEEDS_RESTART, isKept: true });
     }
 

@@ -1,0 +1,32 @@
+/** Services that version 0.2.0 has protected gain this version's behavior from its package alone. */
+import { THIRD_RELEASE } from "../../../mod/base/build/build.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+import { COMMAND_LIMIT_S } from "../bed/bed.ts";
+import type { Scene } from "../lifecycle/procedure.ts";
+import { testStory } from "./story.ts";
+
+function awaitNewRecord({ bed }: Scene): Promise<void> {
+  return until("the record has lost its checksums", COMMAND_LIMIT_S, async () => {
+    const record = await bed.rack.must("nodeA", "pentad config get ha/protected.json");
+    return record.includes('"version": 2') && !/[0-9a-f]{64}/.test(record);
+  });
+}
+
+testStory("a pair of 0.2.0 upgrades under writes, and then survives a reboot and a power cut", {
+  release: THIRD_RELEASE,
+  services: ["postgresql", "mariadb", "nginx"],
+  bed: { differences: [] },
+  procedures: { "new-record": { isSeamless: true, run: awaitNewRecord } },
+  // The passwords and the reboot meet servers that the old version has started.
+  steps: [
+    "protect",
+    "upgrade",
+    "new-record",
+    "mariadb/root-password",
+    "postgresql/superuser-password",
+    "reboot",
+    "mariadb/unit-limits",
+    "postgresql/unit-limits",
+    "power-cut",
+  ],
+});
