@@ -286,4 +286,22 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     put: "isSource",
     only: "has missed an edit",
   },
+  {
+    shape: "tests/operations/protect/unmanage_database_test.ts",
+    seeds: 1,
+    name: "an outdated standby passes for the safety copy",
+    file: "operations/protect/databases/handover.ts",
+    find: "!trustedNodes(database).includes(standby)",
+    put: "false",
+    only: "outdated",
+  },
+  {
+    shape: "tests/daemon/databases/links/links_test.ts",
+    seeds: 1,
+    name: "root empties any directory that a server names",
+    file: "host/linux/data/database_directories.ts",
+    find: "found.info.uid === uid ||",
+    put: "true ||",
+    only: "follows no link",
+  },
 ];

@@ -1,9 +1,10 @@
 /** Reads the configuration files of Redis as its server does. @module */
 import { encodeText, toHex } from "../../../base/codec/bytes.ts";
 import { sha256 } from "../../../base/codec/seal.ts";
-import { listFolder, readSmallText } from "../../../host/linux/fs/off_thread.ts";
+import { listFolder } from "../../../host/linux/fs/off_thread.ts";
 
-const BYTES_MAX = 4 * 1024 ** 2;
+/** The largest file that is read. */
+export const CONFIG_BYTES_MAX = 4 * 1024 ** 2;
 const FILES_MAX = 100;
 const WORD = /(?=[^ \t\r])([^ \t\r"']*)(?:"((?:\\.|[^"\\])*)"|'((?:\\'|[^'])*)'|["'].*)?/g;
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
@@ -26,8 +27,11 @@ export interface RedisConfig {
   readonly settings: Settings;
 }
 
-/** A missing file counts as empty: a running server does not need it. */
-export async function readConfig(main: string): Promise<RedisConfig> {
+/** Reads the main file, and those that it names. */
+export async function readConfig(
+  main: string,
+  readText: (path: string) => Promise<string>,
+): Promise<RedisConfig> {
   const files: string[] = [];
   const directives: Directive[] = [];
   const findLast = (wanted: string) => directives.findLast(({ name }) => name === wanted)?.words[0];
@@ -36,7 +40,7 @@ export async function readConfig(main: string): Promise<RedisConfig> {
   const read = async (path: string, parse = parseDirectives) => {
     if (files.length === FILES_MAX) return;
     files.push(path);
-    for (const directive of parse(await readSmallText(path, BYTES_MAX) ?? "")) {
+    for (const directive of parse(await readText(path))) {
       if (directive.name !== "include") directives.push(directive);
       else for (const each of await expandGlob(resolve(directive.words[0] ?? ""))) await read(each);
     }

@@ -7,18 +7,21 @@
 import { REDIS_TRIAL, REDIS_TRIAL_TLS } from "../../../base/shell/redis_trial.ts";
 import type { Millis } from "../../../base/time.ts";
 import { pidFile, REDIS_DEFAULTS, REDIS_PROMOTION } from "../../../ha/mod.ts";
+import { statPath } from "../../../host/linux/fs/off_thread.ts";
 import { assignDirectory } from "../../../host/linux/fs/server_paths.ts";
 import { resultOf } from "../../../host/linux/system/command.ts";
 import type { DatabaseAgent } from "../agent.ts";
 import { lastLineOf, scriptCommandAs } from "../script.ts";
 import { type Accounts, hasAccount } from "./accounts.ts";
-import { findRenames, type RedisConfig } from "./config.ts";
+import { CONFIG_BYTES_MAX, findRenames, type RedisConfig } from "./config.ts";
 import type { Command } from "./connection.ts";
 
 /** The address and port that a detached follower replicates from. Nothing can listen on port 0. */
 export const NOWHERE = ["127.0.0.1", "0"] as const;
 const SCRIPT_MS: Millis = 30_000;
-const OUTPUT_BYTES_MAX = 64 * 1024;
+/** A file that is younger may change again without getting another time. */
+const SETTLED_MS: Millis = 1000;
+const TEXTS_MAX = 200;
 const OPTIONS = ["--daemonize", "no", "--supervised", "no", "--replicaof", ...NOWHERE];
 const NEEDED_COMMANDS = ["config", "info", "replicaof"];
 
@@ -32,11 +35,33 @@ export class Programs {
   readonly parameters: Readonly<Record<keyof typeof REDIS_DEFAULTS, string>>;
   readonly socket: string;
   readonly #agent: DatabaseAgent;
+  /** The files that were read, by their identity and their last change. */
+  readonly #texts = new Map<string, string>();
 
   constructor(agent: DatabaseAgent) {
     this.#agent = agent;
     this.parameters = { ...REDIS_DEFAULTS, ...agent.parts.action.parameters };
     this.socket = `${this.parameters.rundir}/${this.parameters.socket_name}`;
+  }
+
+  /**
+   * Reads a file of the configuration as the server's user, who gets to see its lines as settings.
+   * One that is missing or closed to that user counts as empty: a running server does not need it.
+   */
+  async readText(path: string): Promise<string> {
+    const info = await statPath(path);
+    if (info === null) return "";
+    if (!info.isFile || info.size > CONFIG_BYTES_MAX) {
+      throw new Error(`"${path}" is not a regular file of at most ${CONFIG_BYTES_MAX} bytes`);
+    }
+
+    const changedAt = info.ctime?.getTime() ?? Infinity;
+    const isSettled = Date.now() - changedAt > SETTLED_MS;
+    const key = `${info.dev} ${info.ino} ${changedAt}`;
+    const text = this.#texts.get(key) ?? await this.#run('[ ! -r "$1" ] || exec cat "$1"', [path]);
+    if (this.#texts.size >= TEXTS_MAX) this.#texts.clear();
+    if (isSettled && text !== "") this.#texts.set(key, text);
+    return text;
   }
 
   /** Starts a detached follower into which pentad can log in. */
@@ -103,7 +128,7 @@ export class Programs {
   async #run(script: string, words: readonly string[], text = ""): Promise<string> {
     const { code, out, err } = await resultOf(
       scriptCommandAs(this.parameters.user, script, words),
-      { limitMs: SCRIPT_MS, bytesMax: OUTPUT_BYTES_MAX, env: { TEXT: text } },
+      { limitMs: SCRIPT_MS, bytesMax: CONFIG_BYTES_MAX, env: { TEXT: text } },
     );
     if (code !== 0) throw new Error(lastLineOf(err) || `"${words[0]}" cannot be read`);
     return out;

@@ -437,7 +437,7 @@ export class Redis implements DatabaseServer {
   }
 
   #readConfig(): Promise<RedisConfig> {
-    return readConfig(this.#programs.parameters.config);
+    return readConfig(this.#programs.parameters.config, (path) => this.#programs.readText(path));
   }
 
   async #isAlive(): Promise<boolean> {

@@ -67,7 +67,7 @@ Deno.test("included files, modules and certificates outside the shared directory
     await Deno.writeTextFile(`${shared}/main`, `include "${folder}/*.conf"\n`);
     await Deno.writeTextFile(`${folder}/a.conf`, "loadmodule /x/saved.so 1\n");
     await Deno.writeTextFile(`${folder}/a.conf.old`, "loadmodule /x/unsaved.so\n");
-    const config = await readConfig(`${shared}/main`);
+    const config = await readConfig(`${shared}/main`, Deno.readTextFile);
     assert.equal(config.settings.get("bind"), "* -::*");
     const live = parse(`tls-cert-file /x/cert;tls-key-file ${shared}/key;tls-ca-cert-file ""`);
     const changes = beginChanges({ run: "", live, written: config.settings }, config.settings);
