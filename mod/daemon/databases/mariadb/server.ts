@@ -300,8 +300,15 @@ export class MariaDb implements DatabaseServer {
     // A statement of its own has taken the number of one of the writer's transactions, which
     // resuming from there would leave out.
     if (isErrant(stopped, this.#serverId)) return;
-    const words = [this.#data, await this.#pointOf(stopped), client.parameters.client_binary];
-    if (!isDiscarded) await allowLargePackets(client, () => client.script(APPLY, words));
+    const apply = async (from: Fields) =>
+      client.script(APPLY, [
+        this.#data,
+        await this.#pointOf(from),
+        client.parameters.client_binary,
+      ]);
+    // The limit is lifted only if it has to be, because it then looks like an administrator's change.
+    const applyRest = () => allowLargePackets(client, async () => apply(await this.#read()));
+    if (!isDiscarded) await apply(stopped).catch(applyRest);
     await client.runApart("reset slave all");
   }
 
