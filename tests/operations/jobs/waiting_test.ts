@@ -6,6 +6,7 @@ import { endJob, withRunningJob } from "../interrupted/jobs.ts";
 import { withManager } from "../interrupted/manager.ts";
 import { Pair, setNode } from "../interrupted/pair.ts";
 import { manage } from "../protect/world.ts";
+import { withShop } from "../interrupted/cluster.ts";
 
 const MAINTENANCE = "/v1/nodes/nodeA/maintenance";
 const REQUESTS = {
@@ -74,4 +75,22 @@ Deno.test("nothing waits for a job on another host, or on a dead one", async () 
   setNode(pair.node, "nodeA", { state: "down" });
   await pair.nodeB.request("POST", MAINTENANCE, { on: true });
   assert.equal(pair.node.text(COMMANDS_FILE), "maintenance nodeB on\nmaintenance nodeA on\n");
+});
+
+Deno.test("a switchover waits for a job of its database", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  withRunningJob(node);
+  withShop(node);
+  const jobs = node.document.jobs?.map((job) => ({ ...job, service: "shop" }));
+  node.document = { ...node.document, jobs };
+
+  const { id } = await (await pair.nodeA.request("POST", "/v1/databases/shop/switchover", {}))
+    .json();
+  await pair.until(() => /still running/.test(pair.nodeA.runner.waitOf(id) ?? ""));
+  assert.equal(node.text(COMMANDS_FILE), "");
+
+  endJob(node);
+  await pair.until(() => openOperations(node).length === 0);
+  assert.equal(node.text(COMMANDS_FILE), "migrate ocf:shop nodeB cold\n");
 });
