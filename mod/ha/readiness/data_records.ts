@@ -16,24 +16,32 @@ import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { parseScheduled, scheduledAt } from "../../base/cluster/scheduled_copy.ts";
 import type { ScheduledCopy } from "../../base/cluster/scheduled_copy.ts";
 import type { ResourceId } from "../../base/id.ts";
+import {
+  isSkewRecordPath,
+  parseSkewRecord,
+  type SkewRecord,
+} from "../../base/updates/skew_record.ts";
 import type { Obstacle } from "./obstacle.ts";
 
 export function isDataRecordPath(path: string): boolean {
-  return (diskAt(path) ?? scheduledAt(path) ?? databaseAt(path)) !== null;
+  return (diskAt(path) ?? scheduledAt(path) ?? databaseAt(path)) !== null || isSkewRecordPath(path);
 }
 
 export class DataRecords {
   readonly #disks = new Map<string, ReplicatedDisk>();
   readonly #scheduled = new Map<string, ScheduledCopy>();
   readonly #databases = new Map<string, ReplicatedDatabase>();
+  readonly #skews = new Map<string, SkewRecord>();
 
   clear(): void {
+    this.#skews.clear();
     for (const records of [this.#disks, this.#scheduled, this.#databases]) records.clear();
   }
 
   /** Called for a path that passes {@link isDataRecordPath}; `bytes` is null if it was removed. */
   note(path: string, bytes: Uint8Array | null): void {
     const [disk, copy, database] = [diskAt(path), scheduledAt(path), databaseAt(path)];
+    if (isSkewRecordPath(path)) keep(this.#skews, path, parseSkewRecord(bytes));
     if (disk !== null) keep(this.#disks, disk, bytes && parseDisk(bytes));
     if (copy !== null) keep(this.#scheduled, copy, bytes && parseScheduled(bytes));
     if (database !== null) {
@@ -42,7 +50,7 @@ export class DataRecords {
   }
 
   get isEmpty(): boolean {
-    return this.#disks.size + this.#scheduled.size + this.#databases.size === 0;
+    return this.#disks.size + this.#scheduled.size + this.#databases.size + this.#skews.size === 0;
   }
 
   /** A text that changes if {@link isMirrored} or {@link pathOf} does. */
@@ -81,6 +89,21 @@ export class DataRecords {
     const [disk, copy] = [this.#disks.get(name), this.#scheduled.get(name)];
     if (disk !== undefined) return ofMirror(name, disk, node);
     return copy === undefined ? null : ofScheduled(name, copy, node);
+  }
+
+  /** Returns why a node must not run a resource whose data an update may have converted. */
+  ofVersion(id: ResourceId, node: string): Obstacle | null {
+    for (const [path, skew] of this.#skews) {
+      if (!skew.barred.includes(node) || !skew.resources.includes(id)) continue;
+      return {
+        cause: "old-version",
+        what: `the update that its data has had on ${skew.node} is not complete`,
+        remedy: `run pentad update; if ${skew.node} is lost, install the same versions by hand, ` +
+          `and run pentad config rm ${path}`,
+        isBinding: true,
+      };
+    }
+    return null;
   }
 
   /** Returns why a node's instance must not become the writer; null also for other resources. */

@@ -69,7 +69,10 @@ export class ClusterReadiness implements ReadinessFacts {
     if (records.isEmpty) return own;
     const name = this.#context.name(node);
     const disks = this.#subjects.disksOf(id).flatMap((disk) => records.ofDisk(disk, name) ?? []);
-    return [...own, ...disks].concat(records.ofDatabase(id, name) ?? []);
+    return [...own, ...disks].concat(
+      records.ofDatabase(id, name) ?? [],
+      records.ofVersion(id, name) ?? [],
+    );
   }
 
   /** True for a guest of a host on which pentad serves Proxmox VE, and a node that is none. */

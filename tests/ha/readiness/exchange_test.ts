@@ -140,3 +140,22 @@ Deno.test("a database needs an instance that has caught up", () => {
     assert.deepEqual([seen(desk, 1, "ocf:shop"), seen(desk, 2, "ocf:shop")], [expected, "no-copy"]);
   }
 });
+
+Deno.test("a resource waits rather than start on a node that an update has barred", () => {
+  const desk = new Desk(3);
+  const isStarted = () =>
+    desk.nodes.some(({ effects }) => effects.some(({ kind }) => kind === "start"));
+  const barred = ["nodeA", "nodeB", "nodeC"];
+  desk.run(2000);
+  desk.write(
+    "ha/updates/exec-web",
+    JSON.stringify({ node: "nodeD", resources: [WEB], barred, applied: [] }),
+  );
+  desk.define();
+  desk.run(10_000);
+  assert.deepEqual([seen(desk, 1), isStarted()], ["old-version", false]);
+
+  desk.write("ha/updates/exec-web", null);
+  desk.run(2000);
+  assert.ok(isStarted());
+});
