@@ -4,6 +4,13 @@
  *
  * @module
  */
+import type {
+  PackageQuery,
+  ReplicatedFiles,
+  RestorePointRequest,
+  ServicePackages,
+  SkippedUpdate,
+} from "../updates/service_packages.ts";
 import type { DataUser, ServiceScope } from "./data_worker.ts";
 
 /** During a `live` pass the service runs, so files may vanish. Nothing may write during the `last`. */
@@ -67,6 +74,13 @@ export interface DataVerbs {
   "is-old-data-reserved"(request: DatabaseDirectory): boolean;
   "keep-old-data"(request: DatabaseDirectory & { tests: readonly string[] }): string | null;
   "list-users"(request: { paths: readonly string[]; scope: ServiceScope }): readonly DataUser[];
+  "list-service-packages"(
+    request: { queries: readonly PackageQuery[] },
+  ): readonly ServicePackages[];
+  "list-skipped-updates"(request: ReplicatedFiles): readonly SkippedUpdate[];
+  "repair-skipped-updates"(request: ReplicatedFiles): void;
+  "keep-restore-point"(request: RestorePointRequest): void;
+  "revert-packaged-files"(request: RestorePointRequest): void;
 }
 
 export type DataVerb = keyof DataVerbs;

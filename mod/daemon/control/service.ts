@@ -30,6 +30,7 @@ import { logCommand, type LogRange } from "./log_commands.ts";
 import { LogReaders } from "./log_readers.ts";
 import { MemberCalls } from "./member_calls.ts";
 import { reloadServer } from "./server_reload.ts";
+import { serverProcess } from "./server_restarts.ts";
 
 const REPEAT_MS: Millis = 1000;
 const REPEATS_MAX = 8;
@@ -94,6 +95,8 @@ export class ResourceControl {
         return await this.#restartFollower(checked(call.id), call.run);
       case "share-config":
         return await this.#configure(checked(call.id));
+      case "settle-follower":
+        return await this.#settleFollower(checked(call.id));
       case "reload":
         return await this.#reload(checked(call.id));
       case "open-log": {
@@ -164,6 +167,17 @@ export class ResourceControl {
     }
     const updated = restarts.isAsked(run) ? DONE : await this.#updateConfig(id);
     return updated.outcome === "done" ? restarts.ofFollower(run) : updated;
+  }
+
+  async #settleFollower(id: ResourceId): Promise<Answer> {
+    const updated = await this.#updateConfig(id);
+    if (updated.outcome !== "done") return updated;
+
+    const local = this.#instanceOf(id)?.local;
+    const server = local && !local.config?.isRestartDue ? await serverProcess(local.agent) : null;
+    return server === null
+      ? { outcome: "pending", text: "its server is restarting" }
+      : { outcome: "done", text: server.run };
   }
 
   /** Gives this instance the writer's present files, which would otherwise arrive seconds later. */

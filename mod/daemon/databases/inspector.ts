@@ -100,6 +100,7 @@ export class DatabaseInspector {
       requirements.push(need);
       if (lack !== null) findings.push(lack);
     }
+    if (isWriter) requirements.push(...await local.config?.reportSkippedUpdates?.() ?? []);
     this.#failures = 0;
     return isWriter ? { requirements, findings } : { findings };
   }

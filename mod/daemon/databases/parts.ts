@@ -1,6 +1,7 @@
 /** What the daemon's work on one database needs from its node and its host. @module */
 import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
 import type { DatabaseEvent } from "../../ha/mod.ts";
+import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { DatabaseAgent } from "./agent.ts";
 import type { DatabaseServer } from "./server.ts";
 
@@ -58,6 +59,8 @@ export type Moment = "rest" | "hand-over" | "claim" | "request";
 export interface LocalConfig {
   readonly warning: string | null;
   readonly hasArrived: boolean;
+  readonly isRestartDue?: boolean;
+  reportSkippedUpdates?(): Promise<readonly Requirement[]>;
   keep(database: ReplicatedDatabase, moment: Moment): Promise<void>;
 }
 

@@ -10,10 +10,13 @@
 import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import type { Requirement } from "../../base/requirements/requirement.ts";
 import { CONFIG_FILES, END_SERVER } from "../../base/shell/database_functions.ts";
 import type { Millis } from "../../base/time.ts";
 import { ENGINES, pidFile } from "../../ha/mod.ts";
+import { callDataWorker } from "../../host/linux/data/worker_call.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
+import { SkipWatch } from "../../host/linux/packages/skip_watch.ts";
 import type { DatabaseAgent } from "./agent.ts";
 import { type LocalConfig, type Moment, reasonOf } from "./parts.ts";
 import { runScript } from "./script.ts";
@@ -79,6 +82,8 @@ export class SharedConfig implements LocalConfig {
   #outdated: string | null = null;
   /** An installation that left the files different, so that another would only restart the server. */
   #futile = "";
+  #isRefreshing = false;
+  readonly #skips = new SkipWatch();
 
   constructor(parts: SharedConfigParts) {
     this.#parts = parts;
@@ -87,6 +92,20 @@ export class SharedConfig implements LocalConfig {
   /** False until this node has had the stored configuration. */
   get hasArrived(): boolean {
     return this.#had !== null;
+  }
+
+  /** True until a server that started before its files changed has reloaded them, or has stopped. */
+  get isRestartDue(): boolean {
+    return this.#outdated !== null || this.#isRefreshing;
+  }
+
+  /** Names the conffiles that an update has changed only on followers, where they were replaced again. */
+  reportSkippedUpdates(): Promise<readonly Requirement[]> {
+    const { folder, backups } = this.#parts;
+    const request = { directories: [folder], root: null, backups };
+    const search = () =>
+      callDataWorker("list-skipped-updates", request, AbortSignal.timeout(SCRIPT_MS));
+    return this.#skips.report(this.#had?.digest ?? "", search);
   }
 
   /**
@@ -106,7 +125,11 @@ export class SharedConfig implements LocalConfig {
         this.warning = null;
       }
       const mayRestart = moment === "claim" || (moment === "rest" && mustCompare);
-      if (this.#outdated !== null && mayRestart) await this.#refresh();
+      if (this.#outdated === null) return;
+      // Whoever keeps asking must not put the restart off.
+      if (moment === "request") this.#lookAt = -Infinity;
+      this.#isRefreshing = mayRestart;
+      if (mayRestart) await this.#refresh().finally(() => this.#isRefreshing = false);
     } catch (error) {
       // Without a majority nothing can be stored, and the next look tries again.
       if (error instanceof ProblemError) return;

@@ -32,6 +32,8 @@ export const MEMBER_CALL = union({
   "close-log": [7, struct({ reader: KEY })],
   /** Has the writer of a database store its shared configuration now. */
   "share-config": [8, struct({ id: ID })],
+  /** Is `done` once a follower runs with its writer's configuration, and then names that run. */
+  "settle-follower": [9, struct({ id: ID })],
   /** The answer has a line `ADDRESS INTERFACE` for each address of the host. */
   "list-addresses": [20, struct({})],
   /** The answer is the one of the addresses `from` with which the host reaches `to`, or empty. */

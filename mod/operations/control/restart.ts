@@ -133,7 +133,7 @@ function* beginRestart(
   { key, at }: Restart,
   cluster: Cluster,
 ): Asking<Outcome> {
-  const { outcome, text } = yield* call(node, { kind: "restart", ids, key });
+  const { outcome, text } = yield* callPatiently(node, { kind: "restart", ids, key });
   if (outcome === "done") return { begun: key };
   if (outcome !== "failed") return whereIs(ids, node, cluster) ?? waitOrGiveUp(cluster, text);
   return { problem: problem("ha.cannot-restart", text), isUndone: at === 0 };
@@ -143,7 +143,7 @@ function* awaitRestart(
   { node, ids, dependents }: TurnOf<"restart">,
   cluster: Cluster,
 ): Asking<Outcome> {
-  const { outcome, text } = yield* call(node, { kind: "restart-progress", ids });
+  const { outcome, text } = yield* callPatiently(node, { kind: "restart-progress", ids });
   if (outcome === "failed") return failed(text);
   if (outcome !== "done") {
     const what = outcome === "absent" ? `${text} has not started on ${node} yet` : text;
@@ -181,7 +181,7 @@ export function* restartFollower(
     if (begun !== null) return { begun };
   } else {
     const id = databaseResource(database);
-    const { outcome, text } = yield* call(node, { kind: "restart-follower", id, run });
+    const { outcome, text } = yield* callPatiently(node, { kind: "restart-follower", id, run });
     if (outcome === "failed") return failed(`the follower on ${node}: ${text}`);
     if (outcome !== "done") return waitOrGiveUp(cluster, text);
     if ((currentRun(cluster, database, node) ?? run) !== run) return COMPLETE;
@@ -213,7 +213,7 @@ function catchUp({ node, database, not }: TurnOf<"catch-up">, cluster: Cluster):
 }
 
 /** The run of a node's server, if that is known to have every transaction; otherwise null. */
-function currentRun({ files }: Cluster, database: string, node: string): string | null {
+export function currentRun({ files }: Cluster, database: string, node: string): string | null {
   const record = databaseIn(files, database);
   return Object.hasOwn(record.current, node) ? notesOf(record, node).proven ?? null : null;
 }
@@ -224,7 +224,7 @@ function awaitFollower(cluster: Cluster, database: string, node: string): Wait |
 }
 
 /** A node that does not answer may be restarting its daemon, so that counts as `pending`. */
-function* call(node: string, what: MemberCall): Asking<Answer> {
+export function* callPatiently(node: string, what: MemberCall): Asking<Answer> {
   try {
     return yield* ask("callMember", node, what);
   } catch (error) {

@@ -17,6 +17,10 @@ import {
 import { NO_ROOM } from "../../../base/shell/data_worker.ts";
 import { nullIfAbsent } from "../fs/off_thread.ts";
 import { openDirectory, openOwnedPath, UntrustedLinkError } from "../fs/resolver.ts";
+import { repairSkippedUpdates } from "../packages/repair.ts";
+import { keepRestorePoint, revertPackagedFiles } from "../packages/restore_point.ts";
+import { listServicePackages } from "../packages/service_packages.ts";
+import { findSkippedUpdates } from "../packages/skipped_updates.ts";
 import {
   adoptVolumes,
   copyVolumes,
@@ -72,6 +76,11 @@ const HANDLERS: VerbHandlers = {
   "reserve-old-data": reserveAside,
   "is-old-data-reserved": isAsideReserved,
   "keep-old-data": moveAside,
+  "list-service-packages": ({ queries }) => listServicePackages(queries),
+  "list-skipped-updates": findSkippedUpdates,
+  "repair-skipped-updates": repairSkippedUpdates,
+  "keep-restore-point": keepRestorePoint,
+  "revert-packaged-files": revertPackagedFiles,
   "list-users": ({ paths, scope }) => findUsers(paths, { scope }),
 };
 

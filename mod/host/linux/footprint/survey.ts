@@ -16,6 +16,8 @@ import { NOTHING_OBSERVED, type Observed } from "../../../base/requirements/reco
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { Sightings } from "../../../base/requirements/sightings.ts";
 import { listInstances, type Shown } from "../../../base/requirements/unit_properties.ts";
+import { SkipWatch } from "../packages/skip_watch.ts";
+import { findSkippedUpdates } from "../packages/skipped_updates.ts";
 import { findAccountNeeds, listHomeDirectories, needPeople } from "./accounts.ts";
 import {
   hasOwnRoot,
@@ -72,9 +74,29 @@ export async function surveyService(given: Scene): Promise<Survey> {
     ...outline.needs,
     ...footprint.requirements,
     ...judgeDisk(disk, outline),
+    ...disk === null ? [] : await reportSkippedUpdates(units, scene),
   ];
   const requirements = describeNeeds(needs, await viewHost(needs, units, scene));
   return { ...footprint, requirements, disk };
+}
+
+/** Each service's last search, by its name. */
+const skipWatches = new Map<string, SkipWatch>();
+
+/** A move and a repair both start the units again, which makes another search due. */
+function reportSkippedUpdates(
+  units: readonly Shown[],
+  { outline, packages }: Scene,
+): Promise<readonly Requirement[]> {
+  const watch = skipWatches.get(outline.name) ?? new SkipWatch();
+  skipWatches.set(outline.name, watch);
+
+  const directories = outline.directories.map(({ path }) => path);
+  const state = [...directories, ...units.flatMap((unit) => unit("InvocationID"))].join();
+  return watch.report(
+    state,
+    () => findSkippedUpdates({ directories, root: outline.root }, packages),
+  );
 }
 
 async function takeFootprint(units: readonly Shown[], scene: Scene): Promise<Footprint> {
