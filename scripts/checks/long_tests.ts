@@ -19,6 +19,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities"),
   ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
+  ...nameTests("twin/stories", "update_troubles"),
   ...nameTests("daemon", "demo", "readiness/truth", "failures/full_disk"),
   ...nameTests("daemon", "monitoring/console", "network/database_link"),
   ...nameTests("daemon/members", "members", "deploy", "ssh_cut", "ssh_rounds", "renewal_rounds"),

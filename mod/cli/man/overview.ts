@@ -13,7 +13,7 @@ Protect   pentad protect nginx --address 192.0.2.10/24
           pentad protect --help             databases, compose, guests
           pentad unprotect nginx            the way back
           pentad drill kill nodeA           prove it: resets that host
-Maintain  pentad update                     all hosts' packages, standby first
+Maintain  pentad update                     all hosts' packages, one at a time
           pentad job list                   the jobs that follow a service
           pentad service unmanage nginx     take it in hand, as for a restore
           pentad deploy nodeB --replace     replace a dead host

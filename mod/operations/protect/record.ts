@@ -8,6 +8,7 @@ import {
   requirementsPath,
 } from "../../base/requirements/record.ts";
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
+import { locateSkewRecord } from "../../base/updates/skew_record.ts";
 import type { Draft } from "../draft.ts";
 import { applyChange, type Plan, printPlans } from "./plan.ts";
 import { forgetHeirs, releaseJobs } from "../jobs/release.ts";
@@ -91,6 +92,7 @@ export function removeRecord(files: Draft, plan: Plan, heir: string | null = pla
   releaseJobs(files, recorded?.request.jobs ?? [], heir);
   writePlans(files, othersThan(plan, files));
   files.remove(requirementsPath(plan.service.resource));
+  files.remove(locateSkewRecord(plan.service.resource));
 }
 
 function othersThan({ service }: Plan, files: Draft): readonly Plan[] {

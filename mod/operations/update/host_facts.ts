@@ -1,47 +1,32 @@
 /** What an update finds out about a host. Pure. @module */
 import { databaseResource } from "../../base/cluster/replicated_database.ts";
-import { isWithin } from "../../base/requirements/places.ts";
 import { parseRequirements, requirementsPath } from "../../base/requirements/record.ts";
+import type { ServicePackages } from "../../base/updates/service_packages.ts";
 import { readResources, RESOURCES_FILE } from "../../ha/mod.ts";
 import type { Asking } from "../calls.ts";
 import { recordIn } from "../files/definitions.ts";
 import type { Ground } from "../operation.ts";
 import { plansIn } from "../protect/record.ts";
-import { lookForLines } from "../protect/task.ts";
-import { findSeries, type Versions } from "./packages.ts";
+import { askDataWorker, lookForLines } from "../protect/task.ts";
+import { findSeries } from "./packages.ts";
 import { listStaying } from "./placement.ts";
+import type { HostFacts } from "./round.ts";
 import { INSPECT_HOST } from "./scripts.ts";
-
-const SHARED_BY_DATABASES = ["/etc/mysql", "/etc/redis"];
-
-export interface HostFacts {
-  /** Only of database servers, and of the services' own packages. */
-  readonly versions: Versions;
-  readonly isHalfInstalled: boolean;
-  /** The packaged checksum of each file in a replicated configuration directory. */
-  readonly conffiles: Readonly<Record<string, string>>;
-  /** The resources that run replaced code, unless they cannot leave the host. */
-  readonly stale: readonly string[];
-  /** The other units that do. */
-  readonly staleUnits: readonly string[];
-  readonly whyReboot: string | null;
-  readonly kernelFlaws: readonly string[];
-}
+import { listServices } from "./services.ts";
 
 /** Inspects the host of the node that takes the step. */
 export function* inspectHost(cluster: Ground, node: string): Asking<HostFacts> {
-  const { files, status } = cluster;
-  const hasDisk = status.disks?.some(({ nodes }) => nodes.includes(node));
+  const hasDisk = cluster.status.disks?.some(({ nodes }) => nodes.includes(node));
   const lines = yield* lookForLines(INSPECT_HOST, hasDisk ? "drbd" : "");
   const list = (tag: string) =>
     lines.filter((line) => line.startsWith(`${tag} `)).map((line) => line.slice(tag.length + 1));
   const packages = list("package").map((line) => line.split(" "))
     .filter(([, state]) => state !== "config-files" && state !== "not-installed");
-  const own = [...listOwnPackages(cluster).values()].flat();
-  const replicated = [
-    ...plansIn(files).flatMap(({ service }) => service.directories.map(({ path }) => path)),
-    ...status.databases === undefined ? [] : SHARED_BY_DATABASES,
-  ];
+  const services = yield* inspectServices(cluster, node);
+  const own = [
+    ...listOwnPackages(cluster).values(),
+    ...Object.values(services).flatMap((each) => [each.own, each.server]),
+  ].flat();
   return {
     versions: Object.fromEntries(
       packages.map(([name = "", , version = ""]) => [name, version] as const)
@@ -49,14 +34,23 @@ export function* inspectHost(cluster: Ground, node: string): Asking<HostFacts> {
     ),
     isHalfInstalled: list("journal").length > 0 ||
       packages.some(([, state]) => state !== "installed"),
-    conffiles: Object.fromEntries(
-      list("conffile").map((line) => line.split(" "))
-        .filter(([path = ""]) => replicated.some((folder) => isWithin(path, folder))),
-    ),
+    services,
+    unconfigured: packages.filter(([, state]) => state !== "installed").map(([name = ""]) => name)
+      .filter((name) => own.includes(name)),
+    conffiles: {},
     ...attributeGroups(cluster, node, list("stale")),
     whyReboot: list("reboot").at(-1) ?? null,
     kernelFlaws: list("flaw"),
   };
+}
+
+function* inspectServices(cluster: Ground, node: string): Asking<Record<string, ServicePackages>> {
+  const queries = listServices(cluster).filter(({ nodes }) => nodes.includes(node))
+    .map((service) => ({ ...service, isHere: service.node === node }));
+  if (queries.length === 0) return {};
+
+  const answers = yield* askDataWorker("list-service-packages", { queries });
+  return Object.fromEntries(answers.map((answer, at) => [queries[at]?.id, answer]));
 }
 
 /** For each protected service or database, the packages that must be the same on its hosts. */

@@ -7,13 +7,13 @@ import { ask, type Asking } from "../calls.ts";
 import { continueReboots, planReboots } from "../cluster/reboot.ts";
 import { restartFollower } from "../control/restart.ts";
 import type { Cluster, Wait } from "../operation.ts";
-import type { Script } from "../protect/host_calls.ts";
+import type { HostCommand, Script } from "../protect/host_calls.ts";
 import type { Preflight } from "../protect/preflight.ts";
 import { plansIn } from "../protect/record.ts";
 import { errorOf, lookForLines } from "../protect/task.ts";
 import { preflightRestart } from "../protect/units/preflight.ts";
 import { inspectHost } from "./host_facts.ts";
-import { findNewMajor, formatRequest, parseChanges } from "./packages.ts";
+import { type Change, findNewMajor, formatRequest, parseChanges } from "./packages.ts";
 import { findRebootObstacle } from "./placement.ts";
 import { type Host, mustInstall, type Round, wantsReboot } from "./round.ts";
 import {
@@ -23,27 +23,42 @@ import {
   SIMULATE_UPGRADE,
   UPDATE_LOG,
 } from "./scripts.ts";
+import { listServices } from "./services.ts";
 import { enter, findHost, formatProgress, type RoundStep, stop, waitOrStop } from "./stage.ts";
+import { isLeftUnfinished } from "./version_skew.ts";
 
 const NAMED_MAX = 12;
 
+/** Returns the stage with which a host's survey begins. apt can foretell what a call of it would do. */
+export function beginSurvey(command: string | null): "refresh" | "survey" {
+  const usesApt = command === null || /\b(apt|aptitude|unattended-upgrades?)\b/.test(command);
+  return usesApt ? "refresh" : "survey";
+}
+
 export function* refreshLists(round: Round, cluster: Cluster): Asking<RoundStep> {
-  const wait = yield* awaitJob(round, cluster, { script: REFRESH_LISTS, args: [] });
-  return wait ?? enter(round, "survey");
+  // A command may be meant to mend the sources.
+  const script = round.command === null ? REFRESH_LISTS : `(${REFRESH_LISTS}) || :`;
+  return (yield* awaitJob(round, cluster, { script, args: [] })) ?? enter(round, "survey");
 }
 
 export function* surveyHost(round: Round, cluster: Cluster): Asking<RoundStep> {
   const { command, queue: [node = "", ...queue] } = round;
-  const changes = command === null ? parseChanges(yield* lookForLines(SIMULATE_UPGRADE)) : [];
+  const script = command === null ? SIMULATE_UPGRADE : `${SIMULATE_UPGRADE} || :`;
+  const offered = beginSurvey(command) === "refresh"
+    ? parseChanges(yield* lookForLines(script, cluster.status.cluster?.id ?? ""))
+    : [];
+  const plan = command === null ? { changes: offered } : { changes: [], offered };
   const rebootObstacle = findRebootObstacle(cluster.status, node);
   const preflights: Preflight[] = [];
   for (const { recipe, service } of plansIn(cluster.files)) {
+    // The next packages may be just what a service needs that an update has broken.
+    if (isLeftUnfinished(cluster, service.resource)) continue;
     if (recipe === "unit" && runsOn(cluster, service.resource, node)) {
       preflights.push(...yield* preflightRestart(service));
     }
   }
-  const host = { ...yield* inspectHost(cluster, node), node, changes, rebootObstacle, preflights };
-  const stage = queue.length === 0 ? "plan" : command === null ? "refresh" : "survey";
+  const host = { ...yield* inspectHost(cluster, node), ...plan, node, rebootObstacle, preflights };
+  const stage = queue.length === 0 ? "plan" : beginSurvey(command);
   return enter(round, stage, { queue, hosts: [...round.hosts, host] });
 }
 
@@ -61,15 +76,33 @@ export function mustSurviveMove({ node, preflights }: Host): void {
 export function* install(round: Round, cluster: Cluster): Asking<RoundStep> {
   const host = findHost(round);
   if (!mustInstall(round, host)) return enter(round, "inspect");
-  const command = round.command ?? formatInstall(host.changes.map(formatRequest));
-  const wait = yield* awaitJob(round, cluster, runInUnit(round.key, command));
+  const wait = yield* awaitJob(round, cluster, planInstall(round, host.changes, cluster));
   if (wait !== null) return wait;
   cluster.note(`${host.node}: the updates are installed; the output is in ${UPDATE_LOG}`);
   return enter(round, "inspect");
 }
 
+/** Returns the script that makes these changes on the stage's host, or runs the user's command. */
+export function planInstall(round: Round, changes: readonly Change[], cluster: Cluster): Script {
+  const { key, command, installation, installations = 0 } = round;
+  const { node } = findHost(round);
+  return runInUnit(installation ? `${key}-${installations}` : key, {
+    command: command ?? formatInstall(changes.map(formatRequest)),
+    mounts: listServices(cluster, installation?.services ?? [])
+      .flatMap(({ root, directories }) => root === null ? [] : directories),
+    followers: listServices(cluster).filter((each) =>
+      each.nodes.includes(node) && each.node !== node
+    )
+      .flatMap(({ engine }) => engine ?? []),
+  });
+}
+
 /** Returns null once the job has succeeded. */
-function* awaitJob(round: Round, cluster: Cluster, script: Script): Asking<Wait | null> {
+export function* awaitJob(
+  round: Round,
+  cluster: Cluster,
+  script: HostCommand,
+): Asking<Wait | null> {
   const doing = formatProgress(round);
   const job = yield* ask("runOnHost", { ...script, name: `${doing} ${round.key}` });
   if ("code" in job) return job.code === 0 ? null : stop(`${doing}: ${errorOf(job)}`);
@@ -80,34 +113,35 @@ function* awaitJob(round: Round, cluster: Cluster, script: Script): Asking<Wait 
 export function* inspectResult(before: Round, cluster: Cluster): Asking<RoundStep> {
   const old = findHost(before);
   const { node } = old;
-  const host = { ...old, ...yield* inspectHost(cluster, node), changes: [] };
+  const hasRunCommand = before.command !== null;
+  const host = { ...old, ...yield* inspectHost(cluster, node), changes: [], hasRunCommand };
   const round = { ...before, hosts: before.hosts.map((each) => each === old ? host : each) };
-  const major = findNewMajor(old.versions, host.versions, before.hosts);
-  if (major !== undefined) {
-    stop(
-      `${node} has got ${major} ${host.versions[major]}, a new major version; if you go on, ` +
-        "its data is converted, and cannot return to an older host",
-    );
-  }
-  if (round.reboot !== "never") mustBeBootable(host);
-  const files = Object.keys(host.conffiles).filter((at) =>
-    host.conffiles[at] !== old.conffiles[at]
-  );
-  if (files.length > 0) {
-    cluster.note(
-      `${node}: the packages have new versions of ${firstOf(files, NAMED_MAX)}, which do not ` +
-        "reach the replicated configuration; compare them with those where the service runs",
-    );
-  }
+  mustBeAcceptable(before, host);
   if (wantsReboot(round, host) && host.rebootObstacle === null) return enter(round, "reboot");
-  if (host.staleUnits.length > 0) {
-    const units = firstOf(host.staleUnits, NAMED_MAX);
-    cluster.note(`${node}: these units run replaced code until you restart them: ${units}`);
-  }
+  noteStaleUnits(host, cluster);
   const followers = (cluster.status.databases ?? []).filter(({ name, writer }) =>
     writer !== node && host.stale.includes(databaseResource(name))
   ).map(({ name }) => name);
   return enter(round, followers.length > 0 ? "followers" : "release", { followers });
+}
+
+/** Stops the update if an installation has left `host` with something that must not spread. */
+export function mustBeAcceptable(before: Round, host: Host): void {
+  const major = findNewMajor(findHost(before).versions, host.versions, before.hosts);
+  if (major !== undefined) {
+    stop(
+      `${host.node} has got ${major} ${host.versions[major]}, a new major version; if you go on, ` +
+        "its data is converted, and cannot return to an older host",
+    );
+  }
+  if (before.reboot !== "never") mustBeBootable(host);
+}
+
+/** Names the units that still run an old version, and that are not pentad's to restart. */
+export function noteStaleUnits({ node, staleUnits }: Host, cluster: Cluster): void {
+  if (staleUnits.length === 0) return;
+  const units = firstOf(staleUnits, NAMED_MAX);
+  cluster.note(`${node}: these units run replaced code until you restart them: ${units}`);
 }
 
 /** Such a kernel would also be booted after a power cut, so it must not reach a further host. */

@@ -40,7 +40,7 @@ export function findSeries(name: string, version = ""): string | null {
 }
 
 /** Returns the database servers that are in both lists, with different major versions. */
-export function listMajorChanges(before: Versions, after: Versions): string[] {
+function listMajorChanges(before: Versions, after: Versions): string[] {
   return Object.keys(before).filter((name) =>
     after[name] && findSeries(name, before[name]) !== findSeries(name, after[name])
   );

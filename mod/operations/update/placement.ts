@@ -22,12 +22,24 @@ const FAILURES_MAX = 1;
 export function recordPlacement({ resources }: StatusDocument): Placement {
   return Object.fromEntries(
     resources.filter(({ state, wanted }) => state === "started" && wanted === "started")
-      .map((each) => {
-        const nodes = listHosts(each);
-        const failures = countFailuresElsewhere(each, nodes);
-        return [each.id, { nodes, failures, ownFailures: (each.restarts ?? 0) - failures }];
-      }),
+      .map((each) => [each.id, placeOn(each, listHosts(each))]),
   );
+}
+
+/** Returns the placement that has these resources on `node`. */
+export function planPlacement(
+  { resources }: StatusDocument,
+  ids: readonly string[],
+  node: string,
+): Placement {
+  return Object.fromEntries(
+    resources.filter(({ id }) => ids.includes(id)).map((each) => [each.id, placeOn(each, [node])]),
+  );
+}
+
+function placeOn(resource: ResourceStatus, nodes: readonly string[]): Place {
+  const failures = countFailuresElsewhere(resource, nodes);
+  return { nodes, failures, ownFailures: (resource.restarts ?? 0) - failures };
 }
 
 /** A daemon that an update has restarted learns the old counts of the other nodes only later. */

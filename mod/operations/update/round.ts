@@ -1,12 +1,12 @@
 /** The stored state of an update, and its plan. Pure. @module */
 import { counted } from "../../base/text/counted.ts";
 import { firstOf } from "../../base/text/first_of.ts";
+import type { ServicePackages } from "../../base/updates/service_packages.ts";
 import type { Sighting } from "../../explain/services/answers.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Rolling } from "../cluster/reboot.ts";
 import type { Preflight } from "../protect/preflight.ts";
-import type { HostFacts } from "./host_facts.ts";
-import type { PackagePlan } from "./packages.ts";
+import type { Change, PackagePlan, Versions } from "./packages.ts";
 import { listStaying, type Placement } from "./placement.ts";
 
 const NAMED_MAX = 12;
@@ -18,6 +18,13 @@ export const STAGES = {
   refresh: "reading the package lists on %",
   survey: "looking for updates on %",
   plan: "asking the services how they answer",
+  prepare: "choosing the services' own packages on %",
+  copy: "preparing the services on % for their packages",
+  repair: "applying the skipped updates on %",
+  apply: "installing the services' own packages on %",
+  restart: "restarting the updated services on %",
+  verify: "checking the updated services on %",
+  review: "looking for further work on %",
   ready: "waiting until % can be spared",
   move: "moving the services away from %",
   check: "checking the services before % changes",
@@ -29,14 +36,47 @@ export const STAGES = {
   "catch-up": "waiting for the copies on %",
   spread: "spreading the services as before",
   finish: "checking the services",
+  revert: "restoring the files of the former packages on %",
   return: "moving the services back",
 } as const;
 export type Stage = keyof typeof STAGES;
+
+export interface HostFacts {
+  /** Only of database servers, and of the services' own packages. */
+  readonly versions: Versions;
+  readonly isHalfInstalled: boolean;
+  /** The packages of each protected service. Version 0.3.0 stores neither this nor the next. */
+  readonly services?: Readonly<Record<string, ServicePackages>>;
+  /** Those of them whose installation was interrupted. */
+  readonly unconfigured?: readonly string[];
+  /** Always empty. Version 0.3.0 reads it when it takes a step. */
+  readonly conffiles: Readonly<Record<string, string>>;
+  /** The resources that run replaced code, unless they cannot leave the host. */
+  readonly stale: readonly string[];
+  /** The other units that do. */
+  readonly staleUnits: readonly string[];
+  readonly whyReboot: string | null;
+  readonly kernelFlaws: readonly string[];
+}
 
 export interface Host extends HostFacts, PackagePlan {
   readonly rebootObstacle: string | null;
   /** Of the protected units that run there. */
   readonly preflights: readonly Preflight[];
+  /** What apt offers to a command that calls it. */
+  readonly offered?: readonly Change[];
+  readonly hasRunCommand?: boolean;
+}
+
+/** A run of the package manager on a host that is not drained. */
+export interface Installation {
+  readonly node: string;
+  readonly changes: readonly Change[];
+  /** The services on that host that it concerns, and those of them with skipped updates. */
+  readonly services: readonly string[];
+  readonly repairs: readonly string[];
+  /** Where each has its copy from before; null if none could be made. */
+  readonly copies: Readonly<Record<string, string | null>>;
 }
 
 export interface Outcome {
@@ -71,25 +111,31 @@ export interface Round {
   readonly followers: readonly string[];
   readonly followerRun: string | null;
   readonly outcome: Outcome;
+  /** While there is one, the stage is about its node. */
+  readonly installation?: Installation | null;
+  /** How many of them have ended. */
+  readonly installations?: number;
+  /** The services that they have concerned. Absent if version 0.3.0 began, whose order then stays. */
+  readonly met?: readonly string[];
 }
 
 export function wantsReboot({ reboot }: Round, { whyReboot }: HostFacts): boolean {
   return reboot === "always" || (reboot === "needed" && whyReboot !== null);
 }
 
-export function mustInstall({ command }: Round, { changes, isHalfInstalled }: Host): boolean {
-  return command !== null || changes.length > 0 || isHalfInstalled;
+export function mustInstall({ command }: Round, host: Host): boolean {
+  return command === null ? host.changes.length > 0 || host.isHalfInstalled : !host.hasRunCommand;
 }
 
 function listWork(round: Round, host: Host): string[] {
   const { changes, stale, whyReboot, rebootObstacle } = host;
   const packages = changes.map(([name, , to]) => `${name} ${to || "(removed)"}`);
   return [
-    round.command !== null && "run the command",
+    round.command !== null && !host.hasRunCommand && "run the command",
     round.command === null && host.isHalfInstalled && "complete an interrupted installation",
     changes.length > 0 &&
     `update ${counted(changes.length, "package")}: ${firstOf(packages, NAMED_MAX)}`,
-    stale.length > 0 && `end the replaced code of ${firstOf(stale, NAMED_MAX)}`,
+    stale.length > 0 && `restart what still runs an old version: ${firstOf(stale, NAMED_MAX)}`,
     wantsReboot(round, host) && rebootObstacle === null &&
     `reboot${whyReboot === null ? "" : `, because ${whyReboot}`}`,
   ].filter((each) => each !== false);
@@ -119,7 +165,7 @@ export function orderHosts(round: Round, status: StatusDocument): Host[] {
   const rank = ({ node }: Host) =>
     2 * listMoving(status, node).length + Number(node === round.origin);
   const busy = round.hosts.filter((host) => listWork(round, host).length > 0);
-  const moving = busy.flatMap(({ node }) => listMoving(status, node));
+  const moving = [...busy.flatMap(({ node }) => listMoving(status, node)), ...round.met ?? []];
   const isNeeded = ({ node }: Host) => listFailed(status, node).some((id) => moving.includes(id));
   return round.hosts.filter((host) => busy.includes(host) || isNeeded(host))
     .sort((a, b) => rank(a) - rank(b));
@@ -132,8 +178,13 @@ export function formatPlan(round: Round, status: StatusDocument): string[] {
   const turns = hosts.map((host, at) => {
     const { node, rebootObstacle } = host;
     const [moving, staying] = [listMoving(status, node), listStaying(status, node)];
+    const own = Object.values(host.services ?? {}).flatMap((each) => each.own);
+    const mayStay = host.changes.length > 0 && host.changes.every(([name]) => own.includes(name));
     const parts = [
-      moving.length > 0 && `move ${firstOf(moving, NAMED_MAX)} away, and check the services`,
+      moving.length > 0 &&
+      `move ${firstOf(moving, NAMED_MAX)} away${
+        mayStay ? " if necessary" : ""
+      }, and check the services`,
       staying.length > 0 && `leave ${firstOf(staying, NAMED_MAX)} there`,
       ...listWork(round, host),
       ...listFailed(status, node).map((id) => `take it as repaired for ${id}`),

@@ -5,6 +5,9 @@ import type { Script } from "../protect/host_calls.ts";
 
 export const UPDATE_LOG = "/var/log/pentad-update.log";
 const UNIT = "pentad-update.service";
+const WORK_FOLDER = "/run/pentad-update";
+/** Programs cannot be run from /run. */
+const WRAPPERS = "/var/lib/pentad-update";
 
 /** systemd does not answer while an update replaces it. */
 const FOLLOW = `follow() {
@@ -24,22 +27,48 @@ until said=$(apt-get -qq -o APT::Update::Error-Mode=any update 2>&1); do
 done
 sync -f /var/lib/apt`;
 
-export const SIMULATE_UPGRADE = "apt-get --simulate --fix-broken dist-upgrade";
+/** Takes the cluster's ID. apt draws phased updates by the machine's, so the hosts would differ. */
+export const SIMULATE_UPGRADE =
+  'apt-get --simulate --fix-broken -o "APT::Machine-ID=${1:-pentad}" dist-upgrade';
+
+/** Takes `NAME=VERSION`s, and fails if apt would have to remove something for them. */
+export const SIMULATE_INSTALL =
+  'apt-get --simulate --fix-broken --no-remove --only-upgrade install "$@"';
+
+/** Waits for the package manager. One that is still waiting for dpkg's lock gives up. */
+export const AWAIT_DPKG = `${FOLLOW}
+[ ! -d ${WORK_FOLDER} ] || touch ${WORK_FOLDER}/cancelled
+follow`;
 
 /** Besides these, the drivers of watchdogs and network cards count, and modules from other sources. */
 const MODULES = "softdog|fuse|loop|dm_thin_pool|btrfs|zfs|nfsd|bonding|8021q|bridge|wireguard";
 
-/** A kernel that was already there at the last boot has been passed over on purpose. */
+/**
+ * Inspects the kernel that Proxmox VE or GRUB is told to boot, or else the newest. One that was
+ * already there at the last boot has been passed over on purpose. A live patch, which has the flag K,
+ * is made for one kernel only.
+ */
 const INSPECT_KERNEL = `
 booted=$(TZ=UTC systemctl show --value --property=UserspaceTimestamp)
 kernel=$(find /boot -maxdepth 1 -name 'vmlinuz-*' -newerct "$booted" | sed 's|^/boot/vmlinuz-||' | sort -V | tail -n 1)
+pins=$(
+  grep -hs . /etc/kernel/next-boot-pin /etc/kernel/proxmox-boot-pin || :
+  grep -s '^next_entry=' /boot/grub/grubenv || :
+  ! grep -qs 'set default=.*saved_entry' /boot/grub/grub.cfg || grep -s '^saved_entry=' /boot/grub/grubenv || :
+  grep -s '^ *set default=' /boot/grub/grub.cfg || :
+)
+versions=$(find /boot -maxdepth 1 -name 'vmlinuz-*' | sed 's|^/boot/vmlinuz-||'; uname -r)
+pinned=$(echo "$pins" | grep -oF "$versions" | head -n 1)
+[ "$pinned" != "$(uname -r)" ] || exit 0
+kernel=\${pinned:-$kernel}
 [ -n "$kernel" ] || exit 0
 echo "reboot the kernel $kernel is new"
 lacks() { echo "flaw the kernel $kernel has no $*"; }
 [ ! -e "/boot/initrd.img-$(uname -r)" ] || [ -s "/boot/initrd.img-$kernel" ] || lacks initrd
 [ "$1" != drbd ] || modinfo -k "$kernel" -F version drbd | grep -q '^8\\.4' || lacks module drbd 8.4
 {
-  grep -sE '^(${MODULES}) |\\([A-Z]*O[A-Z]*\\)$' /proc/modules | cut -d ' ' -f 1
+  grep -sE '^(${MODULES}) |\\([A-Z]*O[A-Z]*\\)$' /proc/modules |
+    grep -vE '^lkp_|K[A-Z]*\\)$' | cut -d ' ' -f 1
   readlink /sys/class/watchdog/*/device/driver/module /sys/class/net/*/device/driver/module | sed 's|.*/||'
 } | sort -u | while read -r module; do
   modinfo -k "$kernel" "$module" > /dev/null || lacks module "$module"
@@ -48,8 +77,7 @@ done`;
 /** Prints one fact on each line. The argument is `drbd` on a host with a replicated disk. */
 export const INSPECT_HOST = `
 if command -v dpkg-query > /dev/null; then
-  dpkg-query --show --showformat='package \${Package} \${db:Status-Status} \${Version}\\n\${Conffiles}\\n' |
-    sed 's/^ /conffile /'
+  dpkg-query --show --showformat='package \${Package} \${db:Status-Status} \${Version}\\n'
   ls /var/lib/dpkg/updates | sed -n 's/^[0-9]/journal &/p'
 fi
 grep -lsE ${shellWord(REPLACED_MAPPING.source.replaceAll("\\/", "/"))} /proc/[0-9]*/maps |
@@ -61,24 +89,29 @@ ${INSPECT_KERNEL}`;
  * Returns the commands that install exactly these `NAME=VERSION`, after completing an interrupted run.
  * dpkg cannot wait for its lock, and apt would wait in silence. What dpkg cannot configure, a newer
  * version may mend. With `--only-upgrade`, new packages come as dependencies, and none is marked as
- * manual.
+ * manual. apt plans a downgrade only for a pin.
  */
 export function formatInstall(wanted: readonly string[]): string {
-  return `while LC_ALL=C apt-get -qq check 2>&1 | grep -o 'Could not get lock.*'; do sleep 2; done
+  return `while LC_ALL=C apt-get -qq check 2>&1 | grep -o 'Could not get lock.*'; do
+  sleep 2; [ ! -e ${WORK_FOLDER}/cancelled ]
+done
 dpkg --force-confdef --force-confold --configure --pending || :
 apt-get -q -o DPkg::Lock::Timeout=-1 -o Dpkg::Use-Pty=0 \\
   -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \\
-  --yes --fix-broken --only-upgrade install ${wanted.map(shellWord).join(" ")}`;
+  --yes --allow-downgrades --fix-broken --only-upgrade install ${wanted.map(shellWord).join(" ")}`;
 }
 
 /** The outcome is in /run, so a restarted daemon finds it, and a restarted host runs the command again. */
 const RUN_IN_UNIT = `${FOLLOW}
 follow
-install -d -m 700 /run/pentad-update; cd /run/pentad-update
+install -d -m 700 ${WORK_FOLDER}; cd ${WORK_FOLDER}
 if [ ! -s "$1.exit" ]; then
   printf '%s\\n' "$2" > command
-  echo "sh -e $PWD/command; code=\\$?; sync -f /usr /etc /var /boot; echo \\$code > $PWD/$1.exit" > run
-  install -m 600 /dev/null ${UPDATE_LOG}
+  printf '%s\\n' "$3" "sh -e $PWD/command" > prepared
+  echo "sh -e $PWD/prepared; code=\\$?; rm -rf ${WRAPPERS}; sync -f /usr /etc /var /boot
+    echo \\$code > $PWD/$1.exit" > run
+  rm -f cancelled
+  ls "\${1%-*}"*.exit > /dev/null 2>&1 || install -m 600 /dev/null ${UPDATE_LOG}
   systemd-run --quiet --collect --unit=${UNIT} --description='pentad update' --uid=root --nice=10 \\
     --property=StandardOutput=append:${UPDATE_LOG} --setenv=DEBIAN_FRONTEND=noninteractive \\
     --setenv=NEEDRESTART_MODE=l --setenv=UCF_FORCE_CONFFOLD=1 sh "$PWD/run"
@@ -88,7 +121,48 @@ fi
 read -r code < "$1.exit"
 [ "$code" = 0 ] || { tail -n 20 ${UPDATE_LOG} >&2; exit "$code"; }`;
 
-/** Runs `command` once for each `key`, in a unit that outlives the daemon, and follows it. */
-export function runInUnit(key: string, command: string): Script {
-  return { script: RUN_IN_UNIT, args: [key, command] };
+/**
+ * Stands in for a database's client while dpkg runs beside a follower. A package's script changes the
+ * tables where the writer is. Here the same statements must neither fail the installation, nor
+ * succeed, as root's would on MariaDB.
+ */
+const CLIENT_WRAPPER = `#!/bin/sh
+name=\${0##*/}
+[ "$name" = psql ] || set -- "$@" --init-command='SET SESSION tx_read_only = @@global.read_only'
+{ said=$("/usr/bin/$name" "$@" 2>&1 >&3); code=$?; } 3>&1
+[ -z "$said" ] || printf '%s\\n' "$said" >&2
+case $said in *'read-only transaction'* | *'ERROR 1792 '* | *'ERROR 1290 '*read-only*) exit 0 ;; esac
+exit $code`;
+
+const CLIENTS: Readonly<Record<string, string>> = { postgresql: "psql", mariadb: "mariadb mysql" };
+
+/** apt gives dpkg a search path of its own. */
+function wrapClients(names: string): string {
+  return `install -d -m 755 ${WRAPPERS}
+for name in ${names}; do
+  [ -e /usr/bin/$name ] || continue
+  printf '%s\\n' ${shellWord(CLIENT_WRAPPER)} > ${WRAPPERS}/$name; chmod 755 ${WRAPPERS}/$name
+done
+echo 'DPkg::Path "${WRAPPERS}:/usr/sbin:/usr/bin:/sbin:/bin";' > ${WRAPPERS}/apt.conf
+PATH=${WRAPPERS}:$PATH; export APT_CONFIG=${WRAPPERS}/apt.conf`;
+}
+
+export interface PackageManagerRun {
+  readonly command: string;
+  /** The replicated directories that it must meet. They are flushed afterwards. */
+  readonly mounts: readonly string[];
+  /** The engines of the databases that only follow on this host. */
+  readonly followers: readonly string[];
+}
+
+/** Runs a command once for each `key`, in a unit that outlives the daemon, and follows it. */
+export function runInUnit(key: string, { command, mounts, followers }: PackageManagerRun): Script {
+  const clients = followers.flatMap((engine) => CLIENTS[engine] ?? []).join(" ");
+  const paths = mounts.map(shellWord);
+  const preamble = [
+    ...paths.map((path) => `mountpoint ${path}`),
+    paths.length > 0 && `trap ${shellWord(`sync -f ${paths.join(" ")}`)} EXIT`,
+    clients !== "" && wrapClients(clients),
+  ];
+  return { script: RUN_IN_UNIT, args: [key, command, preamble.filter(Boolean).join("\n")] };
 }

@@ -1,13 +1,14 @@
 /** The stages of an update that move the services, and check them. Pure. @module */
+import { predates } from "../../base/build/build.ts";
 import { perNode } from "../../base/instances.ts";
 import { compareSightings, findAddress, type Sighting } from "../../explain/services/answers.ts";
 import { whyNotEmpty, whyNotStandby } from "../../explain/stopping.ts";
 import type { ServiceStatus } from "../../node/view.ts";
 import { ask, type Asking } from "../calls.ts";
 import { enterMaintenance, leaveMaintenance, whyNotMaintained } from "../cluster/maintenance.ts";
-import type { Cluster } from "../operation.ts";
-import { listOwnPackages } from "./host_facts.ts";
-import { listMajorChanges } from "./packages.ts";
+import { callPatiently, currentRun } from "../control/restart.ts";
+import { awaitJobs } from "../jobs/waiting.ts";
+import type { Cluster, Wait } from "../operation.ts";
 import {
   dropHopeless,
   findFailure,
@@ -22,14 +23,25 @@ import {
   recordPlacement,
 } from "./placement.ts";
 import type { Round } from "./round.ts";
-import { enter, findHost, formatProgress, type RoundStep, stop, waitOrStop } from "./stage.ts";
+import { advance, chooseInstallation } from "./schedule.ts";
+import { listServices } from "./services.ts";
+import {
+  enter,
+  findHost,
+  formatProgress,
+  IN_PLACE_VERSION,
+  PATIENCE_MS,
+  type RoundStep,
+  stop,
+  waitOrStop,
+} from "./stage.ts";
 
 /** Some servers lock out a host after many connections without a login. */
 const RETRY_MS = 3000;
 const PROBES_MAX = 15;
 /** Every service gets the first number of orders to move back, and none more than the second. */
 const [ORDERS_MIN, ORDERS_MAX] = [4, 40];
-const INSPECTION_MS = 20_000;
+const INSPECTION_MS = 30_000;
 /** A program that crashes soon after its start has done so by then. */
 const STEADY_S = 5;
 
@@ -38,12 +50,46 @@ export function* probeService({ status }: Cluster, service: ServiceStatus): Aski
   return { ports, answers: address ? yield* ask("probePorts", address, ports) : {} };
 }
 
-export function awaitStandbys(round: Round, cluster: Cluster): RoundStep {
+/**
+ * Returns null once the followers have caught up, with their writers' present configuration in effect.
+ * With `leaving`, only the writers on that node count.
+ */
+function* awaitFollowers(cluster: Cluster, leaving?: string): Asking<Wait | null> {
+  const asked = cluster.status.nodes
+    .filter(({ state, version }) => state === "online" && !predates(version, IN_PLACE_VERSION))
+    .map(({ name }) => name);
+  for (const { id, name, engine, node: writer, nodes } of listServices(cluster)) {
+    if (engine === null || writer === null || writer !== (leaving ?? writer)) continue;
+    const { faults = [] } = cluster.status.databases?.find((each) => each.name === name) ?? {};
+    for (const node of nodes.filter((each) => each !== writer && asked.includes(each))) {
+      // A follower with a fault is no heir, and the update may be what mends it.
+      if (faults.some((each) => each.node === node)) continue;
+      const { outcome, text } = yield* callPatiently(node, { kind: "settle-follower", id });
+      if (outcome === "done" && text === currentRun(cluster, name, node)) continue;
+      const why = outcome === "done" ? "it has not caught up" : text;
+      return waitOrStop(
+        cluster,
+        `the follower of ${name} on ${node}: ${why}`,
+        outcome !== "failed",
+      );
+    }
+  }
+  return null;
+}
+
+export function* awaitStandbys(round: Round, cluster: Cluster): Asking<RoundStep> {
   const [{ status }, { node }] = [cluster, findHost(round)];
+  // A service may have been starting or moving when this turn was chosen.
+  const starting = isMoving(cluster) && listServices(cluster).find((each) => each.node === null);
+  if (starting && cluster.waitedMs < PATIENCE_MS) return { wait: `waiting for ${starting.name}` };
+  if (round.met && chooseInstallation(round, cluster) !== null) return advance(round, cluster);
+
   const others = status.nodes.map(({ name }) => name).filter((name) => name !== node);
   const why = findMoveObstacle(status, node) ??
     round.outcome.rebooted.map((back) => whyNotStandby(status, back, node)).find(Boolean);
   if (why) return waitOrStop(cluster, why, others.some((at) => findOldCopy(status, at)?.isCopying));
+  const wait = awaitJobs(cluster, { node }) ?? (yield* awaitFollowers(cluster, node));
+  if (wait !== null) return wait;
   const { isOwn } = enterMaintenance(cluster, node);
   return enter(round, "move", { ownsMaintenance: isOwn, beforeMove: recordPlacement(status) });
 }
@@ -97,7 +143,7 @@ export function* checkServices(round: Round, cluster: Cluster): Asking<RoundStep
 export function awaitInspections({ status, waitedMs }: Cluster): RoundStep | null {
   const differs = [...status.services ?? [], ...status.databases ?? []]
     .some(({ findings }) =>
-      findings?.some(({ key, waived }) => key.startsWith("package:") && !waived)
+      findings?.some(({ key, waived }) => /^(package|skipped):/.test(key) && !waived)
     );
   return differs && waitedMs < INSPECTION_MS ? { wait: "comparing the hosts' packages" } : null;
 }
@@ -109,7 +155,7 @@ export function endMaintenance(round: Round, cluster: Cluster): RoundStep | null
   return step === null || "wait" in step ? step : enter(round, round.stage);
 }
 
-export function awaitCopies(round: Round, cluster: Cluster): RoundStep {
+export function* awaitCopies(round: Round, cluster: Cluster): Asking<RoundStep> {
   const { queue: [node = "", ...queue], outcome } = round;
   // In an administrator's own maintenance, neither followers nor instances start.
   if (round.ownsMaintenance) {
@@ -117,14 +163,16 @@ export function awaitCopies(round: Round, cluster: Cluster): RoundStep {
     if (old !== null) return waitOrStop(cluster, old.why, old.isCopying);
     const missing = findMissing(cluster.status, round.initial);
     if (missing !== null) return waitOrStop(cluster, missing, isMoving(cluster));
+    const wait = yield* awaitFollowers(cluster);
+    if (wait !== null) return wait;
   }
   cluster.note(`${node}: done`);
-  return enter(round, queue.length > 0 ? "ready" : "spread", {
+  return advance({
+    ...round,
     queue,
     ownsMaintenance: false,
-    beforeMove: recordPlacement(cluster.status),
     outcome: { ...outcome, updated: [...outcome.updated, node] },
-  });
+  }, cluster);
 }
 
 /** Services that ran on one host stay on their new one, because a move back would gain nothing. */
@@ -134,8 +182,11 @@ export function spreadServices(round: Round, cluster: Cluster): RoundStep {
     .filter(({ instances, protection }) => !instances && protection?.code !== "ha.pinned")
     .map(({ id }) => round.initial[id]?.nodes[0]);
   mustNotFail(round, cluster);
-  const step = new Set(homes).size > 1 ? restorePlacement(round, cluster, round.initial) : null;
-  return step ?? enter(round, "finish");
+  if (new Set(homes).size <= 1) return enter(round, "finish");
+
+  const resources = listDisplaced(status, round.initial).map(({ id }) => id);
+  const wait = round.tries === 0 ? awaitJobs(cluster, { resources }) : null;
+  return wait ?? restorePlacement(round, cluster, round.initial) ?? enter(round, "finish");
 }
 
 /** Returns null once the resources are back, or cannot be expected to. */
@@ -163,28 +214,4 @@ export function restorePlacement(
   // The manager drops an order for a node whose copy has not caught up yet.
   orderReturn(cluster, hopeful);
   return enter(round, round.stage, { tries: round.tries + 1 });
-}
-
-/** Begins the way back, without the services whose data a newer major version may have converted. */
-export function beginReturn(round: Round, cluster: Cluster): RoundStep {
-  const { hosts, queue: [node] } = round;
-  // PostgreSQL never converts by itself: each major version is a server of its own.
-  const engines = hosts.flatMap((one) =>
-    hosts.flatMap((other) => listMajorChanges(one.versions, other.versions))
-  )
-    .flatMap((name) => /^(.*)-server$/.exec(name)?.[1] ?? []);
-  const { resources } = cluster.status;
-  const findService = (id: string) =>
-    resources.find((each) => each.id === id)?.protection?.service ?? id;
-  const converted = [...listOwnPackages(cluster)]
-    .filter(([, names]) => names.some((name) => engines.some((each) => name.startsWith(each))))
-    .map(([id]) => findService(id));
-  for (const id of converted) {
-    cluster.note(`${id} is not moved back, because the hosts have different major versions`);
-  }
-  const returning = Object.entries(round.beforeMove)
-    .filter(([id, { nodes }]) =>
-      (node === undefined || nodes.includes(node)) && !converted.includes(findService(id))
-    );
-  return enter(round, "return", { beforeMove: Object.fromEntries(returning) });
 }

@@ -2,10 +2,19 @@
 import { assert } from "../../base/assert.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Advance, Cluster, Step, Wait } from "../operation.ts";
-import { type Host, type Outcome, type Round, type Stage, STAGES } from "./round.ts";
+import {
+  type Host,
+  type Installation,
+  type Outcome,
+  type Round,
+  type Stage,
+  STAGES,
+} from "./round.ts";
 
 /** How long a stage waits for something that no copy, start or boot explains. */
-const PATIENCE_MS = 120_000;
+export const PATIENCE_MS = 120_000;
+/** The first version that installs packages beside a service. */
+export const IN_PLACE_VERSION = "0.4.0";
 
 export type RoundStep = Step<Round, Outcome>;
 
@@ -19,12 +28,23 @@ export function enter(
   return { state, progress: formatProgress(state), preview: state.outcome };
 }
 
-export function formatProgress({ stage, queue: [node = ""] }: Round): string {
-  return STAGES[stage].replace("%", node);
+/** Returns the node that the stage is about; an empty text if there is none. */
+export function findNode({ installation, queue }: Round): string {
+  return installation?.node ?? queue[0] ?? "";
 }
 
-export function findHost({ hosts, queue }: Round): Host {
-  const host = hosts.find(({ node }) => node === queue[0]);
+export function formatProgress(round: Round): string {
+  return STAGES[round.stage].replace("%", findNode(round));
+}
+
+/** Returns the installation in place that the stage belongs to. */
+export function findInstallation({ installation = null }: Round): Installation {
+  assert(installation !== null, "These stages begin with an installation");
+  return installation;
+}
+
+export function findHost(round: Round): Host {
+  const host = round.hosts.find(({ node }) => node === findNode(round));
   assert(host !== undefined, "A host is surveyed before its turn");
   return host;
 }

@@ -1,19 +1,21 @@
-/** `update`: updates the packages of one host after the other, each while it runs nothing. Pure. @module */
+/** `update`: updates the packages of one host after the other. Pure. @module */
 import * as z from "zod";
 import { predates } from "../../base/build/build.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Sighting } from "../../explain/services/answers.ts";
+import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
 import { REBOOT_MS } from "../../explain/stopping.ts";
 import { findUnmanaged } from "../../explain/protection.ts";
 import { isThere } from "../../node/votes.ts";
 import { ask, type Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { NODE_OUTAGE_LOCK } from "../cluster/ok_to_stop.ts";
-import { type Cluster, type FirstStep, operation, UNDONE } from "../operation.ts";
+import { type Cluster, type FirstStep, operation } from "../operation.ts";
 import { PROTECT_LOCK } from "../protect/plan.ts";
 import { handOver } from "../protect/task_list.ts";
 import { listOwnPackages } from "./host_facts.ts";
 import {
+  beginSurvey,
   inspectResult,
   install,
   mustBeBootable,
@@ -23,8 +25,17 @@ import {
   restartFollowers,
   surveyHost,
 } from "./host_stages.ts";
+import {
+  applyPackages,
+  copyData,
+  prepareInstallation,
+  repairServices,
+  restartPrograms,
+  reviewHost,
+  verifyServices,
+} from "./in_place_stages.ts";
 import { judgeChanges } from "./packages.ts";
-import { findRebootObstacle, listDisplaced, recordPlacement } from "./placement.ts";
+import { findRebootObstacle, recordPlacement } from "./placement.ts";
 import {
   formatPlan,
   mustInstall,
@@ -34,29 +45,40 @@ import {
   type Round,
   type Stage,
 } from "./round.ts";
-import { UPDATE_LOG } from "./scripts.ts";
+import { advance, describeInPlaceWork } from "./schedule.ts";
 import {
   awaitCopies,
   awaitInspections,
   awaitMove,
   awaitStandbys,
-  beginReturn,
   checkServices,
   endMaintenance,
   probeService,
-  restorePlacement,
   spreadServices,
 } from "./service_stages.ts";
-import { enter, type RoundStep, stop, waitOrStop } from "./stage.ts";
+import { enter, findNode, type RoundStep, stop, waitOrStop } from "./stage.ts";
+import { isLeftUnfinished, settleSkews } from "./version_skew.ts";
+import { undo } from "./way_back.ts";
 
-const ON_HOST: readonly Stage[] = ["refresh", "survey", "install", "inspect", "followers"];
-const ON_ORIGIN: readonly Stage[] = ["plan", "check", "finish"];
+const ON_HOST: readonly Stage[] = [
+  "refresh",
+  "survey",
+  "prepare",
+  "copy",
+  "repair",
+  "apply",
+  "review",
+  "install",
+  "inspect",
+  "followers",
+];
+const ON_ORIGIN: readonly Stage[] = ["plan", "verify", "check", "finish"];
 
 export const ROLLING_UPDATE = operation({
   name: "update",
   method: "POST",
   path: "/v1/rolling-updates",
-  summary: "Updates the packages of all hosts, one at a time and the standby first",
+  summary: "Updates the packages of all hosts, one at a time",
   input: () => ({
     command: z.string().max(4096).regex(/^[^\0]+$/).optional().meta({
       description: "A shell command that updates a host, in place of apt. It is stored, so it " +
@@ -109,7 +131,7 @@ export const ROLLING_UPDATE = operation({
       isPlanOnly,
       key: String(cluster.now),
       origin: status.node?.name ?? "",
-      stage: command === null ? "refresh" : "survey",
+      stage: beginSurvey(command),
       queue: status.nodes.map(({ name }) => name),
       tries: 0,
       hosts: [],
@@ -120,6 +142,7 @@ export const ROLLING_UPDATE = operation({
       rolling: null,
       followers: [],
       followerRun: null,
+      met: [],
       outcome: { plan: [], updated: [], rebooted: [], needs_reboot: [] },
     };
     return enter(round, round.stage);
@@ -128,9 +151,11 @@ export const ROLLING_UPDATE = operation({
 });
 
 function* next(round: Round, cluster: Cluster): Asking<RoundStep> {
-  const { stage, tries, origin, queue: [node] } = round;
-  // Its services may need the host that is in maintenance.
-  const lost = cluster.status.nodes.find(({ name, state }) => name !== node && state === "down");
+  const { stage, tries, origin, installation } = round;
+  const node = findNode(round);
+  // Its services may need the host that is in maintenance, or one that is barred.
+  const lost = cluster.status.nodes
+    .find(({ name, state }) => (installation || name !== node) && state === "down");
   if (lost !== undefined) stop(`${lost.name} has gone down`);
   const place = ON_HOST.includes(stage) ? node : ON_ORIGIN.includes(stage) ? origin : undefined;
   const away = handOver(place, cluster);
@@ -147,8 +172,22 @@ function* takeStage(round: Round, cluster: Cluster): Asking<RoundStep> {
       return yield* surveyHost(round, cluster);
     case "plan":
       return yield* makePlan(round, cluster);
+    case "prepare":
+      return yield* prepareInstallation(round, cluster);
+    case "copy":
+      return yield* copyData(round, cluster);
+    case "repair":
+      return yield* repairServices(round, cluster);
+    case "apply":
+      return yield* applyPackages(round, cluster);
+    case "restart":
+      return yield* restartPrograms(round, cluster);
+    case "verify":
+      return yield* verifyServices(round, cluster);
+    case "review":
+      return yield* reviewHost(round, cluster);
     case "ready":
-      return awaitStandbys(round, cluster);
+      return yield* awaitStandbys(round, cluster);
     case "move":
       return awaitMove(round, cluster);
     case "check":
@@ -164,7 +203,7 @@ function* takeStage(round: Round, cluster: Cluster): Asking<RoundStep> {
     case "release":
       return endMaintenance(round, cluster) ?? enter(round, "catch-up");
     case "catch-up":
-      return awaitCopies(round, cluster);
+      return yield* awaitCopies(round, cluster);
     case "spread":
       return spreadServices(round, cluster);
     case "finish":
@@ -182,16 +221,24 @@ function* makePlan(round: Round, cluster: Cluster): Asking<RoundStep> {
   const untouched = round.hosts.filter((host) => !mustInstall(round, host));
   if (round.reboot !== "never") untouched.forEach(mustBeBootable);
   orderHosts(round, status).forEach(mustSurviveMove);
-  const outcome = { ...round.outcome, plan: formatPlan(round, status) };
-  if (outcome.plan.length === 0) return finish(round, cluster);
+  const work = [
+    ...round.met ? describeInPlaceWork(round, cluster) : [],
+    ...formatPlan(round, status),
+  ];
+  if (work.length === 0) {
+    if (!round.isPlanOnly) settleSkews(round, cluster);
+    return finish(round, cluster);
+  }
+  const outcome = { ...round.outcome, plan: [...work, ...describeRunningJobs(status)] };
   if (round.isPlanOnly) return { result: outcome };
   const usual: Record<string, Sighting> = {};
   for (const service of status.services ?? []) {
+    if (isLeftUnfinished(cluster, service.resource)) continue;
     usual[service.resource] = yield* probeService(cluster, service);
   }
   for (const line of outcome.plan) cluster.note(line);
   const queue = orderHosts(round, status).map(({ node }) => node);
-  return enter(round, "ready", { queue, outcome, usual, initial: recordPlacement(status) });
+  return advance({ ...round, queue, outcome, usual, initial: recordPlacement(status) }, cluster);
 }
 
 function finish({ hosts, outcome }: Round, cluster: Cluster): RoundStep {
@@ -203,22 +250,4 @@ function finish({ hosts, outcome }: Round, cluster: Cluster): RoundStep {
   }
   if (due.length === 0) cluster.note("all hosts are up to date");
   return { result: { ...outcome, needs_reboot: due.map(({ node }) => node) } };
-}
-
-/** Packages stay as they are. The services return to a host as long as that is untouched. */
-function undo(round: Round, cluster: Cluster): RoundStep | typeof UNDONE {
-  const { stage, queue, queue: [node], beforeMove, outcome } = round;
-  if (["move", "check", "spread", "finish"].includes(stage)) return beginReturn(round, cluster);
-  const step = endMaintenance(round, cluster) ??
-    (stage === "return" ? restorePlacement(round, cluster, beforeMove) : null);
-  if (step !== null) return step;
-  if (stage === "return" && round.tries > 0 && node !== undefined) {
-    const isBack = listDisplaced(cluster.status, beforeMove).length === 0;
-    if (isBack) cluster.note(`the services are back on ${node}, which is unchanged`);
-  }
-  if (stage === "install") {
-    cluster.note(`${node}: see ${UPDATE_LOG}; a package manager that still runs there goes on`);
-  }
-  if (outcome.plan.length > 0 && queue.length > 0) cluster.note(`not done: ${queue.join(", ")}`);
-  return UNDONE;
 }

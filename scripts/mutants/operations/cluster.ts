@@ -5,6 +5,7 @@ const PROFILE = "tests/operations/cluster/profile_test.ts";
 const OUTAGE = "tests/operations/cluster/outage_test.ts";
 const RESOURCES = "tests/operations/cluster/resources_test.ts";
 const UPDATE = "tests/operations/update/update_test.ts";
+const OWN_PACKAGES = "tests/operations/update/own_packages_test.ts";
 const SIMULATE = "tests/cli/simulate/simulate_test.ts";
 
 export const CLUSTER_OPERATION_MUTANTS: readonly Mutant[] = [
@@ -19,11 +20,29 @@ export const CLUSTER_OPERATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "operation: an update moves converted data back",
-    file: "operations/update/service_stages.ts",
+    file: "operations/update/way_back.ts",
     find: "!converted.includes(findService(id))",
     put: 'id !== ""',
     shape: UPDATE,
     only: "converted data",
+    seeds: 1,
+  },
+  {
+    name: "operation: an update lets old code start without a copy",
+    file: "operations/update/way_back.ts",
+    find: "const barred = allowsOldCode ? []",
+    put: "const barred = allowsOldCode !== null ? []",
+    shape: OWN_PACKAGES,
+    only: "without a copy",
+    seeds: 1,
+  },
+  {
+    name: "operation: a failover ignores the bar of an update",
+    file: "ha/readiness/data_records.ts",
+    find: "isBinding: true,",
+    put: "",
+    shape: "tests/ha/readiness/exchange_test.ts",
+    only: "an update has barred",
     seeds: 1,
   },
   {

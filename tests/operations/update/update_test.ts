@@ -1,4 +1,4 @@
-/** The decisions of `update`, on played hosts. `tests/twin/updates` has real ones. */
+/** The decisions of `update`, on played hosts. `tests/twin/stories` has real ones. */
 import assert from "node:assert/strict";
 import { requirementsPath } from "../../../mod/base/requirements/record.ts";
 import { runsReplacedCode } from "../../../mod/base/requirements/replaced_code.ts";
@@ -135,7 +135,7 @@ Deno.test("update stops at a new major version, and never returns converted data
   const hosts = play(pair);
   const line = "package mariadb-server installed 1:";
   hosts.facts = { before: `${line}10.11.2`, after: `${line}11.8.1` };
-  const requirements = [{ kind: "package", name: "mariadb-server-core", version: "1:10.11.2" }];
+  const requirements = [{ kind: "package", name: "mariadb-server", version: "1:10.11.2" }];
   node.put(requirementsPath("exec:a"), JSON.stringify({ requirements }));
   const lists = { members: [], directories: [], inspected_by: [], findings: [] };
   node.document = { ...node.document, services: [{ name: "a", resource: "exec:a", ...lists }] };

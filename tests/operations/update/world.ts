@@ -71,7 +71,7 @@ export class PlayedHosts {
   }
 
   #run(job: Script): number {
-    if (job.script === REFRESH_LISTS) return 0;
+    if (job.script.includes(REFRESH_LISTS)) return 0;
     const host = this.#findHost(job);
     this.history.push(`install ${host}`);
     const here = this.#node.document.resources.filter(({ node }) => node === host);

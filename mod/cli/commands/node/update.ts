@@ -24,7 +24,7 @@ type Update = OperationDocument<Record<"plan" | "rebooted" | "needs_reboot", str
 
 export function updateCommand(cli: Cli): CommandUnknownOpts {
   return new Command("update")
-    .description("update the packages of all hosts, the standby first, and check the services")
+    .description("update the packages of all hosts, one at a time, and check the services")
     .option("--command <command>", "a shell command that updates one host; default: use apt")
     .addOption(
       new Option("--reboot <when>", "when to reboot a host")

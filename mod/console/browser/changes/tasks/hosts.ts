@@ -24,9 +24,8 @@ export function drainTask(node: string): Task {
 export const UPDATE_TASK: Task = {
   title: "Update all hosts",
   verb: "Update",
-  intro:
-    "Updates the packages of one host after the other, the standby first. If a service fails " +
-    "on an updated host, it returns to the untouched one.",
+  intro: "Updates the packages of one host after the other. If a service fails " +
+    "on an updated host, it goes to the untouched one, if that is safe for its data.",
   form: {
     initial: { reboot: "needed" },
     fields(api) {
