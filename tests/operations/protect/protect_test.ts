@@ -129,6 +129,15 @@ const REFUSALS: readonly Refusal[] = [
     onStandby("list-users", WRITER),
   ],
   [
+    "a directory behind a user's link",
+    "ha.untrusted-link",
+    /^it is a link; .* name that instead/,
+    ({ hosts }) =>
+      Object.assign(hosts.nodeA?.outputs ?? {}, {
+        "resolve-directories": '{"refusal": "it is a link"}',
+      }),
+  ],
+  [
     "a host in maintenance",
     "ha.cannot-protect",
     /nodeA is in maintenance/,

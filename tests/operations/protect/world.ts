@@ -146,7 +146,7 @@ function playInspector({ versions, users }: FakeHost): InspectorQuestions {
 }
 
 function answerVerb({ directories, outputs }: FakeHost, { verb, request }: WorkerCall): string {
-  if (verb !== "resolve-directories") return `[${outputs[verb] ?? ""}]`;
+  if (verb !== "resolve-directories" || verb in outputs) return `[${outputs[verb] ?? ""}]`;
   return JSON.stringify(request.paths.map((path) => ({ real: path in directories ? path : null })));
 }
 
