@@ -146,6 +146,8 @@ async function prepareRun({ source, claim, definition }: Launch, path: string): 
     `StandardInput=file:${path}`,
     `StandardOutput=append:${path}.out`,
     "StandardError=journal",
+    // Root runs the end script. systemd 252 forgets a command with the prefix `+` when it reloads.
+    "PermissionsStartOnly=yes",
   ];
   const properties = [
     ...pamService ? session : HOST_ENVIRONMENT,
@@ -153,7 +155,7 @@ async function prepareRun({ source, claim, definition }: Launch, path: string): 
     "IgnoreSIGPIPE=no",
     `SyslogIdentifier=${nameJob(source)}`,
     `ConditionPathExists=${path}`,
-    `ExecStopPost=+/bin/sh ${JSON.stringify(`${path}.end`)}`,
+    `ExecStopPost=/bin/sh ${JSON.stringify(`${path}.end`)}`,
     // With that order, a shutdown stops the script first, which then reports no failure.
     ...units.map((unit) => `After=${unit}`),
   ];
