@@ -3,6 +3,8 @@ import type { Requirement } from "../requirements/requirement.ts";
 import { firstOf } from "../text/first_of.ts";
 
 const NAMED_MAX = 3;
+/** Ends the name of the copy from before a further attempt, so that the first one stays. */
+export const REPEATED_SUFFIX = ".repeated";
 
 /** The directories that pentad keeps the same on the hosts of a service. */
 export interface ReplicatedFiles {

@@ -100,7 +100,8 @@ export class DatabaseInspector {
       requirements.push(need);
       if (lack !== null) findings.push(lack);
     }
-    if (isWriter) requirements.push(...await local.config?.reportSkippedUpdates?.() ?? []);
+    // A follower searches too, because that notes the checksums of the versions that it has had.
+    requirements.push(...await local.config?.reportSkippedUpdates?.(isWriter) ?? []);
     this.#failures = 0;
     return isWriter ? { requirements, findings } : { findings };
   }

@@ -60,7 +60,7 @@ export interface LocalConfig {
   readonly warning: string | null;
   readonly hasArrived: boolean;
   readonly isRestartDue?: boolean;
-  reportSkippedUpdates?(): Promise<readonly Requirement[]>;
+  reportSkippedUpdates?(isWriter: boolean): Promise<readonly Requirement[]>;
   keep(database: ReplicatedDatabase, moment: Moment): Promise<void>;
 }
 

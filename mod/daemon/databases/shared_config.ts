@@ -100,12 +100,12 @@ export class SharedConfig implements LocalConfig {
   }
 
   /** Names the conffiles that an update has changed only on followers, where they were replaced again. */
-  reportSkippedUpdates(): Promise<readonly Requirement[]> {
+  reportSkippedUpdates(isWriter: boolean): Promise<readonly Requirement[]> {
     const { folder, backups } = this.#parts;
     const request = { directories: [folder], root: null, backups };
     const search = () =>
       callDataWorker("list-skipped-updates", request, AbortSignal.timeout(SCRIPT_MS));
-    return this.#skips.report(this.#had?.digest ?? "", search);
+    return this.#skips.report(`${isWriter} ${this.#had?.digest}`, search);
   }
 
   /**

@@ -6,6 +6,7 @@
  * @module
  */
 import { CONFIG_BACKUPS } from "../../base/shell/database_functions.ts";
+import { REPEATED_SUFFIX } from "../../base/updates/service_packages.ts";
 import { ask, type Asking } from "../calls.ts";
 import { callPatiently } from "../control/restart.ts";
 import { orderManager } from "../files/definitions.ts";
@@ -78,7 +79,7 @@ export function* copyData(round: Round, cluster: Cluster): Asking<RoundStep> {
   for (const { id, name, root, directories, units } of services) {
     if (root === null || id in copies) continue;
     // The copy from before a failed attempt is the only one that no new code has touched.
-    const suffix = readSkew(cluster, id) === null ? "" : ".repeated";
+    const suffix = readSkew(cluster, id) === null ? "" : REPEATED_SUFFIX;
     const copy = `${CONFIG_BACKUPS}/${name}/before-update${suffix}`;
     const request = { root, directories, units, copy };
     const job = yield* ask("runOnHost", { name: copy, verb: "keep-restore-point", request });
@@ -195,7 +196,9 @@ export function* verifyServices(round: Round, cluster: Cluster): Asking<RoundSte
   for (const id of listPrograms(cluster, services)) {
     const { outcome, text } = yield* callPatiently(node, { kind: "restart-progress", ids: [id] });
     if (outcome === "failed" || outcome === "absent") {
-      const why = outcome === "failed" ? text : `it has stopped on ${node}`;
+      const why = outcome === "failed"
+        ? text.replace(`${id} failed `, "")
+        : `it has stopped on ${node}`;
       stop(`${id} fails: ${why}; see pentad ha logs ${id} --node ${node}`);
     }
     if (outcome !== "done") return waitOrStop(cluster, text, true);

@@ -122,9 +122,11 @@ export function describeInPlaceWork(round: Round, cluster: Ground): string[] {
   return listServices(cluster).flatMap((service) => {
     const { id, name, node } = service;
     const host = round.hosts.find((each) => each.node === node);
-    const barred = readSkew(cluster, id)?.barred ?? [];
+    const { barred = [], node: tried } = readSkew(cluster, id) ?? {};
     const lines = barred.map((each) => `${name} may run on ${each} again once that is up to date`);
-    const isOutdatedElsewhere = listOutdatedNodes(round, service, node ?? "").length > 0;
+    const isOutdatedElsewhere = listOutdatedNodes(round, service, node ?? "").some((each) =>
+      each !== tried
+    );
     if (host === undefined) {
       const warning =
         `${name} is not running, so its files miss this update; repeat it once it runs`;
@@ -137,11 +139,12 @@ export function describeInPlaceWork(round: Round, cluster: Ground): string[] {
     mustAllInstallInPlace(cluster);
 
     const changed = firstOf(work.changes.map(([each]) => each), NAMED_MAX);
-    const skipped = firstOf(listSkipped(host, id), NAMED_MAX) || "its packages";
+    const skipped = firstOf(listSkipped(host, id), NAMED_MAX);
     const isRestarted = service.engine === null;
     const parts = [
       service.root !== null && "copy its files",
-      work.repairs.length > 0 && `apply the skipped update of ${skipped}`,
+      work.repairs.length > 0 &&
+      (skipped ? `apply the skipped update of ${skipped}` : "complete its last update"),
       changed !== "" && `install ${changed} beside it`,
       isRestarted && "restart it",
       isRestarted && !isOutdatedElsewhere && "no other host has its former version",

@@ -131,6 +131,12 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
     assert.equal(plans.size, 1);
   });
 
+  await test.step("a skipped update is also found after those that were not skipped", async () => {
+    await host.sh(`umount /etc/shop /opt/shop; echo 1 > /etc/shop/changed
+      dpkg --force-confold -i /repo/3.deb; ${MOUNT}; touch /etc/shop/2`);
+    assert.deepEqual(await listSkipped(), [["/etc/shop/changed", "/opt/shop/program"]]);
+  });
+
   await test.step("the kernel that will boot is judged, and needs no live patch", async () => {
     const inspect = async (script: string) =>
       (await host.sh(`${script}\n${INSPECT_HOST.replace("/proc/modules", "/run/modules")}`, ""))

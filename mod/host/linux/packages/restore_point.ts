@@ -7,7 +7,10 @@
  */
 import { isWithin, stripFileName } from "../../../base/requirements/places.ts";
 import { formatBytes } from "../../../base/size.ts";
-import type { RestorePointRequest } from "../../../base/updates/service_packages.ts";
+import {
+  REPEATED_SUFFIX,
+  type RestorePointRequest,
+} from "../../../base/updates/service_packages.ts";
 import { capacitySync } from "../../ffi/statvfs.ts";
 import { openDisk } from "../data/service_disk.ts";
 import { removeTree } from "../data/remove_tree.ts";
@@ -49,7 +52,7 @@ export async function keepRestorePoint(request: RestorePointRequest): Promise<vo
   const used = bytes - availableBytes;
   if (used > COPY_BYTES_MAX) throw new Error(`it has over ${formatBytes(COPY_BYTES_MAX)} of data`);
 
-  await removeTree(copy);
+  for (const outdated of [copy, copy + REPEATED_SUFFIX]) await removeTree(outdated);
   // apt and the host's other programs need room too.
   mustHaveRoom(stripFileName(copy), 2 * used, "a copy with as much room to spare");
   try {

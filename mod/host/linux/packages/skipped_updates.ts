@@ -15,6 +15,7 @@ import type { ReplicatedFiles, SkippedUpdate } from "../../../base/updates/servi
 import { Packages } from "../footprint/packages.ts";
 import { findUntrustedLink } from "../fs/resolver.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
+import { noteConffileSums, wasShipped } from "./former_sums.ts";
 import { readArchivedFiles, readCoveredFile } from "./host_copies.ts";
 import {
   type FileContent,
@@ -57,6 +58,8 @@ export async function findSkippedUpdates(
 
   const all = await listShippingPackages(directories, packages, Object.keys(service.missed ?? {}));
   const neighbours = all.flatMap(({ files }) => files);
+  noteConffileSums(service, neighbours);
+
   const found: FoundSkip[] = [];
   for (const shipping of all) {
     const isMissed = (service.missed?.[shipping.name] ?? shipping.version) !== shipping.version;
@@ -133,8 +136,9 @@ async function readHostCopy(
 ): Promise<FileContent | null> {
   const directory = directories.find((each) => isWithin(path, each)) ?? "/";
   if (backups === undefined) {
-    const covered = readCoveredFile(directory, path);
-    return sumContent(covered) === sum ? covered : null;
+    // A covered conffile misses each update beside the service, so dpkg takes it for an edited one.
+    return [path, `${path}.dpkg-dist`].map((each) => readCoveredFile(directory, each))
+      .find((covered) => sumContent(covered) === sum) ?? null;
   }
 
   const real = lstatFile(path);
@@ -153,8 +157,9 @@ async function readHostCopy(
 async function isOutdated(
   { path, isConffile }: PackagedFile,
   own: Deno.FileInfo,
-  { neighbours, isUnmet, root }: Evidence,
+  evidence: Evidence,
 ): Promise<boolean> {
+  const { neighbours, isUnmet, root } = evidence;
   const real = lstatFile(path);
   if (real !== null && Number(real.mtime) > Number(own.mtime)) return false;
   if (!isConffile) return real !== null || isUnmet;
@@ -163,6 +168,7 @@ async function isOutdated(
   const touchedAt = Number((real ?? lstatFile(stripFileName(path)))?.ctime ?? 0);
   const isNewer = isUnmet && Number(own.ctime) > touchedAt;
   if (real === null) return isNewer || root === null;
+  if (await wasShipped(evidence, path, sumContent(await readContent(path)))) return true;
 
   // Some copies round the time of an edit, but only a package gives several files the same one.
   let hasUneditedNeighbour = false;
