@@ -30,7 +30,6 @@ import { logCommand, type LogRange } from "./log_commands.ts";
 import { LogReaders } from "./log_readers.ts";
 import { MemberCalls } from "./member_calls.ts";
 import { reloadServer } from "./server_reload.ts";
-import { serverProcess } from "./server_restarts.ts";
 
 const REPEAT_MS: Millis = 1000;
 const REPEATS_MAX = 8;
@@ -173,11 +172,11 @@ export class ResourceControl {
     const updated = await this.#updateConfig(id);
     if (updated.outcome !== "done") return updated;
 
-    const local = this.#instanceOf(id)?.local;
-    const server = local && !local.config?.isRestartDue ? await serverProcess(local.agent) : null;
-    return server === null
-      ? { outcome: "pending", text: "its server is restarting" }
-      : { outcome: "done", text: server.run };
+    const config = this.#instanceOf(id)?.local.config;
+    if (config === undefined) return { outcome: "unsupported", text: "it shares no configuration" };
+    return config.settledRun
+      ? { outcome: "done", text: config.settledRun }
+      : { outcome: "pending", text: "its server is restarting" };
   }
 
   /** Gives this instance the writer's present files, which would otherwise arrive seconds later. */

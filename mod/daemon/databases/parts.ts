@@ -59,7 +59,7 @@ export type Moment = "rest" | "hand-over" | "claim" | "request";
 export interface LocalConfig {
   readonly warning: string | null;
   readonly hasArrived: boolean;
-  readonly isRestartDue?: boolean;
+  readonly settledRun?: string | null;
   reportSkippedUpdates?(isWriter: boolean): Promise<readonly Requirement[]>;
   keep(database: ReplicatedDatabase, moment: Moment): Promise<void>;
 }

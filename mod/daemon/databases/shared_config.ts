@@ -73,6 +73,8 @@ export interface SharedConfigParts {
 export class SharedConfig implements LocalConfig {
   /** Why this node's configuration may differ from the writer's; null if it does not. */
   warning: string | null = null;
+  /** The run of the server at the last request; null if it was down, or had a restart due. */
+  settledRun: string | null = null;
   readonly #parts: SharedConfigParts;
   #seen = -1;
   #lookAt = -Infinity;
@@ -82,7 +84,6 @@ export class SharedConfig implements LocalConfig {
   #outdated: string | null = null;
   /** An installation that left the files different, so that another would only restart the server. */
   #futile = "";
-  #isRefreshing = false;
   readonly #skips = new SkipWatch();
 
   constructor(parts: SharedConfigParts) {
@@ -92,11 +93,6 @@ export class SharedConfig implements LocalConfig {
   /** False until this node has had the stored configuration. */
   get hasArrived(): boolean {
     return this.#had !== null;
-  }
-
-  /** True until a server that started before its files changed has reloaded them, or has stopped. */
-  get isRestartDue(): boolean {
-    return this.#outdated !== null || this.#isRefreshing;
   }
 
   /** Names the conffiles that an update has changed only on followers, where they were replaced again. */
@@ -117,6 +113,7 @@ export class SharedConfig implements LocalConfig {
     const isDue = moment === "hand-over" || moment === "request" ||
       (moment === "rest" && performance.now() >= this.#lookAt);
     const mustCompare = isDue || version() !== this.#seen;
+    if (moment === "request") this.settledRun = null;
     try {
       if (mustCompare) {
         this.#seen = version();
@@ -125,11 +122,12 @@ export class SharedConfig implements LocalConfig {
         this.warning = null;
       }
       const mayRestart = moment === "claim" || (moment === "rest" && mustCompare);
-      if (this.#outdated === null) return;
+      if (this.#outdated !== null && mayRestart) await this.#refresh();
+      if (moment !== "request") return;
+
       // Whoever keeps asking must not put the restart off.
-      if (moment === "request") this.#lookAt = -Infinity;
-      this.#isRefreshing = mayRestart;
-      if (mayRestart) await this.#refresh().finally(() => this.#isRefreshing = false);
+      if (this.#outdated !== null) this.#lookAt = -Infinity;
+      else this.settledRun = await this.#runOfServer();
     } catch (error) {
       // Without a majority nothing can be stored, and the next look tries again.
       if (error instanceof ProblemError) return;

@@ -65,6 +65,7 @@ function* awaitFollowers(cluster: Cluster, leaving?: string): Asking<Wait | null
       // A follower with a fault is no heir, and the update may be what mends it.
       if (faults.some((each) => each.node === node)) continue;
       const { outcome, text } = yield* callPatiently(node, { kind: "settle-follower", id });
+      if (outcome === "unsupported") continue;
       if (outcome === "done" && text === currentRun(cluster, name, node)) continue;
       const why = outcome === "done" ? "it has not caught up" : text;
       return waitOrStop(
