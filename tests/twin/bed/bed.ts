@@ -61,6 +61,7 @@ export class Bed {
   readonly #root: string;
   readonly #options: BedOptions;
   readonly #transcript: string[] = [];
+  readonly #lastActive = new Map<Service, Node>();
   #client: Client | null = null;
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -235,13 +236,16 @@ export class Bed {
 
   /** Returns the node on which a protected service runs. */
   async findActive(service: Service, among: readonly Node[] = NODES): Promise<Node> {
-    let active: Node = "nodeA";
+    // Most probes call this, so it asks the likely node first, and spares the daemon its advice.
+    let active = findPeer(this.#lastActive.get(service) ?? "nodeA");
     await until(`${service} runs on a node`, COMMAND_LIMIT_S / 2, async () => {
       active = among.find((node) => node !== active) ?? active;
-      return (await this.readStatus(active))?.resources.some(({ id, state, node }) =>
+      const status = await this.readApi<StatusDocument>(active, "/v1/status");
+      return status?.resources.some(({ id, state, node }) =>
         id === FACTS[service].resources[1] && state === "started" && node === active
       ) ?? false;
     });
+    this.#lastActive.set(service, active);
     return active;
   }
 
