@@ -60,7 +60,11 @@ function target(at: number): string {
 
 const OWN_SESSION = "from pg_stat_activity where application_name = 'pentad'";
 
-const ACCOUNTS = `echo '*:*:*:pentad_replication:one' >pentad.pgpass
+/** Replaces this machine's time zone with one that needs no file. */
+const FIXED_ZONE = "echo timezone = UTC0 >>postgresql.conf";
+
+const ACCOUNTS = `${FIXED_ZONE}
+  echo '*:*:*:pentad_replication:one' >pentad.pgpass
   echo '*:*:*:pentad_daemon:two' >pentad-daemon.pgpass`;
 
 Deno.test(
@@ -170,69 +174,85 @@ Deno.test(
   "what PostgreSQL does not replicate is kept or reported",
   { ignore },
   (test) =>
-    withPair("echo max_standby_streaming_delay = -1 >>postgresql.conf", async (hosts) => {
-      const countCarts = () =>
-        sql(0, "set enable_seqscan = off; select count(*) from carts where id > 0");
-      const fillCarts = () => sql(0, "insert into carts select from generate_series(1, 1000)");
+    withPair(
+      `${FIXED_ZONE}; echo max_standby_streaming_delay = -1 >>postgresql.conf`,
+      async (hosts) => {
+        const countCarts = () =>
+          sql(0, "set enable_seqscan = off; select count(*) from carts where id > 0");
+        const fillCarts = () => sql(0, "insert into carts select from generate_series(1, 1000)");
 
-      await test.step("the inspection is silent until there is something", async () => {
-        assert.deepEqual(await inspect(hosts, 0, "writer"), []);
-        await asOwner(`createdb ${target(0)} "a=b 'c"
+        await test.step("a time zone or a collation that depends on the host is named", async () => {
+          await sql(0, "alter system set timezone = 'Asia/Tokyo'");
+          assert.deepEqual(await inspect(hosts, 0, "writer"), ["Tokyo"]);
+          await asOwner(`echo timezone = localtime >>${hosts.dataOf(0)}/postgresql.auto.conf`);
+          assert.ok((await inspect(hosts, 0, "writer")).includes("time-zone"));
+          await sql(0, "alter system reset timezone");
+
+          const icu = "template template0 encoding utf8 locale_provider icu icu_locale 'en'";
+          await sql(0, `create database sorted ${icu} collation_version '1'`);
+          assert.deepEqual(await inspect(hosts, 0, "writer"), ["collation:nodeA"]);
+          await sql(0, "drop database sorted");
+        });
+
+        await test.step("the inspection is silent until there is something", async () => {
+          assert.deepEqual(await inspect(hosts, 0, "writer"), []);
+          await asOwner(`createdb ${target(0)} "a=b 'c"
         PGDATABASE="a=b 'c" psql ${target(0)} -c 'create extension citext'`);
-        await sql(0, "create unlogged table carts (id serial primary key, note text)");
-        await sql(0, "select pg_create_physical_replication_slot('backup', true)");
-        const expected = [
-          "citext.control",
-          "citext.so",
-          "slot:backup",
-          "unlogged:postgres.public.carts",
-        ];
-        assert.deepEqual(await inspect(hosts, 0, "writer"), expected);
-      });
+          await sql(0, "create unlogged table carts (id serial primary key, note text)");
+          await sql(0, "select pg_create_physical_replication_slot('backup', true)");
+          const expected = [
+            "citext.control",
+            "citext.so",
+            "slot:backup",
+            "unlogged:postgres.public.carts",
+          ];
+          assert.deepEqual(await inspect(hosts, 0, "writer"), expected);
+        });
 
-      await test.step("unlogged tables survive a restart, and a crash still empties them", async () => {
-        await fillCarts();
-        await move(hosts, 0, 0);
-        await fillCarts();
-        assert.equal(await countCarts(), "2000");
-        await hosts.kill(0);
-        hosts.revive(0);
-        assert.equal(await hosts.start(0), null);
-        assert.equal(await countCarts(), "0");
-        await fillCarts();
-      });
+        await test.step("unlogged tables survive a restart, and a crash still empties them", async () => {
+          await fillCarts();
+          await move(hosts, 0, 0);
+          await fillCarts();
+          assert.equal(await countCarts(), "2000");
+          await hosts.kill(0);
+          hosts.revive(0);
+          assert.equal(await hosts.start(0), null);
+          assert.equal(await countCarts(), "0");
+          await fillCarts();
+        });
 
-      await test.step("a reader, a paused replay and a backup do not hold up a move", async () => {
-        await sql(0, "create table report ()");
-        await untilTrue(hosts, 1, "count(*) = 0 from report");
-        const ended = [
-          sql(1, "select count(*), pg_sleep(600) from report"),
-          asOwner(`pg_basebackup ${target(0)} -c fast -r 32k -D ${hosts.folder}/slow`),
-        ].map((work) => assert.rejects(work));
-        await untilTrue(hosts, 1, "true from pg_stat_activity where wait_event = 'PgSleep'");
-        await untilTrue(hosts, 0, "backup_streamed > 0 from pg_stat_progress_basebackup");
-        await sql(1, "select pg_wal_replay_pause()");
-        await sql(0, "drop table report");
-        await move(hosts, 0, 1);
-        await Promise.all(ended);
-      });
+        await test.step("a reader, a paused replay and a backup do not hold up a move", async () => {
+          await sql(0, "create table report ()");
+          await untilTrue(hosts, 1, "count(*) = 0 from report");
+          const ended = [
+            sql(1, "select count(*), pg_sleep(600) from report"),
+            asOwner(`pg_basebackup ${target(0)} -c fast -r 32k -D ${hosts.folder}/slow`),
+          ].map((work) => assert.rejects(work));
+          await untilTrue(hosts, 1, "true from pg_stat_activity where wait_event = 'PgSleep'");
+          await untilTrue(hosts, 0, "backup_streamed > 0 from pg_stat_progress_basebackup");
+          await sql(1, "select pg_wal_replay_pause()");
+          await sql(0, "drop table report");
+          await move(hosts, 0, 1);
+          await Promise.all(ended);
+        });
 
-      await test.step("a slot that stays behind is reported, and holds no log of its own", async () => {
-        await asOwner(`echo wal_keep_size = 8MB >>${hosts.dataOf(0)}/postgresql.conf`);
-        await hosts.untilAllCurrent();
-        await hosts.host(0).local.server.demote();
-        await hosts.untilAllCurrent();
-        assert.deepEqual(await inspect(hosts, 0, "follower"), ["slot:backup"]);
-        await sql(1, "select pg_logical_emit_message(true, '', repeat('x', 9000000))");
-        await untilTrue(hosts, 0, "count(*) = 0 from pg_replication_slots");
-      });
+        await test.step("a slot that stays behind is reported, and holds no log of its own", async () => {
+          await asOwner(`echo wal_keep_size = 8MB >>${hosts.dataOf(0)}/postgresql.conf`);
+          await hosts.untilAllCurrent();
+          await hosts.host(0).local.server.demote();
+          await hosts.untilAllCurrent();
+          assert.deepEqual(await inspect(hosts, 0, "follower"), ["slot:backup"]);
+          await sql(1, "select pg_logical_emit_message(true, '', repeat('x', 9000000))");
+          await untilTrue(hosts, 0, "count(*) = 0 from pg_replication_slots");
+        });
 
-      await test.step("outdated rows of an unlogged table never come back", async () => {
-        await move(hosts, 1, 0);
-        assert.equal(await countCarts(), "0");
-        assert.equal(await must("find", hosts.dataOf(0), "-name", "pgsql_tmp.*"), "");
-      });
-    }),
+        await test.step("outdated rows of an unlogged table never come back", async () => {
+          await move(hosts, 1, 0);
+          assert.equal(await countCarts(), "0");
+          assert.equal(await must("find", hosts.dataOf(0), "-name", "pgsql_tmp.*"), "");
+        });
+      },
+    ),
 );
 
 /** As in PostgreSQL's manual, the command refuses a file that the archive has. */
