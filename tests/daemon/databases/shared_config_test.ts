@@ -27,6 +27,10 @@ class Node {
     this.#config = this.#start();
   }
 
+  get settledRun(): string | null {
+    return this.#config.settledRun;
+  }
+
   restartDaemon(): void {
     this.#config = this.#start();
   }
@@ -107,6 +111,21 @@ Deno.test("a new writer that has missed an edit installs it, and stores only its
     for (const node of [b, a]) await node.keep("nodeB");
     assert.equal(await a.sh("cat file"), "third\n");
   }));
+
+Deno.test(
+  "a follower is settled only once the writer's new files are in effect",
+  { ignore },
+  () =>
+    withNodes(async (a, b) => {
+      await a.sh("echo 1 >file");
+      for (const node of [a, b]) await node.keep("nodeA", "request");
+      assert.equal(b.settledRun, null);
+
+      await b.keep("nodeA", "rest");
+      await b.keep("nodeA", "request");
+      assert.deepEqual([b.reloads, b.settledRun], [1, "first"]);
+    }),
+);
 
 Deno.test("neither the writer nor the last server with data in memory is restarted for an edit", {
   ignore,
