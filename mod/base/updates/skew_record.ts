@@ -7,7 +7,7 @@
  */
 import { decodeText } from "../codec/bytes.ts";
 
-const SKEW_FOLDER = "ha/updates";
+export const SKEW_FOLDER = "ha/updates";
 
 export interface SkewRecord {
   /** The node on which new code has met the data. */

@@ -23,6 +23,7 @@ import {
   RESOURCES_FILE,
   VOLUMES_FOLDER,
 } from "../../base/tree_paths.ts";
+import { SKEW_FOLDER } from "../../base/updates/skew_record.ts";
 import { kindNamed, KINDS, type ResourceKind } from "../../ha/kinds.ts";
 
 /** A section of a file such as `ha/resources.cfg`. */
@@ -306,6 +307,13 @@ export const FEATURES: readonly Feature[] = [
         ),
       ]),
     ],
+  },
+  {
+    // An older manager would start old code on data that new code may have converted.
+    name: "unfinished-updates",
+    what: "services whose update is not complete",
+    remedy: "pentad update",
+    uses: (cluster) => cluster.names(SKEW_FOLDER),
   },
   {
     name: "followers",

@@ -124,6 +124,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
     { files: { "ha/protected.json": '[{"service": {"name": "a"}, "unmanaged": {}}, {}]' } },
     "a",
   ],
+  "unfinished-updates": [{ files: { "ha/updates/group-shop": "{}" } }, "group-shop"],
   "followers": [
     { files: { "ha/rules.cfg": "resource-affinity: f\n\tresources ip:a\n\tfollows exec:b\n" } },
     "resource-affinity:f",
