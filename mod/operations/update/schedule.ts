@@ -147,6 +147,7 @@ export function describeInPlaceWork(round: Round, cluster: Ground): string[] {
       (skipped ? `apply the skipped update of ${skipped}` : "complete its last update"),
       changed !== "" && `install ${changed} beside it`,
       isRestarted && "restart it",
+      !isRestarted && work.repairs.length > 0 && "then move the services away",
       isRestarted && !isOutdatedElsewhere && "no other host has its former version",
     ];
     return [...lines, `${name}, on ${node} before any move: ${parts.filter(Boolean).join("; ")}`];

@@ -201,6 +201,7 @@ async function repairSkipped(scene: Scene): Promise<void> {
   ]);
   for (const twin of twins) {
     if (twin.service === "mariadb") {
+      await twin.plain.control("restart");
       await twin.addProbes("skipped", [sees("select @@local_infile")]);
     }
     if (twin.service === "nginx") {
