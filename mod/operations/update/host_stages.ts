@@ -85,9 +85,11 @@ export function* install(round: Round, cluster: Cluster): Asking<RoundStep> {
 /** Returns the script that makes these changes on the stage's host, or runs the user's command. */
 export function planInstall(round: Round, changes: readonly Change[], cluster: Cluster): Script {
   const { key, command, installation, installations = 0 } = round;
-  const { node } = findHost(round);
+  const { node, unconfigured = [], versions, changes: planned } = findHost(round);
+  const interrupted = unconfigured.filter((name) => !planned.some(([each]) => each === name))
+    .map((name) => `${name}=${versions[name]}`);
   return runInUnit(installation ? `${key}-${installations}` : key, {
-    command: command ?? formatInstall(changes.map(formatRequest)),
+    command: command ?? formatInstall(changes.map(formatRequest), interrupted),
     mounts: listServices(cluster, installation?.services ?? [])
       .flatMap(({ root, directories }) => root === null ? [] : directories),
     followers: listServices(cluster).filter((each) =>

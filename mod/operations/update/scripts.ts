@@ -90,15 +90,26 @@ ${INSPECT_KERNEL}`;
  * dpkg cannot wait for its lock, and apt would wait in silence. What dpkg cannot configure, a newer
  * version may mend. With `--only-upgrade`, new packages come as dependencies, and none is marked as
  * manual. apt plans a downgrade only for a pin.
+ *
+ * The packages `interrupted` are unpacked again. Their new conffiles may have left with a service's
+ * disk, in which case dpkg keeps the old checksums, and takes those files for edited from then on.
  */
-export function formatInstall(wanted: readonly string[]): string {
+export function formatInstall(
+  wanted: readonly string[],
+  interrupted: readonly string[] = [],
+): string {
+  const apt = `apt-get -q -o DPkg::Lock::Timeout=-1 -o Dpkg::Use-Pty=0 --yes \\
+  -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold`;
   return `while LC_ALL=C apt-get -qq check 2>&1 | grep -o 'Could not get lock.*'; do
   sleep 2; [ ! -e ${WORK_FOLDER}/cancelled ]
 done
 dpkg --force-confdef --force-confold --configure --pending || :
-apt-get -q -o DPkg::Lock::Timeout=-1 -o Dpkg::Use-Pty=0 \\
-  -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \\
-  --yes --allow-downgrades --fix-broken --only-upgrade install ${wanted.map(shellWord).join(" ")}`;
+${apt} --allow-downgrades --fix-broken --only-upgrade install ${wanted.map(shellWord).join(" ")}
+${
+    interrupted.length === 0
+      ? ""
+      : `${apt} --reinstall install ${interrupted.map(shellWord).join(" ")}`
+  }`;
 }
 
 /** The outcome is in /run, so a restarted daemon finds it, and a restarted host runs the command again. */
@@ -128,10 +139,11 @@ read -r code < "$1.exit"
  */
 const CLIENT_WRAPPER = `#!/bin/sh
 name=\${0##*/}
+[ "$name" != psql ] || set -- "$@" --set=VERBOSITY=verbose
 [ "$name" = psql ] || set -- "$@" --init-command='SET SESSION tx_read_only = @@global.read_only'
 { said=$("/usr/bin/$name" "$@" 2>&1 >&3); code=$?; } 3>&1
 [ -z "$said" ] || printf '%s\\n' "$said" >&2
-case $said in *'read-only transaction'* | *'ERROR 1792 '* | *'ERROR 1290 '*read-only*) exit 0 ;; esac
+case $said in *' 25006: '* | *'ERROR 1792 '* | *'ERROR 1290 '*read-only*) exit 0 ;; esac
 exit $code`;
 
 const CLIENTS: Readonly<Record<string, string>> = { postgresql: "psql", mariadb: "mariadb mysql" };

@@ -137,6 +137,12 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
     assert.deepEqual(await listSkipped(), [["/etc/shop/changed", "/opt/shop/program"]]);
   });
 
+  await test.step("dpkg learns the conffiles that a takeover has carried off unconfigured", async () => {
+    await host.sh("dpkg --unpack /repo/2.deb; umount /etc/shop /opt/shop");
+    await host.sh(formatInstall(["shop=2"], ["shop=2"]));
+    await host.sh(`dpkg -s shop | grep "/changed $(echo 2 | md5sum | cut -c -32)"`);
+  });
+
   await test.step("the kernel that will boot is judged, and needs no live patch", async () => {
     const inspect = async (script: string) =>
       (await host.sh(`${script}\n${INSPECT_HOST.replace("/proc/modules", "/run/modules")}`, ""))
