@@ -55,7 +55,7 @@ export class Twin {
   readonly plainLedger: Ledger;
   readonly pair: Side;
   readonly ledger: Ledger;
-  /** True once the pair's service has not recovered, so that further steps would show nothing. */
+  /** True once the pair's service has not recovered, or a story has given it up. It takes no further step. */
   isBroken = false;
   /** Whether the nightly backup is installed. */
   hasJob = false;
