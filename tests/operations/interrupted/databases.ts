@@ -82,6 +82,16 @@ export const DATABASE_ROWS: readonly Row[] = [
     refusal: "ha.copies-differ",
   },
   {
+    kind: "database compare",
+    variant: "a server fails meanwhile",
+    request: ["POST", "/v1/databases/shop/compare", {}],
+    prepare(node) {
+      withDifference(node);
+      node.callMember = () => Promise.resolve({ outcome: "failed", text: "it has stopped" });
+    },
+    refusal: "ha.cannot-compare",
+  },
+  {
     kind: "database waive",
     request: ["POST", "/v1/databases/shop/waive", { key: "unlogged:cache" }],
     prepare: withFinding,

@@ -37,5 +37,9 @@ Deno.test("no job is given back while the standby's version would switch it on t
     await pair.nodeA.request("POST", "/v1/unprotect", { service: "nginx" }),
     await pair.nodeA.request("DELETE", "/v1/jobs/certbot"),
   ];
-  for (const answer of answers) assert.match((await answer.json()).why, /nodeB runs an older/);
+  for (const answer of answers) {
+    const { code, why } = await answer.json();
+    assert.equal(code, "ha.cannot-release-job");
+    assert.match(why, /nodeB runs an older/);
+  }
 });
