@@ -12,7 +12,7 @@
  * @module
  */
 
-import { commitSeed, SEED_VARIABLE } from "../tests/support/seed.ts";
+import { SEED_VARIABLE, testSeed } from "../tests/support/seed.ts";
 import { FAST_CRYPTO, loadedStep, RUN_SEEDS } from "./checks/steps.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { MUTANTS } from "./mutants/list.ts";
@@ -36,7 +36,7 @@ const { kind } = values;
 if (kind !== undefined && kind !== "clocks" && kind !== "computing") {
   refuseArguments("--kind takes one of: clocks, computing");
 }
-const seed = values.seed === undefined ? commitSeed() : wholeArgument("seed", values.seed);
+const seed = values.seed === undefined ? testSeed() : wholeArgument("seed", values.seed);
 const named = MUTANTS.filter(({ name }) =>
   wanted.length === 0 || wanted.some((text) => name.includes(text))
 ).filter((mutant) => kind === undefined || kindOf(mutant) === kind);

@@ -24,7 +24,7 @@
  */
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
-import { commitSeed, SEED_MAX, SEED_VARIABLE } from "../tests/support/seed.ts";
+import { SEED_MAX, SEED_VARIABLE, testSeed } from "../tests/support/seed.ts";
 import { BUILT_VARIABLE } from "./build/build_file.ts";
 import { SERIES_ONLY } from "./checks/long_tests.ts";
 import { killGroupsOnExit } from "./checks/process_group.ts";
@@ -74,7 +74,7 @@ Deno.exit(passed ? 0 : 1);
 
 function chooseSeed(): number {
   if (values.seed !== undefined) return wholeArgument("seed", values.seed, SEED_MAX);
-  return values.series ? randomInt(1, SEED_MAX) : commitSeed();
+  return values.series ? randomInt(1, SEED_MAX) : testSeed();
 }
 
 function chooseSteps(options: TierOptions): { steps: Step[]; omitted: string[] } {

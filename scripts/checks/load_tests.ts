@@ -5,8 +5,8 @@
  * @module
  */
 import fc from "fast-check";
-import { commitSeed } from "../../tests/support/seed.ts";
+import { testSeed } from "../../tests/support/seed.ts";
 
 // Without this, each property test would take its seed from the time of day.
-fc.configureGlobal({ seed: commitSeed() });
+fc.configureGlobal({ seed: testSeed() });
 for (const file of Deno.args) await import(import.meta.resolve(`../../${file}`));

@@ -5,9 +5,9 @@ import { timingOf } from "../../mod/base/timing.ts";
 import { until } from "../../scripts/lab/shell.ts";
 import { LocalCluster, type LocalNode, pause } from "../support/local_cluster.ts";
 import { promised } from "../support/promised.ts";
-import { commitSeed } from "../support/seed.ts";
+import { testSeed } from "../support/seed.ts";
 
-const prng = new Prng(commitSeed());
+const prng = new Prng(testSeed());
 
 const timing = timingOf("fast");
 

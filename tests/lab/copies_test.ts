@@ -8,7 +8,7 @@ import { Prng } from "../../mod/base/prng.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
 import { redisMissing } from "../daemon/databases/redis_world.ts";
-import { commitSeed } from "../support/seed.ts";
+import { testSeed } from "../support/seed.ts";
 import { playAccidents } from "./drbd/accidents.ts";
 import {
   BACK_SECONDS,
@@ -25,7 +25,7 @@ import { LabNode } from "./lab_node.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import { LATE_SECONDS, ROUNDS, TIMING, type Trio, trioTests } from "./trio.ts";
 
-const prng = new Prng(commitSeed());
+const prng = new Prng(testSeed());
 
 const hasDrbd = await Deno.stat("/sbin/drbdadm").then(() => true, () => false);
 const missing = labMissing() ?? (hasDrbd ? null : "there is no drbdadm (drbd-utils)");

@@ -7,7 +7,7 @@ import { Prng } from "../../mod/base/prng.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
 import { boardMissing } from "../host/ipmi_board.ts";
-import { commitSeed } from "../support/seed.ts";
+import { testSeed } from "../support/seed.ts";
 import { Boards, boardState } from "./boards.ts";
 import { BEGIN_SECONDS } from "./forming.ts";
 import type { LabNode } from "./lab_node.ts";
@@ -22,7 +22,7 @@ import {
   trioTests,
 } from "./trio.ts";
 
-const prng = new Prng(commitSeed());
+const prng = new Prng(testSeed());
 
 const lab = trioTests("two machines with management boards", labMissing() ?? boardMissing());
 

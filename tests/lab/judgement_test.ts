@@ -10,12 +10,12 @@ import { Prng } from "../../mod/base/prng.ts";
 import type { Millis } from "../../mod/base/time.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
-import { commitSeed } from "../support/seed.ts";
+import { testSeed } from "../support/seed.ts";
 import { type LabNode, LUN } from "./lab_node.ts";
 import { Pair, TIMING, WRITERS } from "./pair.ts";
 import { newest, said } from "./records.ts";
 
-const prng = new Prng(commitSeed());
+const prng = new Prng(testSeed());
 
 const CUT_SECONDS = numberOf("PENTAD_LAB_CUT_SECONDS", 30);
 const ROUNDS = numberOf("PENTAD_LAB_ROUNDS", 1);

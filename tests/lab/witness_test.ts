@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { Prng } from "../../mod/base/prng.ts";
 import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
-import { commitSeed } from "../support/seed.ts";
+import { testSeed } from "../support/seed.ts";
 import { failHolders } from "./addresses/faults.ts";
 import { BEGIN_SECONDS, serveWitness } from "./forming.ts";
 import type { LabNode } from "./lab_node.ts";
@@ -21,7 +21,7 @@ import {
   trioTests,
 } from "./trio.ts";
 
-const prng = new Prng(commitSeed());
+const prng = new Prng(testSeed());
 
 const lab = trioTests("two machines and a witness", labMissing());
 

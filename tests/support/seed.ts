@@ -9,7 +9,7 @@ export const SEED_MAX = 1_000_000_000;
 const FIXED_SEED = 1;
 
 /** Returns the seed of this run, from 1 to {@link SEED_MAX}. A test that uses it prints it. */
-export function commitSeed(): number {
+export function testSeed(): number {
   const given = Deno.env.get(SEED_VARIABLE);
   if (given === undefined) return FIXED_SEED;
   const seed = Number(given);

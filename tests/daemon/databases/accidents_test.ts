@@ -8,7 +8,7 @@
  */
 import assert from "node:assert/strict";
 import { Prng } from "../../../mod/base/prng.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { SshHosts } from "../../support/ssh_hosts.ts";
 import { Administrator, type Situation, untilEach } from "./administrator.ts";
@@ -316,7 +316,7 @@ Deno.test("no accident with a database loses a confirmed record that a copy stil
     hostsMissing ?? programsMissing("mariadb-backup"),
   ),
 }, async () => {
-  const seed = commitSeed();
+  const seed = testSeed();
   console.log(`${ROUNDS} accidents, PENTAD_SEED=${seed}`);
   const shop = new Shop(await SshHosts.make(3));
   const run = new AccidentRun(shop, new Prng(seed));

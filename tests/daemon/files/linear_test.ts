@@ -12,7 +12,7 @@ import {
   type FileOperation,
   type FileOutput,
 } from "../../linear/files.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 
 const FILES = 6;
 const CLIENTS = 6;
@@ -170,7 +170,7 @@ async function strike(
 }
 
 Deno.test("the client history of three daemons is linearizable under kills, stops and partitions", async () => {
-  const seed = commitSeed();
+  const seed = testSeed();
   const prng = new Prng(seed);
   const missing = await namespacesMissing();
   if (missing !== null) console.log(`skipped: nftables in namespaces (${missing}); cables instead`);

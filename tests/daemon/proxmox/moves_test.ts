@@ -9,7 +9,7 @@ import { CT, PveCluster, VM } from "../../proxmox/moves/pve_cluster.ts";
 import type { PveHost } from "../../proxmox/moves/pve_host.ts";
 import { LIVE_STEPS, OFFLINE_STEPS } from "../../proxmox/moves/pve_task.ts";
 import { playRandomRun } from "../../proxmox/moves/random_run.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 
 const RANDOM_RUNS = 3;
 
@@ -38,7 +38,7 @@ for (const [id, steps] of [[VM, LIVE_STEPS], [CT, OFFLINE_STEPS]] as const) {
 }
 
 Deno.test("random moves and faults never run a guest twice, and leave none down", () => {
-  const first = commitSeed();
+  const first = testSeed();
   console.log(`deno run -A tests/proxmox/moves/random_run.ts ${first} ${RANDOM_RUNS}`);
   for (let seed = first; seed < first + RANDOM_RUNS; seed++) playRandomRun(seed);
 });

@@ -11,7 +11,7 @@ import { Prng } from "../../../mod/base/prng.ts";
 import { DISK_KIND } from "../../../mod/operations/disks/kind.ts";
 import { parseMetadata } from "../../../mod/storage/copies/disk_proofs.ts";
 import { until } from "../../../scripts/lab/shell.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 import type { LabNode } from "../lab_node.ts";
 import { Ledger } from "../ledger.ts";
 import type { Trio } from "../trio.ts";
@@ -125,7 +125,7 @@ async function untilTrue({ host }: LabNode, what: string, script: string): Promi
 }
 
 export async function playAccidents(trio: Trio): Promise<void> {
-  const seed = Number(Deno.env.get("PENTAD_TEST_SEED") || commitSeed());
+  const seed = Number(Deno.env.get("PENTAD_TEST_SEED") || testSeed());
   console.log(`${ROUNDS} accidents, PENTAD_TEST_SEED=${seed}`);
   const prng = new Prng(seed);
   const run = await AccidentRun.begin(trio);

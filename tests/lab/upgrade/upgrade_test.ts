@@ -9,7 +9,7 @@ import { labMissing } from "../../../scripts/lab/missing.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { releaseMissing } from "../../daemon/built.ts";
 import { redisMissing } from "../../daemon/databases/redis_world.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 import { setUp } from "../../support/set_up.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { untilRecord } from "../drbd/commands.ts";
@@ -66,7 +66,7 @@ async function begin(pair: ReleasedPair): Promise<void> {
 
 async function upgradeAll(pair: ReleasedPair): Promise<void> {
   const [writer, follower] = pair.nodes;
-  const seed = commitSeed();
+  const seed = testSeed();
   const [first, second] = seed % 2 === 0 ? [writer, follower] : [follower, writer];
   console.log(`seed ${seed}: ${writer.name} writes, and ${first.name} is upgraded first`);
   const processes = await serviceProcesses(writer);

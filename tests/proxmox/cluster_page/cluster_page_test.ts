@@ -13,7 +13,7 @@ import {
 } from "../../../mod/proxmox/cluster_page/member_list.ts";
 import { PVE_8 } from "../../../mod/proxmox/ha_files/dialect.ts";
 import { namespacesMissing } from "../../support/namespaces.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { PAIR } from "../adoption/corosync_pair.ts";
 import { treeOf } from "../adoption/model.ts";
@@ -53,7 +53,7 @@ Deno.test("after any changes of members, the file lists them, and still contains
       assert.equal(extractOriginal(text), original);
     }
   });
-  fc.assert(property, { seed: commitSeed(), numRuns: 300 });
+  fc.assert(property, { seed: testSeed(), numRuns: 300 });
 });
 
 Deno.test("corosync gets its QDevice back, and a single host gets no corosync.conf", () => {

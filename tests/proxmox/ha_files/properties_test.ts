@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parseSections, propertiesOf, readResources, readRules } from "../../../mod/ha/mod.ts";
 import { runsOf } from "../../support/runs.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 import { Host, PVE_8, PVE_9, PVE_9_2, RESOURCES, RULES, type Sections } from "./pve.ts";
 
-const OPTIONS = { numRuns: runsOf(120), seed: commitSeed() };
+const OPTIONS = { numRuns: runsOf(120), seed: testSeed() };
 const GUESTS = ["vm:100", "vm:101", "ct:200", "vm:102"];
 const OWN = ["exec:web", "exec:db"];
 

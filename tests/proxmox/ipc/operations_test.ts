@@ -9,11 +9,11 @@ import { OPERATION, Operations } from "../../../mod/proxmox/ipc/operations.ts";
 import { Replica } from "../../../mod/proxmox/ipc/replica.ts";
 import * as wire from "../../../mod/proxmox/ipc/wire.ts";
 import { StatusService } from "../../../mod/proxmox/status/service.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 import { helloOf, requestOf } from "./raw_client.ts";
 
 const DECODER = new TextDecoder();
-const SEED = commitSeed();
+const SEED = testSeed();
 const SECRET = "top-secret";
 const FILES = {
   "storage.cfg": "dir: local\n",

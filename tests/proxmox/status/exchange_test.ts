@@ -8,7 +8,7 @@ import { KEYS_MAX, VALUE_BYTES_MAX } from "../../../mod/proxmox/status/key_table
 import { DUMP_BYTES_MAX, SAMPLE_LIFE_MS } from "../../../mod/proxmox/status/statistics.ts";
 import { StatusStore } from "../../../mod/proxmox/status/store.ts";
 import { encodeStatus } from "../../../mod/proxmox/status/wire.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 
 const [A, B] = [nodeId(1), nodeId(2)];
 
@@ -78,7 +78,7 @@ Deno.test("after any losses, absences and restarts, a reader has exactly the wri
     for (const { exchange } of [pair.a, pair.b]) exchange.round();
     assert.deepEqual(pair.frames, [], "nothing is sent at rest");
   });
-  fc.assert(check, { seed: commitSeed(), numRuns: 300 });
+  fc.assert(check, { seed: testSeed(), numRuns: 300 });
 });
 
 Deno.test("a restarted node's keys stay until it sets them again, and then get a new counter", () => {

@@ -8,7 +8,7 @@ import { Replica } from "../../../mod/proxmox/ipc/replica.ts";
 import type { FromStatus } from "../../../mod/proxmox/status/messages.ts";
 import { type StatusReply, StatusService } from "../../../mod/proxmox/status/service.ts";
 import { DUMP_BYTES_MAX } from "../../../mod/proxmox/status/statistics.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 
 function z(text: string): Uint8Array {
   return encodeText(`${text}\0`);
@@ -124,7 +124,7 @@ Deno.test("no request body makes an operation throw", () => {
     for (const call of ["set", "get", "log", "readLog"] as const) status[call](body, 1);
     JSON.stringify(status.counters());
   });
-  fc.assert(check, { seed: commitSeed(), numRuns: 500 });
+  fc.assert(check, { seed: testSeed(), numRuns: 500 });
   assert.equal(status.set(new Uint8Array(255)), "EINVAL");
   assert.equal(status.log(Uint8Array.of(6, 1, 1, 0, 0), 1), "EINVAL");
 });

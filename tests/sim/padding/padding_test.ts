@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import type { Prng } from "../../../mod/base/prng.ts";
 import { timingOf } from "../../../mod/base/timing.ts";
 import type { SimNode } from "../../../mod/sim/mod.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 import { FOR_GOOD_MS, MANUAL, SHAPES, Site, WEB } from "./site.ts";
 
 const SEEDS = Number(Deno.env.get("PENTAD_PADDING_SEEDS") || 20);
@@ -259,7 +259,7 @@ function play(seed: number): boolean {
 }
 
 Deno.test("with frozen hosts, cuts, older nodes and a changing setting, nothing runs twice", () => {
-  const first = commitSeed();
+  const first = testSeed();
   const early = Array.from({ length: SEEDS }, (_, at) => play(first + at)).filter(Boolean).length;
   console.log(`${SEEDS} seeds from ${first}: ${early} took over within 45 s`);
 });

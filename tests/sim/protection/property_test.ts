@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { Prng } from "../../../mod/base/prng.ts";
 import type { Protection } from "../../../mod/node/view.ts";
-import { commitSeed } from "../../support/seed.ts";
+import { testSeed } from "../../support/seed.ts";
 import { group, rule, SETTLE_MS, type Setup, Stage } from "./stage.ts";
 
 const RUNS = Number(Deno.env.get("PENTAD_VERDICT_RUNS") ?? 8);
@@ -126,7 +126,7 @@ function play(seed: number): void {
 }
 
 Deno.test("a protected resource runs after any power cut, and an unprotected one does not", () => {
-  const first = commitSeed();
+  const first = testSeed();
   console.log(`seeds from ${first}`);
   for (let run = 0; run < RUNS; run++) play(first + run);
 });
