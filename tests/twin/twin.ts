@@ -68,7 +68,7 @@ export class Twin {
   readonly #named = new Set<string>();
   readonly #reported = new Set<string>();
   #done: ProbeSet[] = [];
-  #obstacles: Caveat[] = [];
+  readonly #obstacles: Caveat[] = [];
   #rewinds: (() => void)[] = [];
   #caveats: OpenCaveat[] = [];
 
@@ -155,21 +155,23 @@ export class Twin {
 
   /**
    * Runs a command of pentad, and returns its output; null after a violation. If it refuses because
-   * of a caveat or an obstacle, remedies that and tries again.
+   * of a caveat or an obstacle that is not yet `removed`, remedies that and tries again.
    */
-  async command(script: string): Promise<string | null> {
+  async command(script: string, removed: readonly Caveat[] = []): Promise<string | null> {
     const ran = await this.#bed.run(await this.pair.findHost(), script, 2 * COMMAND_LIMIT_S);
     const said = ran.err + ran.out;
     const outcome = judgeCommand(ran, this.#bed.isHealthy);
     if (outcome === "done") return said;
 
     const isCause = ({ subject }: Caveat) => subject.test(said.replace(/\s+/g, " "));
-    const obstacle = this.#obstacles.find(isCause);
+    const obstacle = this.#obstacles.find((each) => isCause(each) && !removed.includes(each));
     if (obstacle !== undefined) {
       this.#observer.say(`  ${script} asks for a change: ${obstacle.subject.source}`);
-      this.#obstacles = this.#obstacles.filter((each) => each !== obstacle);
       await this.doToBoth("the change", obstacle.remedy);
-    } else if (outcome === "refused" && !this.pair.isUnmanaged) {
+      return await this.command(script, [...removed, obstacle]);
+    }
+
+    if (outcome === "refused" && !this.pair.isUnmanaged) {
       throw new Refusal(`${script}: ${said}`);
     } else if (this.#caveats.some(isCause)) {
       await this.remedy(isCause);
@@ -178,7 +180,7 @@ export class Twin {
       await this.fail(`${script} exits with ${ran.code}: ${said}`);
       return null;
     }
-    return this.isBroken ? null : await this.command(script);
+    return this.isBroken ? null : await this.command(script, removed);
   }
 
   /** Gives the status its chance to name each difference. What it says after the move is too late. */

@@ -37,7 +37,7 @@ export interface Row {
   /** It may also be drawn while the service is not protected. */
   readonly isEarly?: boolean;
   readonly caveat?: Caveat;
-  /** It keeps pentad out of a server that pentad does not run, so `protect` and `manage` may ask for this remedy. */
+  /** Only the administrator may remove it, so `protect` and `manage` may refuse, and ask for this remedy. */
   readonly obstacle?: Caveat;
 }
 

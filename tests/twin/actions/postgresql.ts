@@ -326,6 +326,10 @@ export const POSTGRESQL: Readonly<Record<string, Row>> = {
     ),
     probes: [sees("select sum(n) from hot")],
     caveat: { subject: /\/srv\/fast/, isUrgent: true, remedy: everywhere(TABLESPACE) },
+    obstacle: {
+      subject: /tablespace \/srv\/fast is not empty/,
+      remedy: onEachHost("pidof postgres || mv /srv/fast/* $(mktemp -dp /srv)"),
+    },
   },
   "logical-slot": {
     manual: "Logical Decoding: Logical Decoding Examples",
