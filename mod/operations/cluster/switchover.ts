@@ -1,5 +1,6 @@
 /** `ha switchover`: makes a follower that has caught up the writer of a database. Pure. @module */
 import * as z from "zod";
+import { notesOf } from "../../base/cluster/database_lineage.ts";
 import {
   databaseResource,
   type ReplicatedDatabase,
@@ -50,6 +51,12 @@ export const SWITCHOVER = operation({
     }
     const now = status.resources.find((each) => each.id === id) ??
       { id, state: "unknown", node: null, reason: "the manager has not seen it yet" };
+    if (Object.keys(database.checks).every((node) => notesOf(database, node).isUnmanaged)) {
+      throw new ProblemError(
+        "ha.cannot-move",
+        `it is unmanaged; run pentad service manage ${name}`,
+      );
+    }
     const node = wanted ?? bestFollower(database, now.node);
     const why = node === now.node ? null : whyNotWriter(database, node);
     if (why !== null) throw new ProblemError("ha.cannot-move", why);

@@ -20,6 +20,7 @@ import {
   UNDONE,
   waitOrGiveUp,
 } from "../operation.ts";
+import { mustBeManaged } from "../protect/record.ts";
 import { databaseName, definitionIn } from "./definition.ts";
 import { databaseIn } from "./stored.ts";
 
@@ -58,6 +59,8 @@ export const DATABASE_COMPARE = operation({
     "ha.copies-differ",
     "ha.node-too-old",
     "ha.node-silent",
+    "ha.service-unmanaged",
+    "ha.bad-file",
   ],
   timeoutS: 600,
   subject: ({ name }) => name,
@@ -67,6 +70,7 @@ export const DATABASE_COMPARE = operation({
     if (definitionIn(cluster, name).agent !== ENGINES.mariadb.agent) {
       throw cannotCompare("only MariaDB's copies can be compared");
     }
+    mustBeManaged(cluster.files, databaseResource(name));
     const old = cluster.status.nodes.find(({ version }) => predates(version, FIRST_VERSION));
     if (old !== undefined) {
       throw new ProblemError("ha.node-too-old", `"${old.name}" runs pentad ${old.version}`);

@@ -35,6 +35,11 @@ for (const { name, record, isLate = false, copy = true, said } of CASES) {
 
     const ended = id ? readOperation(node, id) : null;
     assert.match(`${ended?.status ?? "refused"} ${why} ${JSON.stringify(ended)}`, said);
-    if (ended?.status !== "done") assert.equal(node.text(RECORD), changed);
+    if (ended?.status !== "done") return assert.equal(node.text(RECORD), changed);
+
+    for (const verb of ["compare", "switchover"]) {
+      const refusal = await pair.nodeA.request("POST", `/v1/databases/mariadb/${verb}`, {});
+      assert.match((await refusal.json()).why, /is unmanaged/);
+    }
   });
 }

@@ -110,8 +110,8 @@ function listReleaseTasks(
     const lack = wantsCopy && !isMoving ? findStandbyLack(plan, cluster) : null;
     if (lack !== null) {
       throw cannotHandOver(
-        `the copy on ${standby} ${lack}, so your work would change the only complete one; wait ` +
-          "until the database is protected, or make a backup and add --no-copy",
+        `the copy on ${standby} ${lack}, so your work would change the only complete one; see in ` +
+          "pentad status what it needs, or make a backup and add --no-copy",
       );
     }
     if (isMoving || transfer.found.plan.unmanaged !== undefined) return;
