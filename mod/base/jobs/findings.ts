@@ -28,6 +28,8 @@ export interface JobOwner {
   readonly name: string;
   readonly units: readonly string[];
   readonly directories: readonly string[];
+  /** The jobs that followed it until `unprotect`. */
+  readonly formerJobs?: readonly string[];
 }
 
 /** An empty digest means that the file only has to exist. */
@@ -41,6 +43,7 @@ export interface HostJob {
   readonly fault: string | null;
   /** True if the host ran it by itself before. */
   readonly wasEnabled: boolean;
+  readonly hasSkippedUpdate?: boolean;
 }
 
 /** `commands` are those of a job and its scripts. Returns why it belongs to the service, if it does. */
@@ -66,6 +69,17 @@ export function reportStray(source: string, evidence: string, service: string): 
     what: `the job ${source} ${evidence}, but does not follow ${service} to another host`,
     remedy: `${adviseFollowing(source, service)}; or accept that with pentad protect ${service} ` +
       `--waive ${shellWord(source)}`,
+  };
+}
+
+/** Names a version that dpkg has withheld. Only the administrator knows if the file has edits to keep. */
+export function reportSkippedUpdate(source: string, node: string): Finding {
+  const shipped = `${source}.dpkg-dist`;
+  return {
+    key: shipped,
+    what: `on ${node}, the job ${nameJob(source)} lacks its package's update, ${shipped}`,
+    remedy: `on ${node}, run cp ${shipped} ${source}; or, to keep edits of yours, merge the two ` +
+      "and delete the first",
   };
 }
 

@@ -9,8 +9,21 @@
 /** A host that finds no entry after an absence keeps the job off, so old entries can go. */
 const ENTRIES_MAX = 256;
 
-/** The heir of each job, by its source. It is null until the data is in place there. */
-export type JobHeirs = Map<string, string | null>;
+export interface JobRelease {
+  /** It is null until the data is in place there. */
+  readonly heir: string | null;
+  /** The service whose protection has ended. It is absent after `job remove`. */
+  readonly service?: string;
+}
+
+/** The release of each job, by its source. */
+export type JobHeirs = Map<string, JobRelease | null>;
+
+/** Returns the jobs that followed a service until its protection ended, and follow none now. */
+export function listFormerJobs(text: string, service: string): string[] {
+  const heirs = parseHeirs(text);
+  return [...heirs.keys()].filter((source) => heirs.get(source)?.service === service);
+}
 
 /** Reads `ha/released-jobs`. A damaged file names no heir. */
 export function parseHeirs(text: string): JobHeirs {

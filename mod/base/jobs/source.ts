@@ -16,6 +16,11 @@ export function classifySource(source: string): (typeof KINDS)[number][0] | null
   return KINDS.find(([, pattern]) => pattern.test(source))?.[0] ?? null;
 }
 
+/** Returns true if a job's fault says that its file or unit no longer exists. */
+export function isSourceGone(fault: string | null | undefined): boolean {
+  return / (is missing or empty|\(not-found\))$/.test(fault ?? "");
+}
+
 /** Unique in the cluster. */
 export function nameJob(source: string): string {
   return source.slice(source.lastIndexOf("/") + 1);

@@ -44,6 +44,7 @@ export class Ledger {
     if (isTimer) await this.#guardService(source, hasData === true);
     const isFree = !await isHeld(source);
     if (isFree) await holdTrigger(source);
+    else if (classifySource(source) === "table") await this.#renewGuard(source);
     return isFree;
   }
 
@@ -65,9 +66,18 @@ export class Ledger {
 
   async #guardService(timer: string, isPermitted: boolean): Promise<void> {
     await permitService(timer, isPermitted);
-    if (performance.now() < (this.#guardCheckAt.get(timer) ?? 0)) return;
-    this.#guardCheckAt.set(timer, performance.now() + GUARD_CHECK_MS);
-    await guardService(timer);
+    if (this.#claimGuardCheck(timer)) await guardService(timer);
+  }
+
+  /** Version 0.3.0 added its line to packaged files too. After a failure, the old guard still holds. */
+  async #renewGuard(table: string): Promise<void> {
+    if (this.#claimGuardCheck(table)) await holdTrigger(table).catch(() => {});
+  }
+
+  #claimGuardCheck(source: string): boolean {
+    if (performance.now() < (this.#guardCheckAt.get(source) ?? 0)) return false;
+    this.#guardCheckAt.set(source, performance.now() + GUARD_CHECK_MS);
+    return true;
   }
 
   async #write(list: readonly (readonly [string, Entry])[]): Promise<void> {

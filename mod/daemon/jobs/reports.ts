@@ -1,5 +1,10 @@
 /** What each host tells the others about its jobs, and what `status` makes of that. @module */
-import { compareHosts, type HostJob, type JobOwner } from "../../base/jobs/findings.ts";
+import {
+  compareHosts,
+  type HostJob,
+  type JobOwner,
+  reportSkippedUpdate,
+} from "../../base/jobs/findings.ts";
 import type { JobRecord } from "../../base/jobs/runs.ts";
 import { nameJob } from "../../base/jobs/source.ts";
 import { matchesWaiver } from "../../base/requirements/record.ts";
@@ -8,6 +13,7 @@ import { readJob } from "../../host/linux/jobs/definition.ts";
 import {
   findJobFault,
   findStrays,
+  hasSkippedUpdate,
   listJobFiles,
   listLocalJobs,
 } from "../../host/linux/jobs/survey.ts";
@@ -64,6 +70,7 @@ export async function surveyHost(
         wasEnabled,
         files: await listJobFiles(source, job, moving),
         fault: await findJobFault(job),
+        hasSkippedUpdate: await hasSkippedUpdate(source),
       });
     }
   }
@@ -91,7 +98,9 @@ export function listJobFindings(
     const hosts = reports.flatMap(({ node, jobs }) =>
       jobs.filter((each) => each.source === source).map((job) => [node, job] as const)
     );
-    return compareHosts(source, new Map(hosts), isWaived);
+    const skipped = hosts.filter(([, job]) => job.hasSkippedUpdate)
+      .map(([node]) => reportSkippedUpdate(source, node)).filter(({ key }) => !isWaived(key));
+    return [...compareHosts(source, new Map(hosts), isWaived), ...skipped];
   });
   return [
     ...named.map((each) => ({ ...each, service, kind: "stray" } as const)),

@@ -41,7 +41,7 @@ import { Scheduler } from "./scheduler.ts";
 import { isJobPaused } from "../../operations/jobs/waiting.ts";
 import { openOperations } from "../../operations/journal.ts";
 import { listJobSecrets } from "../../host/linux/jobs/survey.ts";
-import { parseHeirs } from "../../base/jobs/heirs.ts";
+import { listFormerJobs, parseHeirs } from "../../base/jobs/heirs.ts";
 import type { ResourceId } from "../../base/id.ts";
 
 const TICK_MS: Millis = 1000;
@@ -131,6 +131,7 @@ export class Jobs {
         const nodes = database ? Object.keys(database.checks) : disk?.nodes;
         return {
           ...describeJobOwner(plan),
+          formerJobs: listFormerJobs(this.#readText(RELEASED_JOBS_FILE), name),
           resource,
           unmanagedOn: plan.unmanaged?.node ?? null,
           sources: jobs.filter((source) => classifySource(source) !== null),
@@ -204,7 +205,7 @@ export class Jobs {
 
   /** Without an heir in the tree, as after `config undo`, the ledger decides by what it has seen. */
   async #release(source: string): Promise<void> {
-    const heir = parseHeirs(this.#readText(RELEASED_JOBS_FILE)).get(source);
+    const heir = parseHeirs(this.#readText(RELEASED_JOBS_FILE)).get(source)?.heir;
     // A failed `protect` removes its record before it puts the originals back.
     const isUndoing = openOperations(this.#parts.runtime.node.config)
       .some(({ kind, status }) => kind === "protect" && status === "undoing");

@@ -1,7 +1,7 @@
 /** `job run` and `job remove`. Both only write to the tree, which `daemon/jobs/` follows. Pure. @module */
 import * as z from "zod";
 import { type JobRecord, locateJobRecord, parseJobRecord } from "../../base/jobs/runs.ts";
-import { nameJob } from "../../base/jobs/source.ts";
+import { isSourceGone, nameJob } from "../../base/jobs/source.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { type Cluster, operation, type Step, UNDONE, waitOrFail } from "../operation.ts";
 import { PROTECT_LOCK } from "../protect/plan.ts";
@@ -93,9 +93,13 @@ const REMOVE = operation({
 
     const jobs = plan.request.jobs?.filter((source) => source !== job.source);
     writeRecord(cluster.files, { ...plan, request: { ...plan.request, jobs } });
-    releaseJobs(cluster.files, [job.source], heir);
-    cluster.note(describeRelease(job.source, heir));
-    cluster.note(`it no longer follows ${job.service}: after a move, it runs without the data`);
+    if (isSourceGone(readRuns(job, cluster).fault)) {
+      cluster.note(`${job.source} is gone from ${heir}, so nothing starts the job any more`);
+    } else {
+      cluster.note(describeRelease(job.source, heir));
+      cluster.note(`it no longer follows ${job.service}: after a move, it runs without the data`);
+    }
+    releaseJobs(cluster.files, [job.source], { heir });
     return { result: job };
   },
 });

@@ -1,6 +1,8 @@
 /** The part of `protect`'s plan that concerns timers and cron jobs. Pure. @module */
 import { predates } from "../../base/build/build.ts";
+import { listFormerJobs } from "../../base/jobs/heirs.ts";
 import { adviseFollowing, classifySource, JOBS_MAX, nameJob } from "../../base/jobs/source.ts";
+import { RELEASED_JOBS_FILE } from "../../base/tree_paths.ts";
 import type { Asking } from "../calls.ts";
 import type { Cluster } from "../operation.ts";
 import { askInspector } from "../protect/outline.ts";
@@ -43,7 +45,10 @@ export function* planJobs(
       );
     }
   }
-  const { faults, strays } = yield* askInspector("reviewJobs", describeJobOwner(plan), added);
+
+  const formerJobs = listFormerJobs(files.text(RELEASED_JOBS_FILE), name);
+  const owner = { ...describeJobOwner(plan), formerJobs };
+  const { faults, strays } = yield* askInspector("reviewJobs", owner, added);
   if (faults.length > 0) throw cannotProtect(`on ${status.node?.name}, ${faults.join("; ")}`);
   return [
     ...added.map((source) =>

@@ -1,6 +1,6 @@
 /** Gives jobs back to cron or systemd, on the host with the data and on no other. Pure. @module */
 import { predates } from "../../base/build/build.ts";
-import { parseHeirs, printHeirs } from "../../base/jobs/heirs.ts";
+import { type JobRelease, parseHeirs, printHeirs } from "../../base/jobs/heirs.ts";
 import { locateJobRecord } from "../../base/jobs/runs.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { RELEASED_JOBS_FILE } from "../../base/tree_paths.ts";
@@ -13,10 +13,10 @@ import { DONE, type Task } from "../protect/task.ts";
 const FIRST_VERSION = "0.4.0";
 
 /** Drops the records of the jobs, and names their heir. With null, they stay off everywhere for now. */
-export function releaseJobs(files: Draft, sources: readonly string[], heir: string | null): void {
+export function releaseJobs(files: Draft, sources: readonly string[], release: JobRelease): void {
   for (const source of sources) {
     const heirs = parseHeirs(files.text(RELEASED_JOBS_FILE));
-    files.write(RELEASED_JOBS_FILE, printHeirs(heirs.set(source, heir)));
+    files.write(RELEASED_JOBS_FILE, printHeirs(heirs.set(source, release)));
     files.remove(locateJobRecord(source));
   }
 }
@@ -30,13 +30,13 @@ export function forgetHeirs(files: Draft, sources: readonly string[]): void {
 }
 
 /** Returns the task that follows the start of the plain service; none if it has no jobs. */
-export function planJobRelease({ request: { jobs = [] }, source }: Plan): readonly Task[] {
+export function planJobRelease({ request: { jobs = [] }, source, service }: Plan): readonly Task[] {
   if (jobs.length === 0) return [];
   return [{
     name: "giving the jobs back",
     check: (cluster) => mustSpareStandbys(cluster, source),
     run({ files }) {
-      releaseJobs(files, jobs, source);
+      releaseJobs(files, jobs, { heir: source, service: service.name });
       return DONE;
     },
   }];

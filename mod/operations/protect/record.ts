@@ -89,7 +89,7 @@ export function restartInspection(files: Draft, { service, request, owners = [] 
 export function removeRecord(files: Draft, plan: Plan, heir: string | null = plan.source): void {
   if (!isRecorded(files, plan)) return;
   const recorded = plansIn(files).find(({ service }) => service.name === plan.service.name);
-  releaseJobs(files, recorded?.request.jobs ?? [], heir);
+  releaseJobs(files, recorded?.request.jobs ?? [], { heir, service: plan.service.name });
   writePlans(files, othersThan(plan, files));
   files.remove(requirementsPath(plan.service.resource));
   files.remove(locateSkewRecord(plan.service.resource));

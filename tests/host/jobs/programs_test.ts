@@ -10,6 +10,7 @@ import {
 import { findTimerTime, runTool } from "../../../mod/host/linux/jobs/definition.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { readCronFile, replaceJobFile } from "../../../mod/host/linux/jobs/job_files.ts";
+import { findStrays } from "../../../mod/host/linux/jobs/survey.ts";
 
 const CRON = "a cron job gets its user, variables and input, and its output is mailed";
 const LINKS = "a cron file is reached through root's links only, and must pass cron's checks";
@@ -56,6 +57,28 @@ Deno.test(
     }
   },
 );
+
+Deno.test("a package's job is a stray if it has followed the service, or a user runs it on the data", async () => {
+  const source = "stock-count.timer";
+  const owner = { name: "shop", units: [], directories: ["/etc/shop", "/srv/shop"] };
+  const cases = [
+    { user: "root", script: "ls /srv/shop", formerJobs: [], said: /^$/ },
+    { user: "shop", script: "ls /etc/shop", formerJobs: [], said: /^$/ },
+    { user: "shop", script: "ls /srv/shop", formerJobs: [], said: /uses .srv.shop/ },
+    { user: "root", script: "", formerJobs: [source], said: /earlier protection.*--job stock/ },
+  ];
+  for (const { user, script, formerJobs, said } of cases) {
+    const job = {
+      source,
+      file: `/usr/lib/systemd/system/${source}`,
+      commands: "/usr/bin/stock",
+      users: [user],
+      readAllScripts: () => Promise.resolve(script),
+    };
+    const strays = await findStrays([job], { ...owner, formerJobs });
+    assert.match(strays.map(({ what, remedy }) => `${what}; ${remedy}`).join(), said);
+  }
+});
 
 Deno.test("a run's output is masked before it is shortened", () => {
   const cases = [

@@ -1,6 +1,6 @@
 /** A job goes back to the host with the data, once the data is there. */
 import assert from "node:assert/strict";
-import { parseHeirs } from "../../../mod/base/jobs/heirs.ts";
+import { listFormerJobs, parseHeirs } from "../../../mod/base/jobs/heirs.ts";
 import { RELEASED_JOBS_FILE } from "../../../mod/base/tree_paths.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
 import { endJob, withRunningJob } from "../interrupted/jobs.ts";
@@ -21,7 +21,7 @@ Deno.test("unprotect names the heir of a job only after it has put the files in 
   const heirAt = new Map<string, unknown>();
   pair.onCommitted = () => {
     const heirs = parseHeirs(pair.node.text(RELEASED_JOBS_FILE));
-    heirAt.set(openOperations(pair.node)[0]?.progress ?? "done", heirs.get("certbot.timer"));
+    heirAt.set(openOperations(pair.node)[0]?.progress ?? "done", heirs.get("certbot.timer")?.heir);
   };
 
   const answer = await pair.nodeA.request("POST", "/v1/unprotect", { service: "nginx" });
@@ -29,6 +29,7 @@ Deno.test("unprotect names the heir of a job only after it has put the files in 
   await pair.until(() => heirAt.has("done"));
   assert.equal(heirAt.get("putting the files in place"), null);
   assert.equal(heirAt.get("done"), "nodeA");
+  assert.deepEqual(listFormerJobs(pair.node.text(RELEASED_JOBS_FILE), "nginx"), ["certbot.timer"]);
 });
 
 Deno.test("no job is given back while the standby's version would switch it on too", async () => {

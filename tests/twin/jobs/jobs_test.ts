@@ -6,6 +6,7 @@ import { Bed, findMissing, finishAll, NODES } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
 import { FACTS } from "../services/all.ts";
 import { CRON_SOURCES, INSTALL_CRON_FILES, READ_OBSERVATIONS } from "./cron_files.ts";
+import { CHECK_PACKAGED_RUNS, updatePackagedJobs } from "./packaged_jobs.ts";
 
 const NAME = "jobs follow their service through a move and a power cut";
 const MINUTE = String.raw`$(date +\%R) $(hostname) $(grep -c pentad-job /proc/self/cgroup)`;
@@ -169,11 +170,12 @@ async function restartAndMove(bed: Bed): Promise<void> {
   assert.deepEqual(readLines(bed, "export"), ["nodeB", "/var/www is a mountpoint"]);
   await rack.must("nodeB", "rm /given/slow; pentad ha start group:nginx --wait 300");
   await rack.must("nodeB", "pentad ha relocate group:nginx nodeB --wait 300");
-  for (const job of ["export", "shop", "erp", "10-dump", "20-upload"]) {
+  for (const job of ["export", "shop", "stock", "erp", "10-dump", "20-upload"]) {
     await rack.must("nodeB", `pentad job run ${job}`);
   }
   await bed.expectQuiet("nodeB");
   await bed.expectTrue("nodeB", "grep nodeB /given/minutes");
+  await rack.must("nodeB", CHECK_PACKAGED_RUNS);
 }
 
 async function cutPower(bed: Bed): Promise<void> {
@@ -217,6 +219,7 @@ async function giveBack(bed: Bed): Promise<void> {
     systemctl start certbot.timer; ! systemctl is-active certbot.timer`,
   );
   await bed.expectTrue("nodeA", "grep 'nodeA 0' /given/minutes");
+  await bed.expectTrue("nodeA", "grep -x '2 0' /var/tmp/stock");
 }
 
 /** Only the keeper is left to end the run. */
@@ -240,6 +243,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async ()
       const scene of [
         protect,
         addCronFiles,
+        updatePackagedJobs,
         failAndMend,
         compareWithCron,
         restartAndMove,

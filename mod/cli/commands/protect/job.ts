@@ -1,6 +1,6 @@
 /** `pentad job …`: the timers and cron jobs that follow a protected service. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
-import { nameJob } from "../../../base/jobs/source.ts";
+import { isSourceGone, nameJob } from "../../../base/jobs/source.ts";
 import type { JobStatus } from "../../../base/jobs/status.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { StatusDocument } from "../../../node/view.ts";
@@ -55,7 +55,8 @@ function locateJob(given: string): string {
 }
 
 function formatRows({ name, service, node, fault, entries }: JobStatus): string[][] {
-  const rows = entries.map(({ schedule, running_since: since, last }) => {
+  const current = entries.filter((each) => each.running_since !== null || !isSourceGone(fault));
+  const rows = current.map(({ schedule, running_since: since, last }) => {
     const startedAt = since ?? last?.started_at;
     const result = last ? `${last.outcome} on ${last.node}${last.why && `: ${last.why}`}` : "–";
     return [

@@ -10,6 +10,8 @@ import { nullIfAbsent, offThread } from "../fs/off_thread.ts";
 import { openEntry, openPath } from "../fs/resolver.ts";
 
 const BYTES_MAX = 128 * 1024;
+/** cron skips a file of this owner. It is -1 in 16 bits, so Debian and systemd give it to no user. */
+export const GUARD_UID = 65_535;
 
 export interface JobFile {
   /** Where it is, without links. */
@@ -41,17 +43,22 @@ export async function readCronFile(path: string): Promise<JobFile | null> {
   if (file === null) return null;
 
   const { uid, mode } = file.info;
-  if (uid !== 0 || ((mode ?? 0) & 0o022) !== 0) {
+  const owner = uid === GUARD_UID && file.path === path ? GUARD_UID : 0;
+  if (uid !== owner || ((mode ?? 0) & 0o022) !== 0) {
     throw new Error(`others than root may write to ${path}`);
   }
-  if ((await offThread(path, Deno.lstat)).uid !== 0) {
+  if ((await offThread(path, Deno.lstat)).uid !== owner) {
     throw new Error(`the link ${path} does not belong to root`);
   }
   return file;
 }
 
 /** Replaces a file in one step, and keeps its group and mode. */
-export function replaceJobFile({ path, info, bytes }: JobFile, modified: Date): Promise<void> {
+export function replaceJobFile(
+  { path, info, bytes }: JobFile,
+  modified: Date,
+  uid = 0,
+): Promise<void> {
   return offThread(path, async () => {
     using entry = await openEntry(path);
     mustBeSame(path, await Deno.lstat(entry.at), info);
@@ -68,7 +75,7 @@ export function replaceJobFile({ path, info, bytes }: JobFile, modified: Date): 
     mustBeSame(path, handle.info, await file.stat());
 
     await Deno.writeFile(handle.pinned, bytes);
-    await Deno.chown(handle.pinned, null, info.gid);
+    await Deno.chown(handle.pinned, uid, info.gid);
     await Deno.chmod(handle.pinned, (info.mode ?? 0o644) & 0o777);
     await file.utime(modified, modified);
     await file.sync();

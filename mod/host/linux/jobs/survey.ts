@@ -1,5 +1,5 @@
 /** Finds the files that a job needs, and the jobs of this host that belong to a service. @module */
-import { removeGuard, YIELDS_TO_TIMER } from "../../../base/jobs/crontab.ts";
+import { parseCrontab, removeGuard, YIELDS_TO_TIMER } from "../../../base/jobs/crontab.ts";
 import {
   findEvidence,
   isPackagePath,
@@ -19,13 +19,13 @@ import {
   type JobDefinition,
   listCommands,
   readJob,
-  runTool,
   showJobUnits,
 } from "./definition.ts";
 import { isHeld, locateTimerDropIn } from "./triggers.ts";
 import { secretsOfProgram } from "../../../base/text/secrets.ts";
 import { openPath } from "../fs/resolver.ts";
 import { readJobText } from "./job_files.ts";
+import { findJobPackage } from "./job_packages.ts";
 import { SERVICE_GUARD } from "./service_guard.ts";
 
 const CRON_FOLDERS = ["d", "hourly", "daily", "weekly", "monthly", "yearly"].map((each) =>
@@ -44,6 +44,9 @@ export interface LocalJob {
   readonly file: string;
   /** Includes those of its scripts. */
   readonly commands: string;
+  readonly users: readonly string[];
+  /** Returns the commands together with the scripts of packages that they call. */
+  readAllScripts(): Promise<string>;
 }
 
 /** `moving` are the directories that only the service's host has. */
@@ -105,41 +108,72 @@ export async function listLocalJobs(moving: readonly string[]): Promise<LocalJob
       if (classifySource(path) !== null && !await isHeld(path)) files.push(path);
     }
   }
-  const jobs = [];
+  const jobs: Omit<LocalJob, "readAllScripts">[] = [];
   for (const file of files) {
-    jobs.push({ source: file, file, commands: await addScripts(await readJobText(file), moving) });
+    const text = await readJobText(file);
+    const users = parseCrontab(text).lines.map(({ user }) => user);
+    jobs.push({ source: file, file, users, commands: await addScripts(text, moving) });
   }
   const timers = systemdRuns() ? await showJobUnits("--state=active", "*.timer") : [];
   const services = await showJobUnits(...timers.flatMap((timer) => timer("Unit")));
   for (const timer of timers) {
     const service = services.find((each) => each("Id")[0] === timer("Unit")[0]);
     const commands = await addScripts(service ? listCommands(service) : "", moving);
-    jobs.push({ source: timer("Id").join(), file: timer("FragmentPath").join(), commands });
+    const users = service?.("User").filter(Boolean) ?? [];
+    jobs.push({ source: timer("Id").join(), file: timer("FragmentPath").join(), users, commands });
   }
-  return jobs.sort((a, b) => a.source < b.source ? -1 : 1);
+  return jobs.sort((a, b) => a.source < b.source ? -1 : 1).map((job) => ({
+    ...job,
+    readAllScripts: () => addScripts(job.commands, moving, isPackagePath),
+  }));
 }
-
-const packaged = new Map<string, boolean>();
 
 export async function findStrays(jobs: readonly LocalJob[], owner: JobOwner): Promise<Finding[]> {
   const findings = [];
-  for (const { source, file, commands } of jobs) {
-    const evidence = findEvidence(commands, owner);
-    if (evidence === null) continue;
-    if (!packaged.has(file)) {
-      packaged.set(file, isPackagePath(file) || await succeeds("dpkg-query", "-S", file));
-    }
-    // A package's own housekeeping is on every host, and works on whatever that host has.
-    if (evidence.verb === "uses" && packaged.get(file)) continue;
-    findings.push(reportStray(source, `${evidence.verb} ${evidence.object}`, owner.name));
+  for (const job of jobs) {
+    const reason = await explainStray(job, owner);
+    if (reason !== null) findings.push(reportStray(job.source, reason, owner.name));
   }
   return findings;
 }
 
-/** Adds the administrator's scripts that the commands call, and drops what never runs. */
-async function addScripts(commands: string, moving: readonly string[]): Promise<string> {
+/** Returns why a job belongs to the service; null if it does not. */
+async function explainStray(job: LocalJob, owner: JobOwner): Promise<string | null> {
+  const shipper = await findJobPackage(job.source);
+  const isPackaged = shipper !== null || isPackagePath(job.file);
+  const evidence = findEvidence(job.commands, owner);
+  if (evidence !== null && (evidence.verb === "calls" || !isPackaged)) {
+    return `${evidence.verb} ${evidence.object}`;
+  }
+  if (owner.formerJobs?.includes(job.source)) return "was part of an earlier protection";
+
+  // Another package's housekeeping is on every host, and works on whatever that host has.
+  if (isPackaged && job.users.every((user) => user === "root")) {
+    const own = await Promise.all(owner.units.map(findJobPackage));
+    if (shipper === null || !own.includes(shipper)) return null;
+  }
+
+  // The scripts of packages name settings and clients for many reasons, so only data counts.
+  const directories = owner.directories.filter((each) => !isWithin(each, "/etc"));
+  const use = findEvidence(await job.readAllScripts(), { ...owner, units: [], directories });
+  return use && `${use.verb} ${use.object}`;
+}
+
+/** Returns true if dpkg has left a different version beside a file of /etc/cron.d. */
+export async function hasSkippedUpdate(source: string): Promise<boolean> {
+  if (classifySource(source) !== "table") return false;
+  const shipped = await readJobText(`${source}.dpkg-dist`);
+  return shipped !== "" && shipped !== removeGuard(await readJobText(source));
+}
+
+/** Adds the scripts that the commands call, by default the administrator's, and drops what never runs. */
+async function addScripts(
+  commands: string,
+  moving: readonly string[],
+  isWanted = (path: string) => !isPackagePath(path),
+): Promise<string> {
   const texts = [commands];
-  for (const path of listNamedPaths(commands).filter((each) => !isPackagePath(each))) {
+  for (const path of listNamedPaths(commands).filter(isWanted)) {
     const info = await statOwnFile(path, moving);
     if (info?.isFile && isProgram(path, info)) texts.push(await readJobText(path));
   }
@@ -171,8 +205,4 @@ async function statOwnFile(path: string, moving: readonly string[]): Promise<Den
     using file = await openPath(path);
     return file.info;
   }).catch(() => null);
-}
-
-function succeeds(...command: readonly string[]): Promise<boolean> {
-  return runTool(...command).then(() => true, () => false);
 }
