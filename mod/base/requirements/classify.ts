@@ -12,7 +12,7 @@ import { matchesWaiver } from "./record.ts";
 import { quoteForPasting } from "./remedies.ts";
 import type { Requirement } from "./requirement.ts";
 
-/** `owns`: the directory comes with its package. `names`: its configuration or unit has the path. */
+/** `owns`: the directory comes with its package or unit. `names`: its configuration or unit has the path. */
 export type Use = "writes" | "owns" | "names" | "reads";
 
 export interface UsedPath {

@@ -30,6 +30,20 @@ export function filesOf(shown: Shown): readonly string[] {
   return [...all, ...programs].filter((path) => !isWithin(path, "/run"));
 }
 
+/** The directories that a unit declares, and the one in /etc with its name. They need not exist. */
+export function listUnitDirectories(
+  unit: string,
+  shown: Shown,
+): Readonly<Record<"configuration" | "data", readonly string[]>> {
+  const declare = (property: string, folder: string) =>
+    listed(shown, property).map((name) => `${folder}/${name.split(":")[0]}`);
+  const named = `/etc/${unit.replace(/\.service$/, "")}`;
+  return {
+    configuration: [named, ...declare("ConfigurationDirectory", "/etc")],
+    data: declare("StateDirectory", "/var/lib"),
+  };
+}
+
 /** The instances of templates that do the work of a wrapper unit. */
 export function listInstances(shown: Shown): readonly string[] {
   if (!shown("SubState").includes("exited")) return [];

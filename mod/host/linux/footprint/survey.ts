@@ -110,6 +110,7 @@ async function takeFootprint(units: readonly Shown[], scene: Scene): Promise<Foo
     const paths = new UsedPaths(outline, barriers, own.conffiles);
     if (servesPeople) paths.homeDirectories = listHomeDirectories();
     addDeclared(paths, own, outline);
+    paths.addUnitDirectories(units);
     for (const unit of visible) paths.addUnit(unit);
     return paths;
   };

@@ -9,14 +9,21 @@ import {
   isWithin,
   stripFileName,
 } from "../../../base/requirements/places.ts";
+import { matchesWaiver } from "../../../base/requirements/record.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
-import { filesOf, listed, type Shown } from "../../../base/requirements/unit_properties.ts";
+import {
+  filesOf,
+  listed,
+  listUnitDirectories,
+  type Shown,
+} from "../../../base/requirements/unit_properties.ts";
 import { mountAt, mountBelow, readMounts } from "../fuse/mountinfo.ts";
 import { isSettingsFile, listSettingsFiles, scanFile, scanUnit } from "./configuration.ts";
 import { attempt, holdsFiles, readLink, statFile, walkTree } from "./files.ts";
 import { isRemote } from "./observer.ts";
 import type { Packages } from "./packages.ts";
 import { keepCredible, type Route } from "./provenance.ts";
+import { nameUnit } from "./units.ts";
 
 const SCANNED_MAX = 2000;
 const SIBLINGS_MAX = 100;
@@ -26,6 +33,13 @@ const ONE_PROGRAM = /^\/(etc|var\/(cache|lib|spool))\//;
 const SYSTEM_LINK = /^\/(s?bin|lib\w*|usr|etc\/(alternatives|systemd))(\/|$)/;
 
 type Place = Pick<UsedPath, "path" | "use" | "type" | "home" | "remote">;
+
+/** Returns what a first `protect` would take from its units, which an update may have changed. */
+function listDeclared({ partners, waived }: Outline, units: readonly Shown[]): string[] {
+  return units.filter((unit) => partners.includes(nameUnit(unit)))
+    .flatMap((unit) => Object.values(listUnitDirectories(nameUnit(unit), unit)).flat())
+    .filter((path) => !waived.some((waiver) => matchesWaiver(path, waiver)));
+}
 
 /** Returns the paths that no directory which moves with this service may have inside. */
 export function listBarriers(outline: Outline, units: readonly Shown[]): readonly string[] {
@@ -37,7 +51,8 @@ export function listBarriers(outline: Outline, units: readonly Shown[]): readonl
   const moving = [...outline.directories.map(({ path }) => path), ...Object.keys(outline.foreign)];
   const mounts = readMounts().filter(({ target }) => !moving.includes(target))
     .map(({ target }) => `${target}/`);
-  return [...moving, ...outline.waived.filter((key) => key[0] === "/"), ...definitions, ...mounts]
+  const waived = outline.waived.filter((key) => key[0] === "/");
+  return [...moving, ...waived, ...listDeclared(outline, units), ...definitions, ...mounts]
     .filter((path) => !isHarmless(path) && findHome(path, []) !== null);
 }
 
@@ -74,6 +89,13 @@ export class UsedPaths {
     this.#record(`${place.path}\n${use}`, place, route);
     if (place.path !== path) this.#addLink(path, place, route);
     return true;
+  }
+
+  /** Adds the directories that these units declare, which they may not have opened yet. */
+  addUnitDirectories(units: readonly Shown[]): void {
+    for (const path of listDeclared(this.#outline, units)) {
+      if (this.#locate(path, "owns")?.type !== "file") this.add(path, "owns");
+    }
   }
 
   addUnit(unit: Shown): void {

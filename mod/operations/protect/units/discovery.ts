@@ -3,7 +3,12 @@ import { predates } from "../../../base/build/build.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { isWithin } from "../../../base/requirements/places.ts";
 import { NO_FOOTPRINT } from "../../../base/requirements/record.ts";
-import { listed, listInstances, type Shown } from "../../../base/requirements/unit_properties.ts";
+import {
+  listed,
+  listInstances,
+  listUnitDirectories,
+  type Shown,
+} from "../../../base/requirements/unit_properties.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
@@ -150,14 +155,12 @@ function sortUnits(units: Units): readonly string[] {
 function* listDeclared(request: ProtectRequest, units: Units): Asking<readonly Directory[]> {
   const [usual, state]: [Directory[], Directory[]] = [[], []];
   for (const [unit, shown] of units) {
-    const declare = (property: string, folder: string) =>
-      listed(shown, property).map((name) => `${folder}/${name.split(":")[0]}`);
-    const settings = [`/etc/${stripSuffix(unit)}`, ...declare("ConfigurationDirectory", "/etc")];
-    for (const path of yield* existingDirectories(settings)) {
+    const { configuration, data } = listUnitDirectories(unit, shown);
+    for (const path of yield* existingDirectories(configuration)) {
       usual.push({ path, role: "configuration" });
     }
     // systemd gives the files of a dynamic user to whichever ID that user has on the host.
-    for (const path of yield* existingDirectories(declare("StateDirectory", "/var/lib"))) {
+    for (const path of yield* existingDirectories(data)) {
       state.push({ path, role: "data", ...(isDynamic(shown) && { hasForeignOwners: true }) });
     }
   }
