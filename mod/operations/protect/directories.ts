@@ -188,7 +188,8 @@ export function* inspectDirectory(
       return [{ what: `${path} is a file, or leads through a link`, remedy: "move that away" }];
     }
     if (line !== "original" || role !== "data") return [];
-    return [{ what: `${original} is left from an earlier time`, remedy: "delete or rename it" }];
+    const remedy = "rename it, because it may hold data that exists nowhere else";
+    return [{ what: `${original} is left from an earlier time`, remedy }];
   });
   return { exists: found.includes("exists"), isEmpty: found.includes("empty") && !isVolume, lacks };
 }

@@ -79,6 +79,7 @@ export function protectLines(plan: Plan, own: readonly string[]): string[] {
       ? `${service.name} becomes ${service.resource}: ${source} runs it, and ${standby} takes over`
       : `${service.resource} is changed on ${source}, where it runs`,
     ...diskLines(plan),
+    ...describeStandbyData(plan),
     ...own,
     ...listLinkLines(plan),
     ...(hosts[standby]?.settings ?? []).map((path) =>
@@ -88,6 +89,17 @@ export function protectLines(plan: Plan, own: readonly string[]): string[] {
     ...(running ? [`it also runs on ${running} now, and is stopped there`] : []),
     ...(before === undefined ? [reach] : []),
   ];
+}
+
+/** A service that is protected already may have written to a new directory on either host. */
+function describeStandbyData({ before, service, hosts, source, standby }: Plan): string[] {
+  if (before === undefined) return [];
+  return service.directories
+    .filter(({ path, role }) => role === "data" && hosts[standby]?.directories.includes(path))
+    .map(({ path }) =>
+      `${standby} has files of its own in ${path}, but only those of ${source} are copied; if the ` +
+      `data is on ${standby}, first move the service there`
+    );
 }
 
 function diskLines(plan: Plan): string[] {
