@@ -16,6 +16,7 @@ import { isWanted } from "../protect/group/members.ts";
 import { recipeOf } from "../protect/recipes.ts";
 import { plansIn } from "../protect/record.ts";
 import { errorOf } from "../protect/task.ts";
+import { refreshFindings } from "./findings.ts";
 import { inspectHost } from "./host_facts.ts";
 import { awaitJob, mustBeAcceptable, planInstall } from "./host_stages.ts";
 import { type Change, formatRequest, parseChanges } from "./packages.ts";
@@ -228,6 +229,7 @@ export function* reviewHost(round: Round, cluster: Cluster): Asking<RoundStep> {
     hasRunCommand: old.hasRunCommand || (round.command !== null && changes.length > 0),
   };
   mustBeAcceptable(round, host);
+  yield* refreshFindings(cluster, services);
 
   return advance({
     ...round,

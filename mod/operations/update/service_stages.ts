@@ -9,6 +9,7 @@ import { enterMaintenance, leaveMaintenance, whyNotMaintained } from "../cluster
 import { callPatiently, currentRun } from "../control/restart.ts";
 import { awaitJobs } from "../jobs/waiting.ts";
 import type { Cluster, Wait } from "../operation.ts";
+import { mustLeaveNothing } from "./findings.ts";
 import {
   dropHopeless,
   findFailure,
@@ -84,6 +85,10 @@ export function* awaitStandbys(round: Round, cluster: Cluster): Asking<RoundStep
   const starting = isMoving(cluster) && listServices(cluster).find((each) => each.node === null);
   if (starting && cluster.waitedMs < PATIENCE_MS) return { wait: `waiting for ${starting.name}` };
   if (round.met && chooseInstallation(round, cluster) !== null) return advance(round, cluster);
+
+  const staying = listStaying(status, node);
+  const here = status.resources.filter((each) => each.node === node && each.wanted === "started");
+  mustLeaveNothing(cluster, here.map(({ id }) => id).filter((id) => !staying.includes(id)));
 
   const others = status.nodes.map(({ name }) => name).filter((name) => name !== node);
   const why = findMoveObstacle(status, node) ??
@@ -186,6 +191,7 @@ export function spreadServices(round: Round, cluster: Cluster): RoundStep {
   if (new Set(homes).size <= 1) return enter(round, "finish");
 
   const resources = listDisplaced(status, round.initial).map(({ id }) => id);
+  if (round.tries === 0) mustLeaveNothing(cluster, resources);
   const wait = round.tries === 0 ? awaitJobs(cluster, { resources }) : null;
   return wait ?? restorePlacement(round, cluster, round.initial) ?? enter(round, "finish");
 }

@@ -10,6 +10,15 @@ const SIMULATE = "tests/cli/simulate/simulate_test.ts";
 
 export const CLUSTER_OPERATION_MUTANTS: readonly Mutant[] = [
   {
+    name: "operation: an update moves a service away from its new directory",
+    file: "operations/update/in_place_stages.ts",
+    find: "refreshFindings(cluster, services)",
+    put: "refreshFindings(cluster, [])",
+    shape: OWN_PACKAGES,
+    only: "a new directory",
+    seeds: 1,
+  },
+  {
     name: "operation: an update reboots into an unfit kernel",
     file: "operations/update/host_stages.ts",
     find: "if (kernelFlaws.length === 0) return;",

@@ -1,6 +1,7 @@
 /** Where `update` installs the packages of protected services, and where old code may start. */
 import assert from "node:assert/strict";
 import { decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
+import { NOTHING_OBSERVED } from "../../../mod/base/requirements/record.ts";
 import { RESULT_PREFIX } from "../../../mod/base/shell/data_verbs.ts";
 import { locateSkewRecord, parseSkewRecord } from "../../../mod/base/updates/skew_record.ts";
 import { readOperation } from "../../../mod/operations/journal.ts";
@@ -18,6 +19,8 @@ class PackagedPair extends Pair {
   offered = ["a"];
   hasRoom = true;
   isBroken = false;
+  /** The directories that the version 2 uses, and that do not move. */
+  added: string[] = [];
   onInstall = (_node: string) => {};
   /** Each `NODE PACKAGE` that has the version 2. */
   readonly #updated = new Set<string>();
@@ -32,7 +35,7 @@ class PackagedPair extends Pair {
     const plans = Object.keys(places).map((resource) => {
       const name = resource.slice("exec:".length);
       node.put(`ha/disks/${name}`, decodeText(printDisk(replicatedDisk(["nodeA", "nodeB"]))) ?? "");
-      const service = { name, resource, units: [], packages: [name], directories: [] };
+      const service = { name, resource, units: [], users: [], packages: [name], directories: [] };
       const request = { service: name, data: [], config: [] };
       return { recipe: "unit", request, service, address: null, hosts: {}, disk: {} };
     });
@@ -40,6 +43,11 @@ class PackagedPair extends Pair {
 
     node.lookAtHost = (call) => Promise.resolve({ code: 0, out: this.#look(call), err: "" });
     node.runOnHost = (job) => Promise.resolve({ code: this.#run(job), err: "no room" });
+    node.askInspector = () => {
+      const finding = { kind: "unreplicated", what: "it uses more", remedy: "protect it" };
+      const requirements = this.added.map((key) => ({ ...finding, key }));
+      return Promise.resolve({ requirements, candidates: [], observed: NOTHING_OBSERVED });
+    };
     node.callMember = (_, { kind }) => {
       const fails = this.isBroken && kind === "restart-progress";
       return Promise.resolve({ outcome: fails ? "failed" : "done", text: "" });
@@ -150,6 +158,21 @@ for (const { name, offered, places, command, steps } of ORDERS) {
     assert.equal(pair.barred, undefined);
   });
 }
+
+Deno.test("a service with a new directory stays, however often update runs, until that is waived", async () => {
+  using pair = new PackagedPair();
+  pair.offered = ["a", "libc"];
+  pair.added = ["/var/lib/new"];
+  for (const steps of ["keep on nodeA; a on nodeA; a on nodeB; libc on nodeB", ""]) {
+    assert.match(await pair.update(), /^a is not moved: it uses more; protect it; or accept/);
+    assert.equal(pair.history.join("; "), steps);
+  }
+
+  const path = "ha/requirements/exec-a";
+  pair.node.put(path, JSON.stringify({ ...JSON.parse(pair.node.text(path)), waived: pair.added }));
+  assert.equal(await pair.update(), "");
+  assert.equal(pair.history.join("; "), "exec:a to nodeB; libc on nodeA");
+});
 
 Deno.test("with a copy, a failed service goes to old code, and never meets that package again", async () => {
   using pair = new PackagedPair();

@@ -231,6 +231,27 @@ async function mendService(
   await runUpdate(scene);
 }
 
+/** A release fills a new state directory, which nginx never opens, and a library calls for a move. */
+async function addStateDirectory(scene: Scene): Promise<void> {
+  const { bed, active, standby } = scene;
+  await bed.repository.publish(
+    "nginx",
+    `stamp usr/sbin/nginx; mkdir -p ${NGINX_UNIT}.d
+    printf '%s\\n' [Service] StateDirectory=orders > ${NGINX_UNIT}.d/state.conf
+    convert 'systemctl daemon-reload; mkdir -p /var/lib/orders; hostname > /var/lib/orders/origin'`,
+  );
+  await bed.repository.publish(LIBRARY);
+  const { out } = await runUpdate(scene, { exit: 1 });
+  const [, remedy] = /nginx is not moved: it uses \/var\/lib\/orders,.*?; run ([^;]+)/
+    .exec(out.replace(/\s+/g, " ")) ?? assert.fail(out);
+  assert.equal(await bed.findActive("nginx"), active);
+
+  const plan = await bed.shell(active, `${remedy} --yes 2>&1`);
+  assert.match(plan, /has files of its own in \/var\/lib\/orders/);
+  await runUpdate(scene);
+  assert.equal((await bed.shell(standby, "cat /var/lib/orders/origin")).trim(), active);
+}
+
 /** One release of a library stops the update on the standby, and the next one mends that. */
 async function mendLibrary(scene: Scene, edit: string, why: RegExp): Promise<void> {
   const { bed, active } = scene;
@@ -388,6 +409,7 @@ export const UPDATE_CASES: Readonly<Record<string, Procedure>> = {
       "nginx-common": "echo 'novelty on;' | conffile /etc/nginx/conf.d/new.conf",
     }, /systemd:nginx fails/)
   ),
+  "new-directory": defineUpdateCase(addStateDirectory),
   "wrong-answer": defineUpdateCase(async (scene) => {
     for (const host of [scene.active, "plain"]) {
       await scene.bed.shell(host, "echo shop > /var/www/html/index.html");

@@ -3,7 +3,7 @@ import { UPDATE_CASES } from "../lifecycle/update_cases.ts";
 import { UPDATE_CUTS } from "../lifecycle/update_cuts.ts";
 import { testStory } from "./story.ts";
 
-const ELSEWHERE = ["skipped", "during-job", "no-start"];
+const ELSEWHERE = ["skipped", "during-job", "no-start", "new-directory"];
 
 testStory("an update loses nothing, and the same command continues", {
   services: ["nginx", "postgresql"],

@@ -5,5 +5,5 @@ import { testStory } from "./story.ts";
 testStory("an update ends with the files and tables of one server", {
   services: ["nginx", "mariadb"],
   procedures: UPDATE_CASES,
-  steps: ["protect", "skipped", "during-job", "no-start"],
+  steps: ["protect", "skipped", "during-job", "no-start", "new-directory"],
 });
