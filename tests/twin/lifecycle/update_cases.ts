@@ -238,7 +238,8 @@ async function addStateDirectory(scene: Scene): Promise<void> {
     "nginx",
     `stamp usr/sbin/nginx; mkdir -p ${NGINX_UNIT}.d
     printf '%s\\n' [Service] StateDirectory=orders > ${NGINX_UNIT}.d/state.conf
-    convert 'systemctl daemon-reload; mkdir -p /var/lib/orders; hostname > /var/lib/orders/origin'`,
+    hook postinst 'systemctl daemon-reload; mkdir -p /var/lib/orders
+      hostname > /var/lib/orders/origin'`,
   );
   await bed.repository.publish(LIBRARY);
   const { out } = await runUpdate(scene, { exit: 1 });
