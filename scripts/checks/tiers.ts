@@ -5,7 +5,7 @@
  * @module
  */
 import { BUILT_VARIABLE, UNPACKING } from "../build/build_file.ts";
-import { isLongTest } from "./long_tests.ts";
+import { isLongTest, SERIES_ONLY } from "./long_tests.ts";
 import { furtherSeeds, usualSeeds } from "./seed_steps.ts";
 import {
   loadedStep,
@@ -160,7 +160,7 @@ function labSteps(heavy: readonly string[]): Step[] {
 }
 
 function inLab(step: Step): Step {
-  return { ...step, show: true, minutesMax: 40 };
+  return { ...step, show: true, minutesMax: SERIES_ONLY.includes(step.name) ? 240 : 40 };
 }
 
 function daemonSteps(files: readonly string[], options: TierOptions): Step[] {

@@ -1,10 +1,13 @@
-/** One drawn plan, with the seed of the run. */
+/** One short drawn plan, with the seed of the run. `deno task test --series` draws whole ones. */
 import { testSeed } from "../support/seed.ts";
 import { drawPlan } from "./plan.ts";
-import { SERVICES } from "./services/all.ts";
 import { testStory } from "./stories/story.ts";
+
+/** The stories of the update and the upgrade have the other two services. */
+const SERVICES = ["postgresql", "redis"] as const;
+const STEPS = 16;
 
 testStory(`the plan of seed ${testSeed()} is clean`, {
   services: SERVICES,
-  steps: drawPlan(testSeed(), 40, SERVICES),
+  steps: drawPlan(testSeed(), STEPS, SERVICES),
 });
