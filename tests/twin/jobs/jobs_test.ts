@@ -11,8 +11,10 @@ import { CHECK_PACKAGED_RUNS, updatePackagedJobs } from "./packaged_jobs.ts";
 const NAME = "jobs follow their service through a move and a power cut";
 const MINUTE = String.raw`$(date +\%R) $(hostname) $(grep -c pentad-job /proc/self/cgroup)`;
 const SHOP = `MAILTO=""\n* * * * * root cd /var/www && echo "${MINUTE}" >> /given/minutes`;
+/** systemd also signals processes that appear during a stop, so the cleanup ignores SIGTERM. */
 const EXPORT = `#!/bin/sh
-cd /var/www; trap "mountpoint /var/www >> /given/export; exit 1" TERM
+clean_up() { trap "" TERM; mountpoint /var/www >> /given/export; exit 1; }
+cd /var/www; trap clean_up TERM
 hostname >> /given/export
 while [ -e /given/slow ]; do sleep 1; done; echo whole >> /given/export`;
 const INSTALL = String.raw`apt-get install -qy --no-install-recommends cron certbot needrestart
