@@ -219,6 +219,7 @@ Deno.test("runsReplacedCode() counts programs and libraries, but no data", () =>
     ["r-xp", "/usr/lib/x86_64-linux-gnu/libssl.so.3 (deleted)", true],
     ["r-xp", "/usr/lib/x86_64-linux-gnu/libssl.so.3", false],
     ["r--p", "/usr/lib/locale/locale-archive (deleted)", false],
+    ["r-xp", "/ (deleted)", true],
     ["r-xs", "/memfd:jit (deleted)", false],
     ["r-xp", "/tmp/usr/jna.so (deleted)", false],
   ] as const;
