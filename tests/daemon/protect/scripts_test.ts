@@ -368,6 +368,7 @@ const DATABASE: Plan = {
       unit: "mariadb",
       config: "/mnt/etc",
       owner: "root",
+      user: "root",
       data: DATA,
       pid_file: "/mnt/pid",
       stamp: "now",
