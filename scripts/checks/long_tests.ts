@@ -6,10 +6,7 @@
  */
 
 /** The long tests of every run. Each is a step of its own. */
-export const LONG_TESTS: readonly string[] = [
-  ...nameTests("daemon", "upgrade", "databases/protect"),
-  ...nameTests("host", "compose/compose"),
-];
+export const LONG_TESTS: readonly string[] = nameTests("daemon", "upgrade", "databases/protect");
 
 /** The steps that only `deno task test --series` runs. */
 export const SERIES_ONLY: readonly string[] = [
@@ -25,10 +22,10 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("daemon", "demo", "readiness/truth", "failures/full_disk"),
   ...nameTests("daemon", "monitoring/console", "network/database_link"),
   ...nameTests("daemon/members", "members", "deploy", "ssh_cut", "ssh_rounds", "renewal_rounds"),
-  ...nameTests("daemon/shadow", "adopt_units", "proxmox_host"),
-  ...nameTests("daemon/proxmox", "moves", "hand_over"),
+  ...nameTests("daemon/shadow", "adopt", "adopt_units", "proxmox_host"),
+  ...nameTests("daemon/proxmox", "moves", "hand_over", "adoption"),
   ...nameTests("cli", "install_cut"),
-  ...nameTests("host", "compose/engines"),
+  ...nameTests("host", "compose/compose", "compose/engines"),
 ];
 
 /** Tells whether a test file is too long to share a step with others. */
