@@ -125,7 +125,7 @@ export class SharedConfig implements LocalConfig {
       if (this.#outdated !== null && mayRestart) await this.#refresh();
       if (moment !== "request") return;
 
-      // Whoever keeps asking must not put the restart off.
+      // Repeated requests must not postpone the restart.
       if (this.#outdated !== null) this.#lookAt = -Infinity;
       else this.settledRun = await this.#runOfServer();
     } catch (error) {

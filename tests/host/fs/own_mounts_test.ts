@@ -144,7 +144,7 @@ Deno.test({ name: LINKS, ignore: isSkipped(LINKS, missing) }, async () => {
     }
   }
 
-  // Root's links and the administrator's options work, and a stop ends whoever is in the way.
+  // Root's links and the administrator's options work, and a stop ends the processes in its way.
   await sh("mkdir fixed; ln -s fixed first; ln -s home/app second");
   for (const path of [`${node.folder}/first`, `${node.folder}/second/data`]) {
     const action = bind(path, "bind,noexec");

@@ -1,5 +1,5 @@
 /**
- * A file server knows users by their numbers, and Debian chooses the number of `postgres` anew on each
+ * A file server knows users by their numbers, and Debian may give `postgres` a different one on each
  * host. So a WAL archive that works on the writer may refuse the standby, which would only show after
  * a takeover, as a `pg_wal` that grows. The follower therefore tries the archive beforehand.
  *

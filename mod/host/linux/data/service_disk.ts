@@ -36,7 +36,7 @@ export async function growFileSystem(
   { root, device }: DataRequest<"grow-file-system">,
 ): Promise<void> {
   using _disk = await openDisk(root);
-  // Its first line is its version, so the cause needs all of them.
+  // resize2fs prints its version first, so the error keeps every line.
   const { code, err } = await outputOf(["resize2fs", "--", device]);
   if (code !== 0) throw new Error(err.trim());
 }

@@ -190,7 +190,7 @@ export async function openDirectory(path: string, options?: ResolveOptions): Pro
   throw new Error(`${path} is not a directory`);
 }
 
-/** Like {@link openPath}, with whoever owns the end of the path as the `owner`. */
+/** Like {@link openPath}, and takes the owner of the path's target as the `owner`. */
 export async function openOwnedPath(path: string): Promise<PathHandle> {
   // This look may be deceived, but the walk compares the owner of what it has really opened.
   return await openPath(path, { owner: (await Deno.stat(path)).uid ?? 0 });

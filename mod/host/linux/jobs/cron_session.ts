@@ -9,7 +9,7 @@ import { readSmallText } from "../fs/off_thread.ts";
 const INCLUDE = /^\s*(?:@include|-?session\s+(?:include|substack))\s+(\S+)/gim;
 const MOVES_PROCESS = /^[^#\n]*\bpam_(?:systemd|elogind|cgroup)\.so/m;
 
-/** Returns the name of cron's PAM service; null if there is none that leaves a run in its unit. */
+/** Returns the name of cron's PAM service; null if it is missing, or would move a run out of its unit. */
 export async function findCronService(): Promise<string | null> {
   for (const service of ["cron", "crond"]) {
     const stack = await readStack(service);
