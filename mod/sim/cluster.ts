@@ -16,6 +16,7 @@ import type { ConfigLimits } from "../config/mod.ts";
 import { LASTING, NodeRuntime, type RuntimeOptions } from "../runtime/mod.ts";
 import { freshBlocks } from "../storage/mod.ts";
 import type { Fact, Outcome, Saying, Tag } from "../streams.ts";
+import type { DaemonBuild } from "./build.ts";
 import type { SimDisk } from "./disks/disk.ts";
 import type { SimHost } from "./host/host.ts";
 import { draw, type Range, type WorldOptions } from "./options.ts";
@@ -94,6 +95,8 @@ export class SimNode {
   runtime: NodeRuntime | null = null;
   /** The runtime of the current daemon, ready or not; null if no daemon is running. */
   incarnation: NodeRuntime | null = null;
+  /** The version that the host has installed; null for this one. */
+  build: DaemonBuild | null = null;
   /** How long the next daemon takes to start; null for a random time. */
   startMs: number | null = null;
   /** Callbacks for the outcomes of configuration requests, by tag. The daemon may never respond. */
@@ -255,7 +258,7 @@ export class SimCluster {
     // A cloned node listens on the addresses of its own host, although the cluster spec contains
     // those of the original host.
     const { links, peer } = this.spares.includes(node) ? memberAt(this.all.indexOf(node)) : member;
-    const runtime: NodeRuntime = new NodeRuntime(ports, {
+    const runtime: NodeRuntime = new (node.build?.NodeRuntime ?? NodeRuntime)(ports, {
       self: node.id,
       boot: bootId(toHex(ports.random.bytes(8))),
       hostBoot: node.host.hostBoot,

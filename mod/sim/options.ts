@@ -141,6 +141,8 @@ export interface WorldOptions {
   readonly loadStart: number;
   /** Maximum change of a load value between two samples. */
   readonly loadStep: number;
+  /** Stretches the intervals at which disks and databases are written to and polled, to save work. */
+  readonly pollScale: number;
 }
 
 /** A healthy small cluster: some loss, some delay, nothing cut. */
@@ -201,6 +203,7 @@ export const DEFAULTS: WorldOptions = {
   rebootMs: [5_000, 40_000],
   loadStart: 0.5,
   loadStep: 0.03,
+  pollScale: 1,
 };
 
 /** Draws a number from a range. */

@@ -107,7 +107,7 @@ export class SimReplicatedDisk {
     site.plant.onChange((id, at, runs) => this.#onResource(id, { at, runs }, checks));
     for (const place of this.places) {
       const { drbd } = place;
-      this.#repeat(() => WRITE_MS, () => this.#write(place));
+      this.#repeat(() => this.#scale(WRITE_MS), () => this.#write(place));
       this.#repeat(() => NOTICE_MS, () => this.pair.notice(drbd));
       this.#repeat(() => this.#copyDelay(drbd), () => this.#synchronize(drbd));
     }
@@ -184,6 +184,11 @@ export class SimReplicatedDisk {
     }
   }
 
+  #scale([low, high]: Range): Range {
+    const { pollScale } = this.#cluster.world.options;
+    return [low * pollScale, high * pollScale];
+  }
+
   #repeat(delay: () => Range, run: () => void): void {
     this.#cluster.world.after(draw(this.#prng, delay()), () => {
       run();
@@ -207,7 +212,7 @@ export class SimReplicatedDisk {
   #copyDelay(drbd: DrbdHost): Range {
     const peer = this.pair.peerOf(drbd);
     if (drbd.isConnected && peer.own === "Inconsistent" && drbd.mayCopy === null) return COPY_MS;
-    return drbd.isConnected && drbd.peer !== peer.own ? GAP_MS : BEGIN_MS;
+    return drbd.isConnected && drbd.peer !== peer.own ? GAP_MS : this.#scale(BEGIN_MS);
   }
 
   #synchronize(drbd: DrbdHost): void {

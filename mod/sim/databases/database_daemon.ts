@@ -111,7 +111,8 @@ export class DatabaseDaemon {
   }
 
   #rest(): void {
-    this.#requests.after(TICK_MS, () => carryOut(this.#work(), () => this.#rest()));
+    const tickMs = TICK_MS * this.#parts.world.options.pollScale;
+    this.#requests.after(tickMs, () => carryOut(this.#work(), () => this.#rest()));
   }
 
   *#work(): Work {

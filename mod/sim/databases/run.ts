@@ -5,32 +5,27 @@
  * @module
  */
 import {
-  DATABASE_COMMAND,
   databasePath,
   databaseResource,
   newDatabase,
   printDatabase,
-  type ReplicatedDatabase,
 } from "../../base/cluster/replicated_database.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { resourceId } from "../../base/id.ts";
 import type { Millis } from "../../base/time.ts";
-import { DATABASE_ANSWERS, DATABASE_EVENTS, DATABASE_MONITOR, ENGINES } from "../../ha/mod.ts";
-import type { Fact, MemberState } from "../../streams.ts";
+import { ENGINES } from "../../ha/mod.ts";
+import type { Fact } from "../../streams.ts";
 import { Admin, RULES_FILE } from "../admin.ts";
 import { Checks, type Violation } from "../checks.ts";
 import { SimCluster, type SimNode } from "../cluster.ts";
 import { linger } from "../host/lingering.ts";
-import { draw, type Range } from "../options.ts";
-import type { Program } from "../plant.ts";
 import { strike } from "../runs/faults.ts";
-import { DatabaseDaemon, type Question } from "./database_daemon.ts";
+import { DatabaseInstances } from "./instances.ts";
 import type { DatabasePlan, Reboot, WriterFault } from "./plan.ts";
-import { DATABASE, type Server, SimServers } from "./servers.ts";
+import { DATABASE, SimServers } from "./servers.ts";
 
 const ID = databaseResource(DATABASE);
 const COMPANIONS = { address: resourceId("ip:10.9.0.1"), program: resourceId("exec:program") };
-const PROMOTE_MS: Range = [5, 200];
 const LIVENESS_MS: Millis = 90_000;
 const LOOK_MS: Millis = 500;
 
@@ -49,18 +44,6 @@ export function playDatabase(plan: DatabasePlan, hear?: (line: string) => void):
   return new DatabaseRun(plan, hear).play();
 }
 
-/** A host that has an instance. */
-interface Place {
-  readonly server: Server;
-  readonly questions: Set<Question>;
-  /** The newest daemon, the number of its incarnation, and what it knows of the other nodes. */
-  life: {
-    readonly number: number;
-    readonly daemon: DatabaseDaemon;
-    readonly states: Map<string, MemberState>;
-  } | null;
-}
-
 class DatabaseRun {
   readonly #plan: DatabasePlan;
   readonly #hear: ((line: string) => void) | undefined;
@@ -68,7 +51,7 @@ class DatabaseRun {
   readonly #checks: Checks;
   readonly #admin: Admin;
   readonly #servers: SimServers;
-  readonly #places: readonly Place[];
+  readonly #instances: DatabaseInstances;
   readonly #seen = {
     takeovers: 0,
     "by replication": 0,
@@ -98,17 +81,15 @@ class DatabaseRun {
     this.#admin = new Admin(this.#cluster);
     const { engine, instances: count } = plan;
     this.#servers = new SimServers(this.#cluster, { engine, count, checks });
-    this.#places = this.#servers.all.map((server) => ({
-      server,
-      questions: new Set(),
-      life: null,
-    }));
-    for (const place of this.#places) this.#install(place);
+    this.#instances = new DatabaseInstances(
+      this.#cluster,
+      this.#servers,
+      (line) => this.#say(line),
+    );
+    this.#instances.onQuestion = (at, event) => {
+      if (this.#trap?.during === event) this.#linger(at, this.#trap);
+    };
     for (const at of plan.released) this.#cluster.node(at).host.isReleased = true;
-    this.#cluster.site.plant.onChange((id, host, runs, how) => {
-      const server = this.#places[host]?.server;
-      if (id === ID && !runs && (how !== "undone" || server?.role === "writer")) server?.stop();
-    });
   }
 
   play(): DatabaseResult {
@@ -170,37 +151,8 @@ class DatabaseRun {
     this.#admin.apply();
   }
 
-  /** Gives a host the programs that the database's driver runs. */
-  #install({ server, questions }: Place): void {
-    const { world } = this.#cluster;
-    const { processes } = this.#cluster.node(server.at).host;
-    const prng = world.prng(`agent ${server.name}`);
-    const ask: Program = ([word], answer) => {
-      if (word === DATABASE_MONITOR) {
-        const { yes, no } = DATABASE_ANSWERS;
-        world.after(draw(prng, PROMOTE_MS), () => answer(server.role === "writer" ? yes : no));
-        return () => {};
-      }
-      const event = DATABASE_EVENTS.find((each) => each === word) ?? "find";
-      const question = { event, answer };
-      questions.add(question);
-      const trap = this.#trap;
-      if (trap?.during === event) this.#linger(server.at, trap);
-      return () => questions.delete(question);
-    };
-    const agent: Program = (_words, done) => {
-      const proc = processes.get(ID);
-      world.after(draw(prng, PROMOTE_MS), () => {
-        if (proc !== null && processes.get(ID) === proc) server.promote();
-        done(server.role === "writer" ? 0 : 1);
-      });
-      return () => {};
-    };
-    processes.programs.set(DATABASE_COMMAND, ask).set("sh", agent);
-  }
-
   #strikeWriter(fault: WriterFault): void {
-    const writer = this.#servers.all.find(({ name }) => name === this.#record()?.writer);
+    const writer = this.#servers.all.find(({ name }) => name === this.#instances.record()?.writer);
     if (writer === undefined) return;
     if (fault.during === "rest") return this.#linger(writer.at, fault);
     const heir = this.#servers.all.find((each) => each !== writer);
@@ -212,7 +164,7 @@ class DatabaseRun {
     const { runtime, host } = this.#cluster.node(node);
     if (runtime === null || host.paused) return;
     if (this.#seen.reboots++ === 0) this.#servers.longestWaitMs = 0;
-    this.#lifeOf(this.#cluster.node(node))?.daemon.leave(() => {
+    this.#instances.find(this.#cluster.node(node))?.leave(() => {
       runtime.onDrained(() => host.shutDown(ms));
       runtime.request({ request: "ha.shutdown", tag: "host", how: "poweroff" });
     });
@@ -226,20 +178,13 @@ class DatabaseRun {
 
   #onLife(node: SimNode, what: string): void {
     this.#say(`${node.name} host ${what}`);
-    if (node.host.powered) return;
-    const place = this.#places[node.host.index];
-    place?.server.stop();
-    place?.questions.clear();
+    this.#instances.onLife(node);
   }
 
   #onFact(node: SimNode, fact: Fact): void {
     this.#checks.onFact(node, fact);
     if (fact.fact === "ha.takeover" && fact.id === ID) this.#onTakeover(fact);
-    const life = this.#lifeOf(node);
-    life?.daemon.onFact(fact);
-    if (fact.fact !== "heartbeat.member") return;
-    const other = this.#cluster.nodes.find(({ id }) => id === fact.health.node);
-    life?.states.set(other?.name ?? "", fact.health.state);
+    this.#instances.onFact(node, fact);
   }
 
   #onTakeover({ from, proof }: Extract<Fact, { fact: "ha.takeover" }>): void {
@@ -248,34 +193,6 @@ class DatabaseRun {
     if (proof !== "replication") return;
     this.#seen["by replication"]++;
     if (server?.role === "writer") this.#seen["from a running writer"]++;
-  }
-
-  #lifeOf(node: SimNode): Place["life"] {
-    const { world } = this.#cluster;
-    const { runtime, host, name } = node;
-    const place = this.#places[host.index];
-    if (place === undefined || runtime === null || host.daemon === null) return null;
-    if (place.life?.number === host.lives) return place.life;
-    const states = new Map<string, MemberState>();
-    const daemon = new DatabaseDaemon({
-      world,
-      node,
-      runtime,
-      incarnation: host.daemon,
-      prng: world.prng(`database ${name} ${host.lives}`),
-      say: (text) => this.#say(`${name} database ${text}`),
-      servers: this.#servers,
-      server: place.server,
-      questions: place.questions,
-      isReleased: this.#plan.released.includes(host.index),
-      isAlive: (other) => states.get(other) !== "down",
-    });
-    return place.life = { number: host.lives, daemon, states };
-  }
-
-  #record(): ReplicatedDatabase | null {
-    const known = this.#places.flatMap(({ life }) => life?.daemon.read() ?? []);
-    return known.toSorted((a, b) => b.version - a.version)[0]?.database ?? null;
   }
 
   #heal(): void {
@@ -290,17 +207,17 @@ class DatabaseRun {
 
   /** Does what is left to an administrator. Returns why the database is not at rest, or null. */
   #tend(): string | null {
-    const { current = {}, rejected = [], writer = null } = this.#record() ?? {};
-    for (const { server, life } of this.#places) {
+    const { current = {}, rejected = [], writer = null } = this.#instances.record() ?? {};
+    for (const server of this.#servers.all) {
       if (!rejected.includes(server.name)) continue;
       this.#seen["set aside"]++;
-      life?.daemon.overwrite();
+      this.#instances.find(this.#cluster.node(server.at))?.overwrite();
     }
     const away = this.#cluster.nodes.find(({ runtime, host }) => runtime === null || host.paused);
     if (away !== undefined) return `${away.name} is not running`;
     const writers = this.#servers.writers.map(({ name }) => name).join();
     if (writers !== writer) return `the writers are "${writers}", and the record names ${writer}`;
     const names = Object.keys(current);
-    return names.length === this.#places.length ? null : `only "${names}" count as current`;
+    return names.length === this.#servers.all.length ? null : `only "${names}" count as current`;
   }
 }

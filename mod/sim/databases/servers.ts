@@ -180,7 +180,8 @@ export class SimServers {
   }
 
   #repeat(): void {
-    this.#cluster.world.after(draw(this.#prng, WRITE_MS), () => {
+    const { world } = this.#cluster;
+    world.after(draw(this.#prng, WRITE_MS) * world.options.pollScale, () => {
       const { writers } = this;
       for (const writer of writers) writer.data = { ...writer.data, index: writer.data.index + 1 };
       for (const server of this.all) if (server.role === "follower") this.#replicate(server);
@@ -193,10 +194,10 @@ export class SimServers {
     const connection = follower.connection ??= this.#connect(follower);
     if (connection === null) return;
     const { writer, heardAt } = connection;
-    const { now } = this.#cluster.world;
+    const { now, options } = this.#cluster.world;
     const isOver = writer.role !== "writer" || !follower.isBehind(writer);
     if (isOver || now - heardAt > TIMEOUT_MS) return void (follower.connection = null);
-    if (this.#prng.chance(LAG) || !this.#canSend(writer, follower)) return;
+    if (this.#prng.chance(LAG / options.pollScale) || !this.#canSend(writer, follower)) return;
     follower.data = writer.data;
     if (!this.#canSend(follower, writer)) return;
     connection.acknowledged = follower.data.index;

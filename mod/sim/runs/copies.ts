@@ -6,15 +6,15 @@
  * @module
  */
 import { without } from "../../base/cluster/disk_facts.ts";
-import { diskPath, printDisk, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
+import { diskPath, printDisk } from "../../base/cluster/replicated_disk.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import type { Fact } from "../../streams.ts";
 import { Admin, RULES_FILE, wholeFile } from "../admin.ts";
 import { Checks, type Violation } from "../checks.ts";
 import { SimCluster, type SimNode } from "../cluster.ts";
 import { Accidents } from "../copies/accidents.ts";
-import { copyPrograms } from "../copies/commands.ts";
-import { CopyDaemon, type ReportCode } from "../copies/copy_daemon.ts";
+import type { ReportCode } from "../copies/copy_daemon.ts";
+import { CopyDaemons } from "../copies/copy_daemons.ts";
 import type { DrbdHost } from "../copies/drbd.ts";
 import { Reboots } from "../copies/reboots.ts";
 import { recordOf } from "../copies/records.ts";
@@ -73,7 +73,7 @@ class CopiesRun {
   readonly #checks: Checks;
   readonly #admin: Admin;
   readonly #disk: SimReplicatedDisk;
-  readonly #daemons = new Map<SimNode, { readonly life: number; readonly daemon: CopyDaemon }>();
+  readonly #daemons: CopyDaemons;
   readonly #say: (who: string, text: string) => void;
   /**
    * For each DRBD primary that should be able to resume writing, the time at which its writes were
@@ -120,13 +120,12 @@ class CopiesRun {
       ...{ checks: this.#checks, say: this.#say },
       onDamage: (what) => this.#onDamage(what),
     });
-    const { world, site, nodes } = this.#cluster;
-    for (const { host } of nodes) {
-      for (const [name, program] of copyPrograms(world, this.#disk, host.index)) {
-        host.processes.programs.set(name, program);
-      }
-    }
-    site.plant.onChange((id, host, runs) =>
+    this.#daemons = new CopyDaemons(this.#cluster, {
+      disk: this.#disk,
+      say: this.#say,
+      onReport: (node, code) => this.#onReport(node, code),
+    });
+    this.#cluster.site.plant.onChange((id, host, runs) =>
       this.#say(this.#cluster.node(host).name, `plant ${id} ${runs ? "runs" : "is gone"}`)
     );
   }
@@ -194,10 +193,7 @@ class CopiesRun {
       cluster: this.#cluster,
       checks: this.#checks,
       disk: this.#disk,
-      findDaemon: (node) => {
-        const known = this.#daemons.get(node);
-        return known?.life === node.host.lives ? known.daemon : undefined;
-      },
+      findDaemon: (node) => this.#daemons.find(node),
     });
     for (const each of this.#plan.reboots) {
       this.#cluster.world.at(each.at, () => reboots.strike(each));
@@ -209,7 +205,7 @@ class CopiesRun {
     const accidents = this.#accidents = new Accidents({
       cluster: this.#cluster,
       disk: this.#disk,
-      record: () => this.#record(),
+      record: () => this.#daemons.record(),
       store: (disk) => this.#admin.write(diskPath(DISK), decodeText(printDisk(disk)) ?? ""),
       storeAsClient: (disk) =>
         this.#admin.change((config) => wholeFile(config, diskPath(DISK), printDisk(disk))),
@@ -235,23 +231,9 @@ class CopiesRun {
   #onFact(node: SimNode, fact: Fact): void {
     this.#checks.onFact(node, fact);
     if (fact.fact === "ha.takeover") this.#onTakeover(fact);
-    const { world } = this.#cluster;
-    const { runtime, host } = node;
-    const incarnation = host.daemon;
-    if (runtime === null || incarnation === null) return;
-    let known = this.#daemons.get(node);
-    if (known?.life !== host.lives) {
-      const prng = world.prng(`copies ${node.name} ${host.lives}`);
-      const parts = {
-        ...{ world, node, runtime, incarnation, prng, disk: this.#disk },
-        say: (text: string) => this.#say(node.name, `copies ${text}`),
-        onReport: (code: ReportCode) => this.#onReport(node, code),
-      };
-      known = { life: host.lives, daemon: new CopyDaemon(parts) };
-      this.#daemons.set(node, known);
-    }
-    known.daemon.onFact(fact);
-    if (fact.fact === "config.applied") this.#reboots?.observe(known.daemon.read(DISK));
+    this.#daemons.onFact(node, fact);
+    const daemon = this.#daemons.find(node);
+    if (daemon && fact.fact === "config.applied") this.#reboots?.observe(daemon.read(DISK));
   }
 
   #onTakeover({ id, from, proof }: Extract<Fact, { fact: "ha.takeover" }>): void {
@@ -308,7 +290,7 @@ class CopiesRun {
   #checkProgress({ drbd, at, helpers }: Place): void {
     const { world } = this.#cluster;
     const { runtime, host } = this.#cluster.node(at);
-    const { daemon } = this.#daemons.get(this.#cluster.node(at)) ?? {};
+    const daemon = this.#daemons.find(this.#cluster.node(at));
     const isAble = runtime?.board.position?.writable === true && !host.paused &&
       daemon?.read(DISK).disk?.current.includes(drbd.name) === true;
     const key = `${host.lives} ${helpers.deaths}`;
@@ -351,7 +333,7 @@ class CopiesRun {
     }
     this.#useKept();
     if (!this.#isReported || !disk.pair.hosts.some(({ isSplit }) => isSplit)) return;
-    const { current = [] } = this.#record() ?? {};
+    const { current = [] } = this.#daemons.record() ?? {};
     const unused = disk.places.filter(({ at }) => !disk.isOpen(at));
     const wrong = unused.find(({ drbd }) => !current.includes(drbd.name)) ?? unused[0];
     if (wrong === undefined) return;
@@ -363,7 +345,7 @@ class CopiesRun {
 
   /** If the discarded copy was the current one, pentad waits for `disk use` and `disk replace`. */
   #useKept(): void {
-    const [kept, record] = [this.#kept, this.#record()];
+    const [kept, record] = [this.#kept, this.#daemons.record()];
     if (kept === null || record?.current.length !== 0) return;
     this.#kept = null;
     this.#say(kept, "an administrator accepts the loss");
@@ -379,12 +361,6 @@ class CopiesRun {
       if (failed.length > 0) this.#admin.order(failed.map(({ id }) => `retry ${id}`).join("\n"));
       this.#retryLater();
     });
-  }
-
-  #record(): ReplicatedDisk | null {
-    const known = [...this.#daemons].filter(([{ runtime }]) => runtime !== null)
-      .map(([, { daemon }]) => daemon.read(DISK));
-    return known.toSorted((a, b) => b.version - a.version)[0]?.disk ?? null;
   }
 
   /** Why the cluster has not settled yet; null if it has. */
@@ -412,7 +388,7 @@ class CopiesRun {
     const isEqual = first.data.size === second.data.size &&
       first.data.isSubsetOf(second.data) && pair.hosts.every(({ own }) => own === "UpToDate");
     if (!isEqual) return `the copies are not equal: ${first.own}, ${second.own}`;
-    const { current = [] } = this.#record() ?? {};
+    const { current = [] } = this.#daemons.record() ?? {};
     return current.length === 2 ? null : `only ${current.join()} counts as current`;
   }
 }
