@@ -84,6 +84,12 @@ export interface MemberHealth {
   readonly vitals: Vitals | null;
 }
 
+/**
+ * `absent` if a node of the pair is known not to reach the witness. Null if this node has shared
+ * disks, or no witness.
+ */
+export type WitnessReach = "reached" | "absent" | null;
+
 /** What the heartbeat core publishes. */
 export type HeartbeatFact =
   | { readonly fact: "heartbeat.view"; readonly view: View; readonly because: Reason }
@@ -337,6 +343,8 @@ export type HaFact =
   | { readonly fact: "ha.restartable" }
   /** This daemon follows one that announced its restart, or that exited while HA was disarmed. */
   | { readonly fact: "ha.restarted" }
+  /** This node has gained or given up the right to renew its own lease. */
+  | { readonly fact: "ha.sole-owner"; readonly hasRight: boolean }
   /** Another member has reported that its incarnation `boot` runs nothing, and never will again. */
   | { readonly fact: "ha.departed"; readonly node: NodeId; readonly boot: BootId }
   /** An administrator asked for a reboot of this host, and none of its resources is left on it. */
@@ -390,6 +398,7 @@ export type StorageFact =
    * written to the witness, so the node was still registered there.
    */
   | { readonly fact: "storage.witness-heard"; readonly issuedAt: Instant }
+  | { readonly fact: "storage.witness-reach"; readonly reach: WitnessReach }
   /**
    * This node won or lost the witness vote. `register` is the content of the witness register when
    * the vote was won.

@@ -100,6 +100,13 @@ export const REASONS = {
   "ha.guard-half":
     "nodes with half of the votes received this node's heartbeat {ms} ms ago, so no majority " +
     "can take over its resources",
+  "ha.guard-sole-owner": "this node is sole owner of its resources, so it renews its own lease",
+  "ha.sole-owner":
+    "no other node could take over, so {node} keeps its resources even without a quorum",
+  "ha.sole-owner-ended": "{node} needs a quorum again to keep its resources",
+  "ha.fence-sole-owner":
+    "{node} went silent as sole owner, and may still be serving, so only an administrator can confirm " +
+    "its death",
   "ha.guard-lapsed":
     "no majority has received this node's heartbeats for {ms} ms; any resources on it are being killed",
   "ha.guard-storage-lost":
@@ -267,8 +274,8 @@ export const REASONS = {
     "this node is not registered on disk {disk}; it will register once no resources are " +
     "running here, or once the other nodes hear from it",
   "storage.witness-out":
-    "a node has been unable to reach the witness {disk} for {seconds} s, so the witness's " +
-    "vote no longer counts, and each node will keep its own resources running if the other fails",
+    "a node has been unable to reach the witness {disk} for {seconds} s, so no node can " +
+    "take over, and each node will keep its own resources running if the other fails",
   "storage.witness-in": "both nodes can reach the witness {disk}, so its vote counts",
   "storage.witness-released":
     "both nodes are taking part in commits again, so the witness vote was released",

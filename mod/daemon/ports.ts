@@ -11,6 +11,7 @@ import { LinuxFencePort } from "../host/linux/process/fence_agent.ts";
 import { Keeper } from "../host/linux/keeper/client.ts";
 import { readStat } from "../host/linux/process/proc.ts";
 import { LinuxGuestPort } from "../host/linux/system/guest.ts";
+import { LinuxBootNotes } from "../host/linux/fs/boot_notes.ts";
 import type { FreeSpace } from "../host/linux/fs/free_space.ts";
 import { LinuxInspectionPort } from "../host/linux/fs/inspection.ts";
 import { LinuxLoadPort } from "../host/linux/system/load.ts";
@@ -82,6 +83,7 @@ export function linuxPorts(
     inspection: new LinuxInspectionPort(settings.run),
     fence: new CheckedFencePort(new LinuxFencePort()),
     check: new LinuxCheckPort(),
+    notes: new LinuxBootNotes(settings.run),
     onKeeperLost: (listener) => keeper.onLost(listener),
     close: async () => {
       process.close();

@@ -17,7 +17,7 @@ import { type Reason, reason } from "../base/reason.ts";
 import { pause } from "../base/slices.ts";
 import { after, earliest, EPOCH, type Instant, latest, type Millis, NEVER } from "../base/time.ts";
 import { addressesExpire } from "../base/timing.ts";
-import type { Answer, Fact, MemberHealth, Position, Request } from "../streams.ts";
+import type { Answer, Fact, MemberHealth, Position, Request, WitnessReach } from "../streams.ts";
 import { Agent } from "./node/agent.ts";
 import { HealthChecks } from "./checks/health_checks.ts";
 import { isChecksFrame } from "./checks/wire.ts";
@@ -57,6 +57,7 @@ import { Retries } from "./policy/retries.ts";
 import { poweredMembers } from "./power_view.ts";
 import { hasWaits, Rest } from "./rest.ts";
 import { groupId } from "./rules/resource_groups.ts";
+import { SoleOwner } from "./sole_owner/sole_owner.ts";
 import { type HaView, viewOf } from "./view.ts";
 import { encodeFailure, type Report } from "./wire.ts";
 
@@ -94,6 +95,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   readonly #agent: Agent;
   readonly #standing: StandingRecord;
   readonly #predecessor: Predecessor;
+  readonly #soleOwner: SoleOwner;
+  #witnessReach: WitnessReach = null;
   readonly #manager: Manager;
   readonly #board: ResourceBoard;
   readonly #retries: Retries;
@@ -187,6 +190,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#restarts = new Restarts(this.#context, (node) => this.#healths.get(node) ?? null);
     this.#agent = new Agent(this.#context, this.#checks, this.#restarts);
     this.#predecessor = new Predecessor(this.#context);
+    this.#soleOwner = new SoleOwner(this.#context, this.#files, options.wasSoleOwner === true);
     this.#board = new ResourceBoard(this.#context, this.#retries);
     this.#clerk = this.#makeClerk(options);
     this.#manager = new Manager(this.#context, this.#files, this.#clerk);
@@ -199,6 +203,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       standing: this.#standing,
       departure: this.#departure,
       restart: this.#restart,
+      soleOwner: this.#soleOwner,
       health,
     });
     const surveyed = { files: this.#files, health, hasSharedDisks };
@@ -208,6 +213,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       readiness: this.#readiness,
       records: this.#files.records,
       survey: (node) => this.#readiness.surveyOf(node),
+      witnessReach: () => this.#witnessReach,
       usages: this.#usages,
       checks: this.#checks,
       present: (node) => this.#valid(this.#reports.present(node)),
@@ -264,6 +270,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (event.kind === "fact") this.#onFact(event.fact, idle);
     else this.#consume(event);
     if (idle && !isRound) return this.#context.take();
+    const renewal = this.#soleOwner.renew();
+    if (renewal !== null) this.#onLease(renewal);
     if (isRound) this.#round();
     const isSlice = event.kind === "tick" && this.#manager.isPlanning;
     if (isSlice) this.#manager.proceed(this.#manages);
@@ -364,7 +372,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#drainIfAsked();
     this.#followNeed();
     const isEmpty = () => this.#isEmpty;
-    this.#restart.tend({ isFresh: this.#isFresh, isQuorate: this.#quorate, isEmpty });
+    const isConfirmed = () => this.#isFresh && this.#predecessor.hasEnded(this.#heardByMajority);
+    // The first steps of a daemon precede the tree, and with it the mark.
+    if (this.#agent.ready) this.#soleOwner.tend(isConfirmed);
+    const isSoleOwner = this.#soleOwner.hasRight;
+    this.#restart.tend({ isFresh: this.#isFresh, isQuorate: this.#quorate, isSoleOwner, isEmpty });
     if (!this.#retries.isIdle) this.#retries.tend(this.#files, this.#gate());
     if (this.#restarts.forgive(() => this.#evidence())) this.#rest.onChange(now);
     this.#restarts.tend(this.#files.definitions);
@@ -417,6 +429,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #workAt(): Instant {
     return earliest(
       this.#lease.deadline(),
+      this.#soleOwner.deadline(),
       this.#isReviewDue ? NEVER : this.#agentAt,
       this.#departure.deadline(),
       this.#restart.deadline(),
@@ -453,6 +466,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       gate: this.#gate(),
       members: poweredMembers(this.#context, this.#knowledge.health),
     });
+  }
+
+  /** True if the other node of a pair takes nothing over, however long this one is silent. */
+  get isSoleOwner(): boolean {
+    return this.#soleOwner.excludesTakeover;
   }
 
   /** Returns the definition of a resource that is in force. */
@@ -621,6 +639,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         this.#fencing.onMember(fact.health);
         return this.#manager.onMember(fact);
       case "heartbeat.lease":
+        this.#soleOwner.onProof(fact.provenAt);
         return this.#onLease(fact);
       case "config.spec":
       case "heartbeat.agreed": {
@@ -659,6 +678,15 @@ export class HaCore implements Core<HaEvent, HaEffect> {
           this.#sayDc();
         }
         return;
+      default:
+        return this.#onStorageFact(fact);
+    }
+  }
+
+  #onStorageFact(fact: Fact): void {
+    switch (fact.fact) {
+      case "storage.witness-reach":
+        return void (this.#witnessReach = fact.reach);
       case "storage.pulse": {
         const { node, words, boot, seenAt: at } = fact;
         if (words === "none") this.#words.delete(node);
@@ -754,7 +782,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
 
   // ------------------------------------------------------------------------------- the lease
 
-  #onLease({ provenAt, majority }: Extract<Fact, { fact: "heartbeat.lease" }>): void {
+  #onLease({ provenAt, majority }: Omit<Extract<Fact, { fact: "heartbeat.lease" }>, "fact">): void {
     const { now, timing } = this.#context;
     const wasHeard = this.#heardByMajority;
     this.#heardByMajority = majority;
@@ -772,7 +800,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const { until, provenAt } = this.#lease;
     const keeps = addressesExpire(this.#context.timing) ? null : { keepsAddresses: true } as const;
     this.#context.do({ kind: "guard-until", until, ...keeps });
-    const why = this.#heardByMajority ? "ha.guard-held" : "ha.guard-half";
+    const alone = this.#soleOwner.hasRight ? "ha.guard-sole-owner" : "ha.guard-half";
+    const why = this.#heardByMajority ? "ha.guard-held" : alone;
     const because = reason(why, { ms: Math.round(this.#context.now - provenAt) });
     this.#context.tell({ fact: "ha.guard", state: "held", until, because });
     return because;
@@ -896,7 +925,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const fresh = this.#isFresh && !hold;
     // A node without a watchdog starts nothing until the manager has recorded that fact. Otherwise
     // the manager would take a long silence as proof that the node's resources have stopped.
-    const armed = this.#arming.isRunning || (this.#arming.isMissing && self?.armed === false);
+    const isExempt = self?.armed === false || this.#soleOwner.hasRight;
+    const armed = this.#arming.isRunning || (this.#arming.isMissing && isExempt);
     // A node that was removed by force may still run any resource, so nothing starts here until its
     // death is confirmed.
     const unique = out.size === 0 && !outDamaged;

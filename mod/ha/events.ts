@@ -208,6 +208,8 @@ export type HaEffect =
    * before then. The kernel then removes the addresses too, unless `keepsAddresses` is set.
    */
   | { readonly kind: "guard-until"; readonly until: Instant; readonly keepsAddresses?: true }
+  /** Writes or removes the boot note of a sole owner, before any later effect. */
+  | { readonly kind: "note-sole-owner"; readonly hasRight: boolean }
   | { readonly kind: "watchdog-open"; readonly timeoutMs: Millis }
   /** Finds out whether there is a watchdog, and leaves it stopped. */
   | { readonly kind: "watchdog-probe"; readonly timeoutMs: Millis }
@@ -231,4 +233,6 @@ export interface HaOptions {
   readonly wall: Wall;
   /** True if this node's settings name a shared disk. */
   readonly hasSharedDisks?: boolean;
+  /** True if an earlier daemon has left the boot note of a sole owner. */
+  readonly wasSoleOwner?: boolean;
 }

@@ -145,3 +145,4 @@ export {
   type WrittenStep,
 } from "./resource_log.ts";
 export { DATACENTER_FILE } from "./files/datacenter.ts";
+export { SOLE_OWNER_NOTE } from "./sole_owner/sole_owner.ts";

@@ -21,7 +21,7 @@ export interface OpenHow {
 
 /**
  * Why a disk call failed. `hung`: no answer in time, but the call may still take effect later.
- * `differs`: COMPARE AND WRITE found other data, and wrote nothing.
+ * `differs`: COMPARE AND WRITE found other data, and wrote nothing; or a witness is an older copy.
  */
 export interface DiskFailure {
   readonly failure: "conflict" | "io" | "hung" | "absent" | "unsupported" | "denied" | "differs";

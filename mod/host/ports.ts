@@ -200,6 +200,18 @@ export interface LoadPort {
   sample(done: (sample: HostSample) => void): void;
 }
 
+/**
+ * Small texts that outlive a daemon, but not the boot of its host. A clone and a restored image have
+ * none. They lie in memory, so no call waits for a disk.
+ */
+export interface BootNotes {
+  read(name: string): string | null;
+  /** Replaces a note as a whole. Returns false if that fails, which leaves the note as it was. */
+  write(name: string, text: string): boolean;
+  /** Throws if the note remains, because the caller is about to give up what it grants. */
+  remove(name: string): void;
+}
+
 /** All the interfaces through which a node accesses its host. */
 export interface Ports {
   readonly clock: ClockPort;
@@ -216,4 +228,5 @@ export interface Ports {
   readonly fence: FencePort;
   readonly check: CheckPort;
   readonly load: LoadPort;
+  readonly notes: BootNotes;
 }

@@ -75,6 +75,8 @@ export interface NodeOptions extends KeyRing {
   readonly boot: BootId;
   /** Identifies the boot of this host; see `HeartbeatOptions`. */
   readonly hostBoot?: string | undefined;
+  /** True if an earlier daemon has left the boot note of a sole owner. */
+  readonly wasSoleOwner?: boolean;
   readonly spec: ClusterSpec;
   readonly stored: DatabaseContent;
   readonly disks: readonly string[];
@@ -121,7 +123,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
 
   constructor(options: NodeOptions, now: Instant) {
     const { self, boot, spec, stored, disks, tests = [], seed, configLimits: limits } = options;
-    const { home = null, hostBoot } = options;
+    const { home = null, hostBoot, wasSoleOwner = false } = options;
     const { clusterKey, otherKey = null } = options;
     this.#options = options;
     const { wall, build, groupId = 0 } = options;
@@ -135,7 +137,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
       merger: options.merger,
     }, now);
     this.ha = new HaCore(
-      { self, boot, spec, wall, hasSharedDisks: disks.length > 0 },
+      { self, boot, spec, wall, hasSharedDisks: disks.length > 0, wasSoleOwner },
       now,
     );
     this.storage = new StorageCore(

@@ -19,6 +19,7 @@ import { type Timing, timingOf } from "../base/timing.ts";
 import { THIS_BUILD } from "../base/build/build.ts";
 import { Wall } from "../base/wall.ts";
 import type {
+  BootNotes,
   Database,
   DatabaseContent,
   DatabaseDamage,
@@ -36,6 +37,7 @@ import { judgeLoss } from "../config/mod.ts";
 import { FuseDriver } from "../config/fuse/fuse_driver.ts";
 import type { ActionEffect } from "../ha/node/action_driver.ts";
 import type { WatchdogEffect } from "../ha/node/watchdog_driver.ts";
+import { SOLE_OWNER_NOTE } from "../ha/mod.ts";
 import { failureCode } from "../host/database_failure.ts";
 import { Board, NodeCore, type NodeEffect, type NodeEvent } from "../node/mod.ts";
 import type { Fact, Request } from "../streams.ts";
@@ -140,6 +142,10 @@ export class NodeRuntime {
   get node(): NodeCore {
     assert(this.#core !== null, "The node is ready");
     return this.#core;
+  }
+
+  get notes(): BootNotes {
+    return this.#ports.notes;
   }
 
   /** The cluster spec in force. */
@@ -316,6 +322,7 @@ export class NodeRuntime {
       ...{ self, boot, spec, clusterKey, otherKey, stored, disks, home, seed, wall, groupId },
       build: THIS_BUILD,
       hostBoot: this.#options.hostBoot,
+      wasSoleOwner: this.notes.read(SOLE_OWNER_NOTE) !== null,
       ...(configLimits && { configLimits }),
       ...(merger && { merger }),
       ...(tests && { tests: tests(now) }),
@@ -456,6 +463,9 @@ export class NodeRuntime {
           drivers.peer.send(each.effect.to, PEER_STREAM.ha, each.effect.bytes);
         } else if (each.effect.kind.startsWith("watchdog")) {
           drivers.watchdog.perform(each.effect as WatchdogEffect);
+        } else if (each.effect.kind === "note-sole-owner") {
+          if (each.effect.hasRight) this.notes.write(SOLE_OWNER_NOTE, "");
+          else this.notes.remove(SOLE_OWNER_NOTE);
         } else if (each.effect.kind === "fence-device") {
           drivers.fence.perform(each.effect);
         } else if (each.effect.kind === "probe" || each.effect.kind === "watch-checked-links") {

@@ -9,6 +9,7 @@ import { memberOf, voters } from "../base/cluster/cluster.ts";
 import type { NodeId, ResourceId } from "../base/id.ts";
 import { type Instant, type Millis } from "../base/time.ts";
 import { RESTART_MS, timingOf } from "../base/timing.ts";
+import { parseStatus, STATUS_FILE } from "../ha/files/manager_status.ts";
 import type { Fact } from "../streams.ts";
 import type { SimCluster, SimNode } from "./cluster.ts";
 import { InstanceLimits } from "./instances/limits.ts";
@@ -155,10 +156,22 @@ export class Checks {
     const provenAt = this.#leaseAt.get(node.id) ?? -Infinity;
     const longerMs = because.code === "ha.restart-announced" ? RESTART_MS : 0;
     if (until <= provenAt + leaseMs + longerMs + ROUNDING_MS) return;
+    if (this.#isMarkedSoleOwner(node)) return;
     this.fail(
       "a lease ends soon enough after the heartbeat that proved it",
       `${node.name} holds its lease for too long`,
     );
+  }
+
+  /** True if the node's own replica grants it the right, and no newer one relies on its lease. */
+  #isMarkedSoleOwner(node: SimNode): boolean {
+    const entryOn = ({ runtime }: SimNode) => {
+      const bytes = runtime?.node.config.read(STATUS_FILE) ?? null;
+      return bytes === null ? undefined : parseStatus(bytes)?.nodes.get(node.id);
+    };
+    const appliedOn = ({ runtime }: SimNode) => runtime?.node.config.applied ?? 0;
+    const newer = this.#cluster.all.filter((each) => appliedOn(each) > appliedOn(node));
+    return entryOn(node)?.sole === "granted" && newer.every((each) => entryOn(each)?.unguarded);
   }
 
   fail(rule: string, what: string): void {

@@ -165,6 +165,7 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     if (lun.isWitness && this.#context.spec.witness?.disk !== lun.uuid) return;
     this.#context.say(`scsi_res: key of this node removed from ${lun.path}`, because);
     // A witness that is not a disk holds no data, so no takeover rests on this ejection.
+    if (lun.isHome && this.#context.standing.wasSoleOwner(this.#context.now())) return;
     if (lun.isHome && !raced && this.#context.standing.wasRestarting(this.#context.now())) return;
     // This node's SCSI reservation key was removed from a disk. With two voters, the node keeps its
     // resources as long as its key is on a majority of the witness disks, unless it was competing
@@ -246,6 +247,8 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
         return this.#context.standing.onProof(fact.provenAt);
       case "ha.clear":
         return this.#context.standing.onEmpty(this.#context.now());
+      case "ha.sole-owner":
+        return this.#context.standing.onSoleOwner(fact.hasRight, this.#context.now());
       case "ha.restarted":
         return this.#context.standing.onRestarted(this.#context.now());
       case "ha.vitals":

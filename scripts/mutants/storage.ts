@@ -71,8 +71,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: "storage/disk/lun.ts",
     find: "return isPresence(seen.slot) ? EPOCH : seen.since;",
     put: "return EPOCH;",
-    shape: "tests/sim/scenario_test.ts",
-    only: "pulse-that-was-read-late",
+    shape: REMOTE_TEST,
     seeds: 1,
   },
   {

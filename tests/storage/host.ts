@@ -73,6 +73,8 @@ export class Host {
   readonly nexuses: string[];
   /** While set, it cannot reach any disk. */
   cut = false;
+  /** True if this host finds an older copy of the witness. */
+  findsOldCopy = false;
   /** Factor by which its calls take longer. */
   slowness = 1;
   /** Disks that it cannot reach. */

@@ -195,18 +195,33 @@ Deno.test("StorageCore: an ejection from a witness proves no death", () => {
   assert.equal(world.state.registrations.length, 2);
 });
 
-Deno.test("StorageCore: a witness does not count while one node cannot reach it", () => {
+Deno.test("StorageCore: a witness that one node cannot reach is absent, and keeps its vote", () => {
   const { world, a, b } = pair(5);
+  const reports = (host: Host) => host.told("storage.witness-reach").map(({ reach }) => reach);
   b.cut = true;
+  world.run(2 * ABSENT_MS);
+  for (const host of [a, b]) assert.deepEqual(reports(host), ["reached", "absent"]);
+
+  b.cut = false;
+  world.run(3 * IDLE_MS);
+  for (const host of [a, b]) assert.deepEqual(reports(host), ["reached", "absent", "reached"]);
+  assert.deepEqual([wanted(a), wanted(b)], [[], []]);
+});
+
+Deno.test("StorageCore: an older copy of the witness has no vote until both nodes accept it", () => {
+  const { world, a, b } = pair(5);
+  b.findsOldCopy = true;
   world.run(ABSENT_MS / 2);
   assert.deepEqual([wanted(a), wanted(b)], [[], []]);
   world.run(ABSENT_MS);
-  for (const host of [a, b]) assert.equal(wanted(host)[0], null);
+  assert.equal(wanted(b)[0], null);
   for (const host of [a, b]) {
     describe(world, host, null);
     host.asked.length = 0;
   }
-  b.cut = false;
+  world.run(2 * BACK_MS);
+  assert.deepEqual([wanted(a), wanted(b)], [[], []]);
+  b.findsOldCopy = false;
   world.run(BACK_MS / 2);
   assert.deepEqual([wanted(a), wanted(b)], [[], []]);
   world.run(BACK_MS);

@@ -27,6 +27,27 @@ export const HA: Explanations = {
     "a network partition has split the cluster into two halves",
     "repair the network, or add a third vote, so that one half can take over",
   ],
+  "ha.guard-sole-owner": [
+    "this node has no quorum, but keeps its resources, because no other node may start them",
+    "the other node and the witness were lost one after the other",
+    "bring either of them back; until then, /etc/pve is read-only, and nothing starts after a reboot",
+  ],
+  "ha.sole-owner": [
+    "the cluster has recorded that nothing is taken over from this node, so a further loss does not " +
+    "stop its resources",
+    "the other node of the pair is down, or a node cannot reach the witness",
+    "bring back what is missing; takeovers then become possible again by themselves",
+  ],
+  "ha.sole-owner-ended": [
+    "the node has given up its right to keep its resources without a quorum",
+    "the other node and the witness are back, or the node has no resources left",
+    NORMAL,
+  ],
+  "ha.fence-sole-owner": [
+    "the node's silence does not prove that it is dead, because a sole owner needs no quorum",
+    "the node failed or was cut off while the witness was away",
+    "bring the node back; or switch it off, and run pentad node confirm-dead NODE",
+  ],
   "ha.guard-lapsed": [
     "this node killed its resources when its lease expired, because other nodes may start " +
     "them elsewhere",

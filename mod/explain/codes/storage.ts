@@ -167,14 +167,13 @@ export const STORAGE: Explanations = {
     "running here",
   ],
   "storage.witness-out": [
-    "the witness currently has no vote: a pair is better off with two votes than with an " +
-    "unreachable third vote",
+    "no node takes over for now, and each keeps its own resources if the other fails",
     "the witness is off, or one node cannot reach it",
-    "start the witness, or repair the connection to it; its vote is restored automatically",
+    "start the witness, or repair the connection to it; takeovers resume automatically",
   ],
   "storage.witness-in": [
-    "the witness has its vote back, so one node can continue without the other again",
-    "both nodes have been able to reach the witness for half a minute",
+    "the witness is back, so one node can continue without the other again",
+    "both nodes reach the witness again",
     NORMAL,
   ],
   "storage.witness-released": [

@@ -78,6 +78,11 @@ export interface NodeEntry {
    */
   readonly restart?: BootId;
   /**
+   * Set if the node is `unguarded` as a sole owner; see `sole_owner/DESIGN.md`. `revoked` lasts until
+   * the node reports that it has given up its right.
+   */
+  readonly sole?: "granted" | "revoked";
+  /**
    * The node's incarnation when it was last heard from; missing if the entry was written by a
    * version that does not record it.
    */
@@ -369,6 +374,7 @@ export function parseStatus(bytes: Uint8Array): ManagerStatus | null {
       shutdown: shutdownIn(value.shutdown),
       unguarded: value.unguarded === true,
       ...(value.unguarded === true && isBoot(value.restart) && { restart: bootId(value.restart) }),
+      ...(value.unguarded === true && isSoleMark(value.sole) && { sole: value.sole }),
       ...(isBoot(value.boot) && { boot: bootId(value.boot) }),
       ...(value.transfersGuests === true && { transfersGuests: true }),
       ...(value.listsGuests === true && { listsGuests: true }),
@@ -437,6 +443,10 @@ function reasonIn(value: unknown): Reason | null {
     if (typeof each === "string" || typeof each === "number") args[key] = each;
   }
   return { code, args };
+}
+
+function isSoleMark(value: unknown): value is NonNullable<NodeEntry["sole"]> {
+  return value === "granted" || value === "revoked";
 }
 
 function isBoot(value: unknown): value is string {

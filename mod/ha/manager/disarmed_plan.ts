@@ -64,7 +64,7 @@ export function frozenPlan(situation: Situation): Plan {
   const { spec, status, commands, mode, out } = situation;
   const nodes = new Map<NodeId, NodeEntry>();
   // The mark of a restart expires, whereas a suspended lease does not.
-  for (const [id, { restart: _restart, ...entry }] of status.nodes) {
+  for (const [id, { restart: _restart, sole: _sole, ...entry }] of status.nodes) {
     nodes.set(id, { ...entry, unguarded: true });
   }
   for (const { id } of spec.members) if (!nodes.has(id)) nodes.set(id, UNKNOWN);

@@ -15,6 +15,7 @@ import { type Evidence, isLost, proofOf } from "./death.ts";
 import { isGuardedAgain, UNKNOWN } from "./disarmed_plan.ts";
 import { entriesOf } from "../instances/entries.ts";
 import { readRecordState } from "../ownership/standing_record.ts";
+import { withSoleOwner } from "../sole_owner/marks.ts";
 import type { Situation } from "./plan_input.ts";
 import { isAwaited, withRestart } from "./restart_plan.ts";
 import type { NodeEntry } from "../files/manager_status.ts";
@@ -33,7 +34,7 @@ export function planNodes(
     const changed = old !== undefined && old.state !== next.state;
     const why = changed ? whyNode(situation, member, next) : next.why;
     const noted = withRecord(situation, member.id, withTransfers(situation, member.id, next));
-    nodes.set(member.id, { ...noted, why });
+    nodes.set(member.id, { ...withSoleOwner(situation, member.id, noted), why });
     if (changed && why !== null) say(`node ${member.name}=${told(next)}`, why);
   }
   // A removed member may still run resources, so its entry is kept as long as anything depends on
@@ -240,6 +241,7 @@ function whyNode(situation: Situation, { id, name }: Member, entry: NodeEntry): 
   const silentMs = Math.round(health?.silentMs ?? 0);
   if (health?.state === "unheard") return reason("heartbeat.unheard", { node: name, ms: silentMs });
   if (entry.restart !== undefined) return reason("ha.restart-overdue", { node: name });
+  if (entry.sole !== undefined) return reason("ha.fence-sole-owner", { node: name });
   if (entry.unguarded) return reason("ha.fence-disarmed", { node: name });
   if (!entry.armed) return reason("ha.fence-unarmed", { node: name });
   const { deadMs, beatLossMax } = situation.timing;

@@ -77,7 +77,7 @@ function fenceOf(situation: Situation, node: NodeId, id: ResourceId): OwnFence |
  * Yields the other resources on a node that rules tie to this one, however indirectly: its group,
  * what starts before or after it, its leaders and its followers.
  */
-function* boundTo({ rules, status }: Situation, node: NodeId, id: ResourceId) {
+export function* boundTo({ rules, status }: Situation, node: NodeId, id: ResourceId) {
   const isHere = (each: ResourceId) =>
     entriesOf(status.services.get(each))
       .some((entry) => entry.node === node && entry.state !== "stopped");

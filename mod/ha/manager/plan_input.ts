@@ -4,7 +4,7 @@ import type { NodeId, ResourceId } from "../../base/id.ts";
 import type { Reason } from "../../base/reason.ts";
 import type { Instant, Millis } from "../../base/time.ts";
 import type { Timing } from "../../base/timing.ts";
-import type { DeathProof, MemberHealth, Vitals } from "../../streams.ts";
+import type { DeathProof, MemberHealth, Vitals, WitnessReach } from "../../streams.ts";
 import type { CheckResults } from "../checks/results.ts";
 import type { Command } from "../files/commands.ts";
 import type { Words } from "./death.ts";
@@ -72,6 +72,7 @@ export interface Situation {
   readonly records?: Pick<DataRecords, "mirror" | "database">;
   /** What the node's last incarnation has reported about its host; null for a released version. */
   readonly survey?: (node: NodeId) => Pick<Survey, "hasSharedDisks"> | null;
+  readonly witnessReach?: () => WitnessReach;
   /** The resources that `pentad protect` has set up, each with its service. */
   readonly protectedResources?: ReadonlyMap<ResourceId, ProtectedService>;
   /** The resources that do not wait for a node that reboots. */

@@ -33,7 +33,9 @@ export class Proofs {
    * death.
    */
   awaitDeath(node: NodeId): void {
-    if (this.#situation.status.nodes.get(node)?.state === "fence") this.awaited.add(node);
+    const entry = this.#situation.status.nodes.get(node);
+    // A sole owner may be serving from the only current copy, so no fence device switches it off.
+    if (entry?.state === "fence" && entry.sole !== "granted") this.awaited.add(node);
   }
 
   /**
@@ -46,7 +48,7 @@ export class Proofs {
     // hold when the manager's decisions are committed.
     this.awaitDeath(node);
     if (entry?.state === "dead") return entry.proof ?? "wait";
-    if (entry === undefined || resource === undefined) return null;
+    if (entry === undefined || entry.sole === "granted" || resource === undefined) return null;
     const own = this.#ownProof(node, entry, resource);
     if (own !== null || resource.recoverOn !== "storage") return own;
     const evidence = evidenceOf(this.#situation, node, entry, resource.luns);

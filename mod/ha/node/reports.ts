@@ -19,6 +19,7 @@ import type { HaFiles } from "../files/ha_files.ts";
 import type { Guard } from "./lease.ts";
 import { decodeNews, encodeNews, type MigrationNews } from "../migration_wire.ts";
 import type { StandingRecord } from "../ownership/standing_record.ts";
+import type { SoleOwner } from "../sole_owner/sole_owner.ts";
 import { locksOf, RESOURCES_MAX } from "../files/resources.ts";
 import { isProblemCode, type ProblemCode, PROBLEMS } from "../../base/problem/problem.ts";
 import { reason } from "../../base/reason.ts";
@@ -33,6 +34,7 @@ export interface StatusReportParts {
   readonly standing: StandingRecord;
   readonly departure: Departure;
   readonly restart: Restart;
+  readonly soleOwner: SoleOwner;
   readonly health: (node: NodeId) => MemberHealth | null;
 }
 
@@ -284,7 +286,8 @@ export class StatusReports {
     const { files, lease, arming, agent, departure, restart, standing } = this.#parts;
     const services = agent.services();
     const record = services.length < RESOURCES_MAX ? standing.reported : null;
-    const isUnguarded = files.mode === "disarmed" || lease.suspended || restart.isPending;
+    const isUnguarded = files.mode === "disarmed" || lease.suspended || restart.isPending ||
+      this.#parts.soleOwner.needsMark;
     return {
       version: 1,
       boot: this.#context.boot,

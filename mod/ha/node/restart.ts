@@ -23,6 +23,8 @@ export interface RestartPermit {
   /** True if this node holds its lease, and has passed a read barrier in this tenure. */
   readonly isFresh: boolean;
   readonly isQuorate: boolean;
+  /** True if no other node relies on this node's lease. */
+  readonly isSoleOwner: boolean;
   readonly isEmpty: () => boolean;
 }
 
@@ -89,13 +91,14 @@ export class Restart {
     else this.#askAt = after(now, timing.beatMs);
   }
 
-  tend({ isFresh, isQuorate, isEmpty }: RestartPermit): void {
+  tend({ isFresh, isQuorate, isSoleOwner, isEmpty }: RestartPermit): void {
     this.#publish();
     if (this.#phase !== "asking") return;
     const { files, lease, arming } = this.#parts;
     const { now, boot, self } = this.#context;
     const line = `restart ${this.#context.name(self)} ${boot}`;
     if (lease.suspended || isEmpty()) return this.#end();
+    if (lease.held && isSoleOwner) return arming.isOpening ? undefined : this.#prolong();
     if (!lease.held || !isQuorate) return this.#giveUp("this node has no quorum");
     if (now >= this.#until) return this.#giveUp("the manager did not answer in time");
     if (this.#mark === boot) {

@@ -188,11 +188,11 @@ class ServerLine implements DiskLine {
 
   #judge(welcome: Welcome): Opened | DiskFailure {
     if (welcome.kind === "claimed") return io("The witness sent an unexpected response");
-    if (welcome.kind === "refused") return io(refusalText(welcome));
+    if (welcome.kind === "refused") return refused(welcome);
     const { revision, sizeBytes } = welcome;
     const { highest } = this.#shared;
     if (highest !== null && revision < highest) {
-      return io(refusalText({ why: "copy", detail: `${highest} ${revision}` }));
+      return refused({ why: "copy", detail: `${highest} ${revision}` });
     }
     this.#remember(revision);
     return { kind: "opened", disk: "witness", sizeBytes };
@@ -283,6 +283,10 @@ export function refusalText(
     case "damaged":
       return `The witness cannot use its own state: ${detail}`;
   }
+}
+
+function refused(refusal: Parameters<typeof refusalText>[0]): DiskFailure {
+  return { failure: refusal.why === "copy" ? "differs" : "io", detail: refusalText(refusal) };
 }
 
 function io(detail: string): DiskFailure {

@@ -218,7 +218,7 @@ function recognize(found: HomeAnswer, { sight, place }: Caller): Copy | DiskFail
       : `was restored from an older copy (revision ${revision})`;
     const detail = `The witness at ${place} ${what}, but this node last saw revision ${seen}. ` +
       "Mount the correct directory, or set the witness again";
-    return { failure: "io", detail };
+    return { failure: "differs", detail };
   }
   sight.see(copy.volume);
   return copy;

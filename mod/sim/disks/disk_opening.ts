@@ -248,7 +248,7 @@ const LOST: DiskFailure = {
   detail: "The request was lost while the path to the disk was hung",
 };
 const RESTORED: DiskFailure = {
-  failure: "io",
+  failure: "differs",
   detail: "The witness was restored from an older copy",
 };
 const FAILING: DiskFailure = { failure: "io", detail: "The path to the disk has failed" };

@@ -9,6 +9,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Ports } from "../../host/ports.ts";
 import { HostAddresses } from "./addresses.ts";
 import { SimAddresses } from "./agent.ts";
+import { openBootNotes } from "./boot_notes.ts";
 import { HostClock, SimClock } from "./clock.ts";
 import { DatabaseStore } from "./database.ts";
 import { SimDatabase } from "./database_port.ts";
@@ -66,6 +67,7 @@ export class SimHost {
   /** What the probes of health checks do here, by the name of the check. */
   readonly probes = new Map<string, ProbeMode>();
   readonly inspection = new HostInspection();
+  readonly notes = new Map<string, string>();
   /** The FUSE mounts of this host. */
   readonly fuse = new HostFuse();
   /**
@@ -164,6 +166,7 @@ export class SimHost {
       address: new SimAddresses(world, { addresses, links, incarnation, isReleased }),
       guest: new SimGuests(world, { processes, plant: this.#site.plant, incarnation }),
       inspection: this.inspection,
+      notes: openBootNotes(this.notes, incarnation),
       fence: new SimFence(this.#site.power, incarnation),
       check: new SimProbes(world, this.probes, incarnation),
       load: new SimLoad(world, {
@@ -304,6 +307,7 @@ export class SimHost {
     this.processes.powerOff();
     this.addresses.powerOff();
     this.keeper.powerOff();
+    this.notes.clear();
     world.move(this.#reboot, rebootMs === null ? Infinity : world.now + rebootMs);
     return true;
   }

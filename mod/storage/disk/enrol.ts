@@ -42,6 +42,7 @@ import {
   nextGeneration,
   WRITE_EXCLUSIVE_REGISTRANTS,
 } from "../reservation_keys.ts";
+import type { DiskResult } from "../events.ts";
 import { testRefusal } from "./self_test.ts";
 import type { Absence, Loss } from "./reregistration.ts";
 
@@ -71,7 +72,7 @@ export type Opening =
     readonly idleMs: number;
     readonly label: Label;
   }
-  | { readonly end: "failed"; readonly why: string };
+  | { readonly end: "failed"; readonly why: string; readonly isRolledBack?: boolean };
 
 /** Opens the disk at `path` and reads its label. */
 export function* openDisk(path: string, context: StorageContext): Procedure<Opening> {
@@ -80,7 +81,7 @@ export function* openDisk(path: string, context: StorageContext): Procedure<Open
   // it may still point to the witness of another cluster.
   const acceptsRollback = context.spec.witness === null && context.peers().length > 0;
   const opened = yield { call: "open", path, acceptsRollback };
-  if (opened.result !== "opened") return failed(failureText(opened));
+  if (opened.result !== "opened") return failedOpening(opened);
   const highest = Math.max(...[context.self, ...context.peers()].map(Number));
   if (context.self > DISK_NODE_MAX) {
     return failed(
@@ -92,7 +93,7 @@ export function* openDisk(path: string, context: StorageContext): Procedure<Open
   }
   const offset = LABEL_BLOCK * BLOCK_BYTES;
   const block = yield { call: "read", offset, length: BLOCK_BYTES };
-  if (block.result !== "bytes") return failed(failureText(block));
+  if (block.result !== "bytes") return failedOpening(block);
   const label = decodeLabel(block.bytes);
   if (label.found !== "ok") return failed(`the disk has no valid pentad label: ${label.why}`);
   if (label.value.cluster !== context.spec.id) {
@@ -100,6 +101,11 @@ export function* openDisk(path: string, context: StorageContext): Procedure<Open
   }
   const { kind, sizeBytes, idleMs = 0 } = opened;
   return { end: "open", kind, sizeBytes, idleMs, label: label.value };
+}
+
+function failedOpening(result: DiskResult): Opening {
+  const isRolledBack = result.result === "failed" && result.failure.failure === "differs";
+  return { ...failed(failureText(result)), isRolledBack };
 }
 
 /** A registration of this daemon. */

@@ -90,6 +90,8 @@ export class Lun {
   readonly isHome: boolean;
   readonly pulse: DiskPulse;
   readonly pending: PendingAborts;
+  /** True if the last attempt to open this witness found an older copy of it. */
+  isRolledBack = false;
   readonly #context: StorageContext;
   readonly #procedures: Procedures;
   readonly #listener: LunListener;
@@ -211,6 +213,7 @@ export class Lun {
    * disks.
    */
   #isKept(): boolean {
+    if (this.isHome && this.#context.standing.wasSoleOwner(this.#lostAt)) return true;
     if (this.isHome && this.#context.standing.wasRestarting(this.#lostAt)) return true;
     return (this.isWitness && !this.#hasVote) || this.#listener.isKept(this.#lostAt);
   }
@@ -433,6 +436,7 @@ export class Lun {
   *#open(): Procedure<void> {
     this.#openedAt = this.#context.now();
     const opening = yield* openDisk(this.path, this.#context);
+    this.isRolledBack = opening.end === "failed" && opening.isRolledBack === true;
     if (opening.end === "failed") return this.#fail(opening.why);
     const { uuid, group } = opening.label;
     if (this.#listener.isDuplicate(this, uuid)) {

@@ -89,6 +89,8 @@ export class Standing {
   #votedUntil: Instant = EPOCH;
   /** When this daemon followed an announced restart; null if it did not, or its lease has expired. */
   #restartedAt: Instant | null = null;
+  /** When this node ceased to be a sole owner; `NEVER` while it is one, and null after a lapse. */
+  #soleUntil: Instant | null = null;
 
   /**
    * True if no resource runs on this node. A resource that exited on its own will be restarted
@@ -155,7 +157,20 @@ export class Standing {
   onLapse(): void {
     this.#cleared = false;
     this.#restartedAt = null;
+    if (this.#soleUntil !== NEVER) this.#soleUntil = null;
     this.hasLapsed = true;
+  }
+
+  onSoleOwner(hasRight: boolean, now: Instant): void {
+    this.#soleUntil = hasRight ? NEVER : now;
+  }
+
+  /**
+   * True if an ejection that was noticed at `lostAt` may date from this node's time as sole owner,
+   * in which the winner of a tie-break takes nothing over.
+   */
+  wasSoleOwner(lostAt: Instant): boolean {
+    return this.#soleUntil !== null && lostAt < this.#soleUntil + RESTART_MS;
   }
 
   onRestarted(now: Instant): void {
@@ -217,6 +232,7 @@ export class Standing {
    * because no resource can be moved without a commit.
    */
   isSound(now: Instant, timing: Timing): boolean {
+    if (this.#soleUntil === NEVER) return true;
     return now - this.#soundAt < timing.deadMs - ALIVE_BEATS_MIN * timing.beatMs;
   }
 }

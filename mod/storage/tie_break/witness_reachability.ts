@@ -1,20 +1,32 @@
 /**
- * Decides whether the witness has a vote. A witness that is not a disk has a vote while both voters
- * can reach it. In a two-node cluster, an unreachable witness is worse than no witness: if one node
- * dies, the other has only one of three votes, and must stop its services too. Without a witness it
- * has one of two, and may keep its resources running. So a witness that one of the voters cannot
- * reach is removed from the cluster spec, as an administrator would do, and is added again
- * automatically.
+ * Watches whether both nodes of a pair reach a witness that is not a disk. An unreachable witness
+ * would be worse than none: if one node died, the other would have one of three votes, and stop its
+ * services too. So this file reports the absence, and the manager makes the nodes sole owners.
+ *
+ * A node with shared disks cannot be a sole owner, and a witness that was rolled back is accepted only
+ * while it has no vote. In these cases the witness is removed from the cluster spec, as an
+ * administrator would do, and is added again automatically.
  *
  * @module
  */
 import type { NodeId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
-import { after, EPOCH, type Instant, latest, type Millis, NEVER } from "../../base/time.ts";
+import {
+  after,
+  earliest,
+  EPOCH,
+  type Instant,
+  latest,
+  type Millis,
+  NEVER,
+} from "../../base/time.ts";
+import type { WitnessReach } from "../../streams.ts";
 import type { StorageContext } from "../context.ts";
 import type { Lun } from "../disk/lun.ts";
 
-/** The witness loses its vote if a voter has not reached it for this long while both are online. */
+/** The witness counts as absent once this node's own calls have failed for this long. */
+const FAILING_MS: Millis = 5000;
+/** The witness is out if a voter has not reached it for this long while both are online. */
 export const ABSENT_MS: Millis = 60_000;
 /** A witness that lost its vote gets it back once both voters have reached it for this long. */
 export const BACK_MS: Millis = 30_000;
@@ -41,6 +53,12 @@ export class Attendance {
   #votedAt: Instant = EPOCH;
   #notBefore: Instant = EPOCH;
   #asked = 0;
+  #failingSince: Instant = NEVER;
+  /** The start of the period in which this node has both heard its partner and read the witness. */
+  #watchingSince: Instant = NEVER;
+  #reach: WitnessReach = null;
+  /** True if the log says that the witness is out, although it has kept its vote. */
+  #isLoggedOut = false;
 
   constructor(context: StorageContext) {
     this.#context = context;
@@ -64,6 +82,7 @@ export class Attendance {
   tick(luns: readonly Lun[], partner: NodeId | null): void {
     const now = this.#context.now();
     const home = luns.find(({ isHome }) => isHome);
+    this.#publishReach(luns.length === 1 ? home : undefined, partner);
     if (home === undefined || partner === null || !this.#context.calm) {
       this.#togetherSince = NEVER;
       return;
@@ -82,18 +101,44 @@ export class Attendance {
     if (named !== null && !isOther) this.#votedAt = now;
     if (now < this.#notBefore) return;
     if (named !== null && now - latest(this.#reachedAt, this.#togetherSince) >= ABSENT_MS) {
-      this.#ask(null, timing.beatMs);
-      const seconds = ABSENT_MS / 1000;
       const disk = isOther ? named : home.path;
-      this.#context.say(
-        `the witness's vote no longer counts`,
-        reason("storage.witness-out", { disk, seconds }),
-      );
+      const because = reason("storage.witness-out", { disk, seconds: ABSENT_MS / 1000 });
+      const keepsVote = this.#reach !== null && !isOther && !home.isRolledBack;
+      if (!keepsVote) {
+        this.#ask(null, timing.beatMs);
+        this.#context.say(`the witness's vote no longer counts`, because);
+      } else if (!this.#isLoggedOut) this.#context.say("the witness is away", because);
+      this.#isLoggedOut = keepsVote;
     } else if (named === null && home.uuid !== null && this.#isBack()) {
       this.#ask(home.uuid, timing.beatMs);
-      const because = reason("storage.witness-in", { disk: home.path });
-      this.#context.say(`the witness now counts`, because);
+      this.#logReturn(home);
+    } else if (named !== null && this.#isLoggedOut && this.#reachedAt === now) {
+      this.#logReturn(home);
     }
+  }
+
+  #logReturn({ path }: Lun): void {
+    this.#isLoggedOut = false;
+    this.#context.say(`the witness now counts`, reason("storage.witness-in", { disk: path }));
+  }
+
+  #publishReach(home: Lun | undefined, partner: NodeId | null): void {
+    const reach = home === undefined || partner === null ? null : this.#judgeReach(home, partner);
+    if (reach !== this.#reach) this.#context.tell({ fact: "storage.witness-reach", reach });
+    this.#reach = reach;
+  }
+
+  /** Only evidence of a failure makes the witness absent, because its absence rules out takeovers. */
+  #judgeReach(home: Lun, partner: NodeId): WitnessReach {
+    const now = this.#context.now();
+    const isFailing = home.state === "lost";
+    const isWatching = home.state === "ready" && this.#context.calm;
+    this.#failingSince = isFailing ? earliest(this.#failingSince, now) : NEVER;
+    this.#watchingSince = isWatching ? earliest(this.#watchingSince, now) : NEVER;
+
+    const unseenMs = now - latest(this.#watchingSince, home.pulse.movedAt(partner));
+    const isPartnerMissing = unseenMs > Math.max(FAILING_MS, LOOKS_MAX * home.idleMs);
+    return now - this.#failingSince >= FAILING_MS || isPartnerMissing ? "absent" : "reached";
   }
 
   /**

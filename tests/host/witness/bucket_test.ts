@@ -131,7 +131,7 @@ test("is refused after being restored from an older copy", async (server) => {
   // as well.
   assert.equal(await hand.write(20, 1), "ok");
   for (const [name, object] of copy) server.objects.set(name, object);
-  assert.equal(await hand.write(1, 1), "io");
+  assert.equal(await hand.write(1, 1), "differs");
   const again = await open(server.home, { memory });
   assert.ok(!(again instanceof Hand) && again.detail.includes("an older copy"));
   server.objects.clear();

@@ -47,9 +47,9 @@ function opened(result: Hand | DiskFailure): Hand {
   return result;
 }
 
-function detailOf(result: Hand | DiskFailure): string {
+function detailOf(result: Hand | DiskFailure, failure = "io"): string {
   assert.ok("failure" in result, "it must not open");
-  assert.equal(result.failure, "io");
+  assert.equal(result.failure, failure);
   return result.detail;
 }
 
@@ -223,11 +223,17 @@ Deno.test("a witness restored from an older copy is distrusted until a node acce
     await world.restart(() => Deno.writeFileSync(path, copy));
 
     // Bert was ejected, and has seen nothing newer; the server learns of the old copy from Anna.
-    assert.match(detailOf(await openHome(home, { seen: anna })), /went back from revision 3 to 1/);
+    assert.match(
+      detailOf(await openHome(home, { seen: anna }), "differs"),
+      /went back from revision 3 to 1/,
+    );
     const ejected = await openHome(home, { seen: bert, nexus: NEXUS[1] });
-    assert.match(detailOf(ejected), /went back from revision 3 to 1/);
+    assert.match(detailOf(ejected, "differs"), /went back from revision 3 to 1/);
     await world.restart();
-    assert.match(detailOf(await openHome(home, { seen: memory() })), /restored from a copy/);
+    assert.match(
+      detailOf(await openHome(home, { seen: memory() }), "differs"),
+      /restored from a copy/,
+    );
 
     opened(await openHome(home, { seen: anna, accepts: true })).disk.close();
     assert.ok(anna.revision > 3);

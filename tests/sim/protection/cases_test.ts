@@ -71,14 +71,14 @@ const CASES: readonly Case[] = [
     verdict: "unprotected witness",
   },
   {
-    name: "the witness has been down for so long that it lost its vote",
+    name: "the witness has been down for a long time",
     witness: "remote",
     spoil(stage) {
       cutWitness("nodeA", "nodeB")(stage);
       stage.run(ABSENT_MS);
     },
     verdict: "unprotected witness",
-    reason: /has no vote/,
+    reason: /witness/,
   },
   {
     name: "only the standby has lost the witness",
