@@ -13,7 +13,7 @@ async function deleteLeftovers(bed: Bed): Promise<void> {
     await bed.shell(node, `rm -rf /var/lib/pentad-disks/nginx.img ${places.join(" ")}`);
   }
   // The shared device plays the content of those volumes.
-  await bed.shell("nodeA", "blkdiscard -f /dev/drbd200");
+  await bed.shell("nodeA", "blkdiscard --force --zeroout /dev/drbd200");
 }
 
 export const PROTECT: Procedure = {
