@@ -13,14 +13,22 @@ async function read(program: string, ...args: readonly string[]): Promise<string
   return DECODER.decode(stdout);
 }
 
-/** Captures into a file until the returned function is called. */
-function capture({ socket }: LocalNode, file: string): () => Promise<void> {
+/** Resolves once the daemon is capturing into a file, which ends with the returned function. */
+async function capture({ socket }: LocalNode, file: string): Promise<() => Promise<void>> {
   const [program, ...words] = pentad();
   const child = new Deno.Command(program, {
     args: [...words, "--socket", socket, "capture"],
     ...{ stdin: "null", stdout: "piped" },
   }).spawn();
-  const written = Deno.open(file, { write: true, create: true })
+
+  // The daemon sends the file's header only after it has begun to capture.
+  const reader = child.stdout.getReader();
+  const { value: header } = await reader.read();
+  assert.ok(header !== undefined, "The capture begins");
+  reader.releaseLock();
+  await Deno.writeFile(file, header);
+
+  const written = Deno.open(file, { append: true })
     .then(({ writable }) => child.stdout.pipeTo(writable));
   return async () => {
     child.kill("SIGINT");
@@ -39,7 +47,7 @@ Deno.test({
       const [a, b] = [cluster.node(0), cluster.node(1)];
       await Promise.all([a.start(), b.start()]);
       await a.run("init", "prod", "--profile", "fast", "--disk", a.disk);
-      const stop = capture(a, file);
+      const stop = await capture(a, file);
       await b.run("join", "--ticket", await a.run("join", "ticket", "new"), "--disk", b.disk);
       await b.until("it votes", ({ config, nodes }) => {
         return config.writable && nodes.find(({ self }) => self)?.role === "voter";
