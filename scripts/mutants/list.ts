@@ -8,6 +8,7 @@ import { DISK_MUTANTS } from "./reservations.ts";
 import { ADOPTION_MUTANTS } from "./ha/adoption.ts";
 import { ADDRESS_MUTANTS } from "./ha/addresses.ts";
 import { CHECK_MUTANTS } from "./ha/checks.ts";
+import { SOLE_NODE_MUTANTS } from "./ha/sole_owner.ts";
 import { CLONE_MUTANTS } from "./clones.ts";
 import { CLUSTER_OPERATION_MUTANTS } from "./operations/cluster.ts";
 import { CLUSTER_FILE_MUTANTS } from "./operations/cluster_file.ts";
@@ -317,6 +318,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DRILL_OPERATION_MUTANTS,
   ...FENCING_MUTANTS,
   ...CLONE_MUTANTS,
+  ...SOLE_NODE_MUTANTS,
   ...CLUSTER_FILE_MUTANTS,
   ...CLUSTER_OPERATION_MUTANTS,
   ...LOAD_MUTANTS,

@@ -131,7 +131,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "a dead witness keeps its vote forever",
+    name: "an older copy of the witness keeps its vote forever",
     file: "storage/tie_break/witness_reachability.ts",
     find: ">= ABSENT_MS) {",
     put: ">= Infinity) {",

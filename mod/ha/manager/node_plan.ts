@@ -15,7 +15,7 @@ import { type Evidence, isLost, proofOf } from "./death.ts";
 import { isGuardedAgain, UNKNOWN } from "./disarmed_plan.ts";
 import { entriesOf } from "../instances/entries.ts";
 import { readRecordState } from "../ownership/standing_record.ts";
-import { withSoleOwner } from "../sole_owner/marks.ts";
+import { presumeSoleOwner, withSoleOwner } from "../sole_owner/marks.ts";
 import type { Situation } from "./plan_input.ts";
 import { isAwaited, withRestart } from "./restart_plan.ts";
 import type { NodeEntry } from "../files/manager_status.ts";
@@ -130,7 +130,7 @@ function nextEntry(
     // Unless HA is fully armed, assume that a member without an entry in `ha/manager_status` may be
     // running resources without a lease.
     if (situation.mode !== "armed") return UNKNOWN;
-    if (state !== "online" || report === null) return null;
+    if (state !== "online" || report === null) return presumeSoleOwner(situation, id);
     const armed = report.watchdog === "armed";
     const fresh = { maintenance: false, armed, confirmed: false, proof: null, shutdown: null };
     return { state: "online", ...fresh, unguarded: false, boot: bootId(report.boot), why: null };

@@ -5,11 +5,12 @@
  *
  * @module
  */
-import { voters, witnessVotes } from "../../base/cluster/cluster.ts";
+import { memberOf, voters, witnessVotes } from "../../base/cluster/cluster.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import type { NodeEntry } from "../files/manager_status.ts";
 import { isAssignedAny, statusOn } from "../instances/entries.ts";
 import { isLost } from "../manager/death.ts";
+import { UNKNOWN } from "../manager/disarmed_plan.ts";
 import { boundTo } from "../manager/own_fences.ts";
 import type { Situation } from "../manager/plan_input.ts";
 
@@ -26,17 +27,29 @@ export function withSoleOwner(situation: Situation, node: NodeId, entry: NodeEnt
   return entry.unguarded ? { ...entry, sole: "revoked" } : unmarked;
 }
 
+/**
+ * Returns the first entry for a member that has not reported; null if it needs none yet. If an
+ * administrator has removed the decisions, a silent node may have been marked in them.
+ */
+export function presumeSoleOwner(situation: Situation, node: NodeId): NodeEntry | null {
+  if (!allowsSoleOwners(situation) || !isLost(situation.health(node))) return null;
+  return memberOf(situation.spec, node)?.role === "voter" ? { ...UNKNOWN, sole: "revoked" } : null;
+}
+
+function allowsSoleOwners({ spec, witnessReach }: Situation): boolean {
+  return witnessVotes(spec) && (witnessReach?.() ?? null) !== null;
+}
+
 /** True if the node has resources, and the other node of its pair could start none of them. */
 function lacksSuccessor(situation: Situation, node: NodeId, isGranted: boolean): boolean {
   const { spec, status, mode, health } = situation;
-  const witness = situation.witnessReach?.() ?? null;
   const [peer, third] = voters(spec).filter(({ id }) => id !== node);
-  if (witness === null || !witnessVotes(spec) || mode !== "armed") return false;
+  if (!allowsSoleOwners(situation) || mode !== "armed") return false;
   if (peer === undefined || third !== undefined) return false;
   if (situation.survey?.(node)?.hasSharedDisks === true) return false;
   if (!isAssignedAny(status, node) && !isReturning(situation, node, isGranted)) return false;
 
-  if (witness === "absent" || isLost(health(peer.id))) return true;
+  if (situation.witnessReach?.() === "absent" || isLost(health(peer.id))) return true;
   if (!isGranted) return false;
   const isPeerBack = peer.id === situation.self || health(peer.id)?.state === "online";
   return !isPeerBack || hasOnlyCopies(situation, node, peer.id);

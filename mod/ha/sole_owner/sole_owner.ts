@@ -19,7 +19,7 @@ const OVERDUE_BEATS = 3;
 /** Takes, uses and gives up this node's right to renew its own lease. */
 export class SoleOwner {
   readonly #context: HaContext;
-  readonly #files: HaFiles;
+  readonly #files: Pick<HaFiles, "status">;
   #hasRight: boolean;
   #isPublished = false;
   /** The send time of the newest heartbeat that no majority can have missed. */
@@ -27,7 +27,7 @@ export class SoleOwner {
   #renewedAt: Instant = EPOCH;
 
   /** `hasNote` is true if an earlier daemon had the right, and did not give it up. */
-  constructor(context: HaContext, files: HaFiles, hasNote: boolean) {
+  constructor(context: HaContext, files: Pick<HaFiles, "status">, hasNote: boolean) {
     this.#context = context;
     this.#files = files;
     this.#hasRight = hasNote;

@@ -1,0 +1,52 @@
+/** Mutants: deliberate mistakes that let a node be taken over while it renews its own lease. @module */
+import type { Mutant } from "../mutant.ts";
+
+const NODE = {
+  file: "ha/sole_owner/sole_owner.ts",
+  shape: "tests/ha/sole_owner/sole_owner_test.ts",
+  seeds: 1,
+};
+const ODD = { shape: "tests/sim/scenario_rest_test.ts", seeds: 1 };
+
+export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
+  {
+    ...NODE,
+    name: "sole owner: a daemon trusts the mark in its stored tree",
+    find: "(this.#hasRight || isConfirmed())",
+    put: "(this.#hasRight || isConfirmed !== null)",
+  },
+  {
+    ...NODE,
+    name: "sole owner: the mark is given up before a majority has renewed the lease",
+    find: " || this.#provenAt < this.#renewedAt",
+    put: "",
+  },
+  {
+    ...NODE,
+    name: "sole owner: the mark is given up while the boot note exists",
+    find: "this.#isGranted || this.#hasRight || ",
+    put: "this.#isGranted || ",
+  },
+  {
+    ...NODE,
+    name: "sole owner: a node reports that it is guarded under a grant",
+    find: "this.#isGranted || this.#hasRight || ",
+    put: "this.#hasRight || ",
+  },
+  {
+    ...ODD,
+    name: "sole owner: the manager removes the mark without the node's report",
+    file: "ha/sole_owner/marks.ts",
+    find: 'entry.unguarded ? { ...entry, sole: "revoked" } : unmarked',
+    put: "{ ...unmarked, unguarded: false }",
+    only: "a-sole-owner-is-cut-off",
+  },
+  {
+    ...ODD,
+    name: "sole owner: removing the decisions removes the mark",
+    file: "ha/manager/node_plan.ts",
+    find: "return presumeSoleOwner(situation, id);",
+    put: "return null;",
+    only: "decisions-about-a-sole-owner",
+  },
+];

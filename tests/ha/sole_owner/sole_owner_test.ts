@@ -1,0 +1,60 @@
+/** When a node takes the right to renew its own lease, and when it lets the manager remove the mark. */
+import assert from "node:assert/strict";
+import { bootId, nodeId } from "../../../mod/base/id.ts";
+import { after, type Instant } from "../../../mod/base/time.ts";
+import { HaContext } from "../../../mod/ha/context.ts";
+import { EMPTY_STATUS, type NodeEntry } from "../../../mod/ha/files/manager_status.ts";
+import { UNKNOWN } from "../../../mod/ha/manager/disarmed_plan.ts";
+import { SoleOwner } from "../../../mod/ha/sole_owner/sole_owner.ts";
+import { specOf } from "../../config/cluster.ts";
+
+/** Starts a daemon that reads a grant in its tree. */
+function start({ hasNote }: { readonly hasNote: boolean }) {
+  const self = nodeId(1);
+  const now = 0 as Instant;
+  const context = new HaContext(self, bootId("1".repeat(16)), { spec: specOf(2, true), now });
+  const files = { status: EMPTY_STATUS };
+  const mark = (sole: NonNullable<NodeEntry["sole"]>) => {
+    files.status = { ...EMPTY_STATUS, nodes: new Map([[self, { ...UNKNOWN, sole }]]) };
+  };
+  const notes = () =>
+    context.take().flatMap((each) => each.kind === "note-sole-owner" ? [each.hasRight] : []);
+
+  mark("granted");
+  return { context, mark, notes, owner: new SoleOwner(context, files, hasNote) };
+}
+
+Deno.test("SoleOwner: without a note, a grant counts only once it is known to be current", () => {
+  const { owner, notes } = start({ hasNote: false });
+  owner.tend(() => false);
+  assert.equal(owner.renew(), null);
+  assert.equal(owner.needsMark, true);
+  assert.deepEqual(notes(), []);
+
+  owner.tend(() => true);
+  assert.deepEqual(notes(), [true]);
+  assert.notEqual(owner.renew(), null);
+});
+
+Deno.test("SoleOwner: the mark stays until the note is gone", () => {
+  const { owner, mark, notes } = start({ hasNote: true });
+  mark("revoked");
+  assert.equal(owner.renew(), null);
+  assert.equal(owner.needsMark, true);
+
+  owner.tend(() => false);
+  assert.deepEqual(notes(), [false]);
+  assert.equal(owner.needsMark, false);
+});
+
+Deno.test("SoleOwner: the mark stays until a majority's proof covers the last own renewal", () => {
+  const { context, owner, mark } = start({ hasNote: true });
+  assert.deepEqual(owner.renew(), { provenAt: context.now, majority: false });
+  mark("revoked");
+  owner.tend(() => true);
+
+  owner.onProof(after(context.now, -1));
+  assert.equal(owner.needsMark, true);
+  owner.onProof(context.now);
+  assert.equal(owner.needsMark, false);
+});
