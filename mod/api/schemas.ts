@@ -338,6 +338,28 @@ function troubleFields() {
   };
 }
 
+function databasesSchema() {
+  return z.array(z.strictObject({
+    name: z.string(),
+    writer: z.string().nullable().meta({
+      description: "The node that most recently became the writer; the state of the database " +
+        "resource shows whether it is currently running",
+    }),
+    nodes: z.array(z.string()),
+    current: z.array(z.string()),
+    since: z.string(),
+    sole_owner: z.string().optional(),
+    waits: z.literal(true).optional(),
+    kept_apart: z.array(z.string()),
+    refusals: z.array(z.strictObject({ node: z.string(), why: z.string() })).optional(),
+    findings: findingsSchema().optional(),
+    faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
+  })).optional().meta({
+    description: "Replicated databases, each with its writer and the nodes that have every " +
+      "transaction",
+  });
+}
+
 /** The fields of the status that describe replicated data. */
 function copyFields() {
   return {
@@ -362,27 +384,12 @@ function copyFields() {
         z.strictObject({ node: z.string(), flaw: z.enum(["incomplete", "rolled-back"]) }),
       ).optional(),
       public_addresses: z.array(z.string()).optional(),
+      sole_owner: z.string().optional(),
       last_current: z.array(z.string()).optional(),
     })).optional().meta({
       description: "Disks that are replicated between two nodes, and which copies contain all data",
     }),
-    databases: z.array(z.strictObject({
-      name: z.string(),
-      writer: z.string().nullable().meta({
-        description: "The node that most recently became the writer; the state of the database " +
-          "resource shows whether it is currently running",
-      }),
-      nodes: z.array(z.string()),
-      current: z.array(z.string()),
-      since: z.string(),
-      kept_apart: z.array(z.string()),
-      refusals: z.array(z.strictObject({ node: z.string(), why: z.string() })).optional(),
-      findings: findingsSchema().optional(),
-      faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
-    })).optional().meta({
-      description: "Replicated databases, each with its writer and the nodes that have every " +
-        "transaction",
-    }),
+    databases: databasesSchema(),
     services: servicesSchema().optional(),
     record_faults: z.array(z.strictObject({
       kind: z.enum(["disk", "database"]),

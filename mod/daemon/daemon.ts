@@ -68,7 +68,7 @@ import { joinCluster } from "./members/join_client.ts";
 import { recordFaults } from "../operations/records.ts";
 import { type FormatAnswer, formatHere } from "./disks/format.ts";
 import { Going } from "./lifecycle/stop.ts";
-import { goInOrder, leaveCluster, readyToLeave, withRest } from "./lifecycle/leave.ts";
+import { goInOrder, leaveCluster, leaveData, readyToLeave, withRest } from "./lifecycle/leave.ts";
 import { readOutput } from "../host/linux/process/output.ts";
 import { knowsPower } from "../host/linux/system/own_drives.ts";
 import { randomBytes } from "../host/linux/system/random.ts";
@@ -639,7 +639,7 @@ export class Daemon implements RunningNode {
 
   async #stop(how: ShutdownHow): Promise<void> {
     let stays = false;
-    if (how !== "restart" && this.#failed === null) await this.#running?.databases.leave();
+    if (this.#running !== null && this.#failed === null) await leaveData(this.#running, how);
     await this.#outlasting;
     if (this.#running !== null) {
       // A failed node has already stopped, so it needs no orderly shutdown. Its resources may still

@@ -512,6 +512,12 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     return isManaged && entry?.state === "started" ? entry.node : null;
   }
 
+  /** True if the manager's decisions leave a resource running on this node. */
+  isPlacedHere(id: ResourceId): boolean {
+    const { node, state } = this.#files.status.services.get(id) ?? {};
+    return node === this.#context.self && (state === "started" || state === "fence");
+  }
+
   /** Says whether resources that were restarted on this node are running again. */
   restartProgress(ids: readonly ResourceId[]): Answer {
     return this.#agent.requested.progressOf(ids);

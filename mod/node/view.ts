@@ -205,6 +205,8 @@ export interface DiskStatus {
     | undefined;
   /** Those of the addresses between which it is replicated that the internet routes. */
   readonly public_addresses?: readonly string[] | undefined;
+  /** The node that may go on without a majority. While it is down, no other copy counts as current. */
+  readonly sole_owner?: string | undefined;
   /** If no copy is current: the nodes whose copies were current last. */
   readonly last_current?: readonly string[] | undefined;
 }
@@ -243,6 +245,10 @@ export interface DatabaseStatus {
    */
   readonly current: readonly string[];
   readonly since: string;
+  /** The node that may go on without a majority. While it is down, no other copy counts as current. */
+  readonly sole_owner?: string | undefined;
+  /** Present on the writer's node while its commits wait for a follower that is down. */
+  readonly waits?: true | undefined;
   /** The nodes whose copy may have transactions that the writer lacks; it is left untouched. */
   readonly kept_apart: readonly string[];
   /** Why the data on a node was refused as the writer's, or was set aside. */

@@ -11,7 +11,13 @@ export {
   type DrbdVerb,
 } from "./copies/decisions.ts";
 export type { CopyNode, DiskChange, KnownDisk } from "./copies/copy_node.ts";
-export { type Claim, type Claimant, judgeClaim, refusalByRecord } from "./databases/claim.ts";
+export {
+  awaitsRelease,
+  type Claim,
+  type Claimant,
+  judgeClaim,
+  refusalByRecord,
+} from "./databases/claim.ts";
 export {
   type FollowerStep,
   isAwaitedByWriter,
@@ -120,3 +126,11 @@ export {
   type VolumeView,
   whyNotActivate,
 } from "./volumes/handover.ts";
+export { OWNABLE_DATABASE, OWNABLE_DISK } from "./sole_owner/kinds.ts";
+export {
+  type MajorityRequests,
+  type RecordHost,
+  RecordStore,
+  type RecordWrite,
+  type RequestDone,
+} from "./sole_owner/record_store.ts";

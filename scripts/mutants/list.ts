@@ -13,6 +13,7 @@ import { CLONE_MUTANTS } from "./clones.ts";
 import { CLUSTER_OPERATION_MUTANTS } from "./operations/cluster.ts";
 import { CLUSTER_FILE_MUTANTS } from "./operations/cluster_file.ts";
 import { CONSOLE_MUTANTS } from "./console/server.ts";
+import { SOLE_DATA_MUTANTS } from "./ha/sole_data.ts";
 import { COPIES_MUTANTS } from "./copies.ts";
 import { DATABASE_MUTANTS } from "./databases.ts";
 import { DRILL_MUTANTS } from "./drill.ts";
@@ -306,6 +307,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCK_MUTANTS,
   ...MODE_MUTANTS,
   ...COPIES_MUTANTS,
+  ...SOLE_DATA_MUTANTS,
   ...CONSOLE_MUTANTS,
   ...SCHEDULED_MUTANTS,
   ...RECORD_MUTANTS,

@@ -6,6 +6,7 @@ import {
   DATABASES_FOLDER,
   parseDatabase,
   trustedNodes,
+  withShownInstances,
 } from "../../base/cluster/replicated_database.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import {
@@ -81,7 +82,8 @@ function isReadable({ files }: Ground, name: string): boolean {
 }
 
 function shown(ground: Ground, name: string): z.infer<typeof DATABASE> {
-  const database = databaseIn(ground.files, name);
+  const status = ground.status.databases?.find((each) => each.name === name);
+  const database = withShownInstances(databaseIn(ground.files, name), status);
   return {
     name,
     resource: partsOf(name).writer,

@@ -1,6 +1,6 @@
 /** Reads replicated disks and scheduled copies; their operations are in `operations/disks/`. @module */
 import * as z from "zod";
-import { isDiskName } from "../../base/cluster/replicated_disk.ts";
+import { isDiskName, withShownCopies } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { definitionIn, definitionShape } from "../../operations/disks/definition.ts";
 import {
@@ -110,8 +110,8 @@ function shown(ground: Ground, name: string): DiskDocument {
 
 function replicatedState(ground: Ground, name: string): DiskState {
   const disk = diskIn(ground.files, name);
-  const { current, comparison } = disk;
   const status = statusOfDisk(ground, name);
+  const { current, comparison } = withShownCopies(disk, status);
   const isOld = (node: string) =>
     !disk.isNew && current.length > 0 && !current.includes(node) &&
     !Object.hasOwn(disk.flaws, node) && !disk.rejected.includes(node);

@@ -76,6 +76,8 @@ export interface InstanceNotes {
   readonly isLeaving?: boolean | undefined;
   /** The node's daemon leaves the instance alone, since `pentad service unmanage`. */
   readonly isUnmanaged?: boolean | undefined;
+  /** The node has rebooted as the sole owner, so its data may be in an epoch that was never recorded. */
+  readonly mayBeAhead?: boolean | undefined;
 }
 
 export interface DataRecord {
@@ -133,6 +135,7 @@ const isNotes = having({
   isNew: optional(isFlag),
   isLeaving: optional(isFlag),
   isUnmanaged: optional(isFlag),
+  mayBeAhead: optional(isFlag),
 });
 
 const FIELDS: Readonly<Record<keyof DataRecord, Check>> = {

@@ -8,11 +8,13 @@
  */
 import { decodeText, encodeText } from "../codec/bytes.ts";
 import { isNodeName, isResourceId, type ResourceId } from "../id.ts";
+import { isSoleGrant, type OwnableRecord } from "../replication/sole_owner.ts";
 import { DATABASES_FOLDER } from "../tree_paths.ts";
 import { parseIp } from "../ip.ts";
 import {
   type DataRecord,
   dataRecordOf,
+  EPOCHS_MAX,
   isRecord,
   notesOf,
   withAllNotes,
@@ -43,7 +45,7 @@ const BYTES_MAX = 8192;
 const TEXT_MAX = 300;
 const RUN = /^[\w-]{1,64}$/;
 
-export interface ReplicatedDatabase extends DataRecord {
+export interface ReplicatedDatabase extends DataRecord, OwnableRecord {
   /** The node that a majority last recorded as the writer; null until the resource has run. */
   readonly writer: string | null;
   /**
@@ -115,7 +117,8 @@ export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
   } catch {
     // Invalid JSON, which pentad never writes: another program must have changed the file.
   }
-  const { writer, current, generation, at, rejected, checks, addresses } = Object(value);
+  const { writer, current, generation, at, rejected, checks, addresses, sole } = Object(value);
+  if (sole !== undefined && !isSoleGrant(sole)) return null;
   if (addresses !== undefined && !areAddresses(addresses)) return null;
   if (!isRecord(current) || !isRecord(checks) || !Array.isArray(rejected)) return null;
   const nodes = Object.keys(checks);
@@ -138,6 +141,7 @@ export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
       checks,
       ...data,
       ...addresses && { addresses },
+      ...sole && { sole },
     } as ReplicatedDatabase
     : null;
 }
@@ -190,7 +194,32 @@ export function withLoss(
     claim: undefined,
     survey: undefined,
     basis: "accepted",
+    epoch: skipOwnerEpochs(database),
   };
+}
+
+/**
+ * Returns the record's highest epoch number, raised past those that a sole owner may have used without
+ * recording them. Two histories that share an epoch and its origin could not be told apart.
+ */
+export function skipOwnerEpochs({ sole, epoch }: ReplicatedDatabase): number | undefined {
+  return sole === undefined ? epoch : (epoch ?? 0) + EPOCHS_MAX;
+}
+
+/**
+ * Returns the record as it would be if the sole owner had gone on without its followers. An accepted
+ * loss of the owner's data stays in force.
+ */
+export function distrustOtherInstances(
+  database: ReplicatedDatabase,
+  owner = database.sole?.node,
+): ReplicatedDatabase {
+  if (owner === undefined || database.rejected.includes(owner)) return database;
+  const own = Object.entries(database.current).filter(([node]) => node === owner);
+  return Object.keys(database.instances ?? {}).filter((node) => node !== owner).reduce(
+    (record, node) => withNotes(record, node, { proven: undefined }),
+    { ...database, current: Object.fromEntries(own) },
+  );
 }
 
 /** Lets the writer's data replace whatever the instance on `node` has. */
@@ -206,4 +235,14 @@ export function withDiscarded(database: ReplicatedDatabase, node: string): Repli
 export function trustedNodes(database: ReplicatedDatabase): string[] {
   return Object.keys(database.current).toSorted()
     .filter((node) => notesOf(database, node).refusal === undefined);
+}
+
+/** Returns the record with the list from a node's status, which knows what a sole owner may have done. */
+export function withShownInstances(
+  database: ReplicatedDatabase,
+  shown: { readonly current: readonly string[] } | undefined,
+): ReplicatedDatabase {
+  if (database.sole === undefined || shown === undefined) return database;
+  const current = Object.entries(database.current).filter(([node]) => shown.current.includes(node));
+  return { ...database, current: Object.fromEntries(current) };
 }

@@ -8,6 +8,7 @@
 import { decodeText, encodeText } from "../codec/bytes.ts";
 import { isNodeName } from "../id.ts";
 import { parseIp } from "../ip.ts";
+import { isSoleGrant, type OwnableRecord } from "../replication/sole_owner.ts";
 import { DISKS_FOLDER } from "../tree_paths.ts";
 import { type CopyFacts, NO_FACTS, parseFacts } from "./disk_facts.ts";
 import { isPlace } from "./disk_place.ts";
@@ -60,7 +61,7 @@ const FAULT_MAX = 300;
 const DIFFERENCE_MAX = 0.05;
 
 /** Which copies of a disk are current. */
-export interface DiskCopies {
+export interface DiskCopies extends OwnableRecord {
   /** The names of the two nodes that have a copy. */
   readonly nodes: readonly string[];
   /** The nodes whose copies are current; none if that is unknown, as after a restore. */
@@ -162,6 +163,28 @@ export function unequalDevices(
   return small.bytes < large.bytes * (1 - DIFFERENCE_MAX) ? sizes : null;
 }
 
+/**
+ * Returns the record as it would be if the sole owner had gone on without the other copy. An accepted
+ * loss of the owner's copy stays in force, but an order to overwrite it does not.
+ */
+export function distrustOtherCopy(disk: ReplicatedDisk, owner = disk.sole?.node): ReplicatedDisk {
+  const { current, rejected } = disk;
+  if (owner === undefined || rejected.includes(owner)) return disk;
+  if (current.every((node) => node === owner)) return disk;
+  if (current.includes(owner)) return { ...disk, current: [owner] };
+  return { ...disk, current: [], lastCurrent: current, overwritten: [] };
+}
+
+/** Returns the record with the list from a node's status, which knows what a sole owner may have done. */
+export function withShownCopies(
+  disk: ReplicatedDisk,
+  shown: Pick<DiskCopies, "current"> | undefined,
+): ReplicatedDisk {
+  return disk.sole === undefined || shown === undefined
+    ? disk
+    : { ...disk, current: shown.current };
+}
+
 export function isDiskName(name: string): boolean {
   return NAME.test(name);
 }
@@ -197,7 +220,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
   }
   const found = Object(value) as Readonly<Record<string, unknown>>;
   const { minor, port, size, devices, current, at, isNew, faults, comparison } = found;
-  const { rejected, overwritten, addresses, offered = {}, tuning = {}, growth } = found;
+  const { rejected, overwritten, addresses, offered = {}, tuning = {}, growth, sole } = found;
   if (!isTexts(devices) || !isTexts(faults) || !isTexts(addresses)) return null;
   const nodes = Object.keys(devices).toSorted();
   if (!isPart(current, nodes) || !isPart(rejected, nodes) || !isPart(overwritten, nodes)) {
@@ -206,6 +229,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
   const facts = parseFacts(found, nodes);
   if (!isSizes(offered) || !isTuning(tuning) || facts === null) return null;
   if (growth !== undefined && !isGrowth(growth)) return null;
+  if (sole !== undefined && !isSoleGrant(sole)) return null;
   const isWhole = nodes.length === 2 && nodes.every(isNodeName) &&
     Object.values(devices).every(isPlace) &&
     current.length > 0 &&
@@ -223,6 +247,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
     tuning,
     size: size === null ? null : Number(size),
     ...(growth !== undefined && { growth }),
+    ...(sole !== undefined && { sole }),
     ...(isBetween(found.replacedAt, 0) && { replacedAt: Number(found.replacedAt) }),
     ...(found.unconfirmed === true && { current: [], lastCurrent: current }),
   };

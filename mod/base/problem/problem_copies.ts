@@ -15,6 +15,12 @@ export const COPIES_PROBLEMS = {
     status: 409,
     exit: EXIT.unsafe,
   },
+  "storage.sole-owner": {
+    title: "Cannot use that copy while another host may be writing",
+    remedy: "bring that host back, or confirm its death first",
+    status: 409,
+    exit: EXIT.unsafe,
+  },
   "config.bad-record": {
     title: "Cannot store an invalid description of a disk or database",
     remedy: "change it with its own commands; see pentad help disk, or pentad help database",

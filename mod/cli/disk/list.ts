@@ -1,4 +1,5 @@
 /** `pentad disk list`: lists the replicated disks. @module */
+import { withShownCopies } from "../../base/cluster/replicated_disk.ts";
 import { currentText, workText } from "../../explain/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
@@ -24,7 +25,7 @@ export async function listDisks(cli: Cli): Promise<void> {
           name,
           `/dev/drbd${disk.minor}`,
           disk.nodes.map((node) => `${node}:${disk.devices[node]}`).join(" "),
-          currentText(disk),
+          currentText(withShownCopies(disk, seen.find((each) => each.name === name))),
           localDate(disk.at),
           now.get(name) || "–",
         ]

@@ -1,5 +1,9 @@
 /** `pentad disk show`: everything about one disk. @module */
-import type { DiskComparison, ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
+import {
+  type DiskComparison,
+  type ReplicatedDisk,
+  withShownCopies,
+} from "../../base/cluster/replicated_disk.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import { currentText, FLAW_TEXTS, workText } from "../../explain/mod.ts";
 import { formatBytes } from "../../base/size.ts";
@@ -8,9 +12,10 @@ import { localDate } from "../output/status.ts";
 import { storedDisk } from "./disks.ts";
 
 export async function showDisk(cli: Cli, name: string): Promise<void> {
-  const disk = await storedDisk(cli, name);
+  const stored = await storedDisk(cli, name);
   const { disks = [] } = await cli.client.get<StatusDocument>("/v1/status");
   const status = disks.find((each) => each.name === name);
+  const disk = withShownCopies(stored, status);
   if (cli.print.format === "json") {
     return cli.print.json({ schema: "pentad.disk/1", disk: { name, ...disk }, status });
   }
@@ -21,6 +26,7 @@ export async function showDisk(cli: Cli, name: string): Promise<void> {
     `device      /dev/drbd${disk.minor}${size === null ? "" : `, ${formatBytes(size)}`}`,
   );
   cli.print.line(`current     ${currentText(disk)}, since ${localDate(at)}`);
+  if (disk.sole !== undefined) cli.print.line(`sole owner  ${disk.sole.node}`);
   if (work !== "") cli.print.line(`now         ${work}`);
   for (const node of nodes) {
     const state = faults[node] ?? stateText(disk, node);

@@ -40,6 +40,8 @@ export interface ClusterFacts {
   /** The text of this host's settings file; empty if there is none. */
   readonly settings: string;
   readonly isWitnessServer: boolean;
+  /** True if this host's daemon runs, and has a majority. */
+  readonly isQuorate: boolean;
   /** True if this host has a file at the absolute path. */
   hasFile(path: string): boolean;
   /** The text of a file below /etc/pve; empty if there is none. */
@@ -342,6 +344,17 @@ export const FEATURES: readonly Feature[] = [
     what: "volumes on a Proxmox VE storage of the type pentad",
     remedy: "pentad unprotect vm:ID",
     uses: (cluster) => cluster.names(VOLUMES_FOLDER),
+  },
+  {
+    // With a majority, an owner releases its data when its daemon stops, or its peer is older.
+    name: "sole-owners",
+    what: "sole owners, which may have changed their data without a majority",
+    remedy: "start pentad on both nodes, and wait until pentad status shows a quorum",
+    uses: async (cluster) =>
+      cluster.isQuorate ? [] : [
+        ...await recordsIn(cluster, DISKS_FOLDER, (record) => "sole" in record),
+        ...await recordsIn(cluster, DATABASES_FOLDER, (record) => "sole" in record),
+      ],
   },
   ...KINDS.filter(({ feature }) => feature === undefined).map(featureOfKind),
 ];

@@ -26,6 +26,7 @@ const USERS_MAX = 5;
 /** A node's configuration, from its daemon or from its files. */
 interface Tree {
   readonly profile: string | null;
+  readonly isQuorate?: boolean;
   /** Returns the body of the response for a file or a directory; null if there is none. */
   read(path: string): Promise<string | null>;
   close(): Promise<void>;
@@ -88,6 +89,7 @@ export function factsOf(
   return {
     ...host,
     profile: tree.profile,
+    isQuorate: tree.isQuorate === true,
     text,
     sections: async (path) =>
       parseSections(await text(path)).sections.map((section) => ({
@@ -112,6 +114,7 @@ async function daemonTree(cli: Cli, places: Places): Promise<Tree | null> {
   const query = status.config.writable ? "?read=quorum" : "";
   return {
     profile: status.cluster.profile,
+    isQuorate: status.config.writable,
     read: (path) => readFrom(cli.client, `${configAddress(path)}${query}`),
     close: () => Promise.resolve(),
   };

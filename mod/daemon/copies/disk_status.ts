@@ -9,7 +9,7 @@ import { diskBytes } from "./setup.ts";
 
 export function diskStatus(
   name: string,
-  { nodes, current, lastCurrent, at, minor, faults, flaws, identities, addresses }: ReplicatedDisk,
+  disk: ReplicatedDisk,
   { self, state, work, hosts }: {
     /** The peer address of each member. */
     readonly hosts: Readonly<Record<string, string>>;
@@ -18,6 +18,7 @@ export function diskStatus(
     readonly work: BlockWork | null;
   },
 ): DiskStatus {
+  const { nodes, current, lastCurrent, at, minor, faults, flaws, identities, addresses } = disk;
   const peer = nodes.find((node) => node !== self) ?? null;
   const exposed = nodes.flatMap((node) => addresses[node] ?? hosts[node] ?? []).filter(
     isPublicAddress,
@@ -34,6 +35,7 @@ export function diskStatus(
     faults: Object.entries(faults).map(([node, why]) => ({ node, why })),
     flaws: Object.entries(flaws).map(([node, flaw]) => ({ node, flaw })),
     ...(exposed.length > 0 && { public_addresses: exposed }),
+    ...(disk.sole && { sole_owner: disk.sole.node }),
     ...(pools.length > 0 && { pools }),
     ...(current.length === 0 && { last_current: lastCurrent }),
   };

@@ -4,8 +4,8 @@
  *
  * @module
  */
-import { writeWhole } from "../../api/transact.ts";
-import { diskPath, parseDisk, printDisk } from "../../base/cluster/replicated_disk.ts";
+import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
+import { openDiskRecords } from "../../runtime/mod.ts";
 import { nameOf } from "../../base/cluster/cluster.ts";
 import {
   type CopyDecision,
@@ -15,6 +15,7 @@ import {
   type DiskChange,
   type DrbdStates,
   type KnownDisk,
+  type RecordStore,
   showsPeerCurrent,
 } from "../../storage/mod.ts";
 import { runBounded } from "../../host/linux/system/command.ts";
@@ -22,6 +23,7 @@ import type { TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import type { AnswerPipes, AskedQuestion } from "./pipes.ts";
 import { must, run } from "./programs.ts";
+import { awaitOutcome, majorityRequests } from "./record_requests.ts";
 import { readBoot } from "./sealing.ts";
 import { beginFirstSync, useOldCopy } from "./setup.ts";
 
@@ -34,6 +36,7 @@ export interface RecordParts extends TreeParts {
 
 export class CopyRecords {
   readonly boot = readBoot();
+  readonly store: RecordStore<ReplicatedDisk>;
   readonly #parts: RecordParts;
   readonly #pipes: AnswerPipes;
   readonly #decisions: CopyDecisions<AskedQuestion>;
@@ -42,6 +45,7 @@ export class CopyRecords {
     this.#parts = parts;
     this.#pipes = pipes;
     this.#decisions = new CopyDecisions(this);
+    this.store = openDiskRecords(parts.runtime, majorityRequests(parts), this.states);
   }
 
   /** The name of this node. */
@@ -64,24 +68,20 @@ export class CopyRecords {
   }
 
   read(name: string): KnownDisk {
-    const path = diskPath(name);
-    const bytes = this.#parts.runtime.node.config.read(path);
-    const version = this.#parts.member.entry(path)?.version ?? 0;
-    return { disk: bytes === null ? null : parseDisk(bytes), version };
+    const { record: disk, version } = this.store.read(name);
+    return { disk, version };
   }
 
-  /**
-   * Updates a disk's record in the configuration tree, provided that it still has the given
-   * version. Returns whether a majority has stored the update.
-   */
-  async change(name: string, { version, disk, reason }: DiskChange): Promise<boolean> {
-    const path = diskPath(name);
-    const outcome = await this.#parts.member.change({
-      expect: [{ path, version }],
-      operations: writeWhole(path, printDisk(disk), true),
-      ...{ author: "root", reason: `disk ${name}: ${reason}` },
-    });
-    return outcome.ok;
+  /** Updates a disk's record if it still has the given version; returns whether it did. */
+  change(name: string, { version, disk: next, reason }: DiskChange): Promise<boolean> {
+    return new Promise((resolve) =>
+      this.store.change(name, { next, version, reason }, (isStored) => resolve(isStored === true))
+    );
+  }
+
+  /** Waits until this node knows whether it may use a disk. Throws if that needs a missing majority. */
+  async barrier(name: string): Promise<void> {
+    await awaitOutcome((done) => this.store.barrier(name, done));
   }
 
   /** Answers all queries that can be answered now. */
@@ -116,7 +116,7 @@ export class CopyRecords {
       case "change":
         return await this.change(step.name, step.change);
       case "barrier":
-        await this.#parts.member.barrier();
+        await this.barrier(step.name);
         return true;
       case "confirm":
         return showsPeerCurrent(await must("drbdsetup", "events2", "--now", step.name), step.name);

@@ -5,12 +5,18 @@
  *
  * @module
  */
+import { isOwnedByOther } from "../../base/replication/sole_owner.ts";
 import { volumePath } from "../../base/volumes/volume.ts";
 import { touches } from "../../base/tree_paths.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { parseAddress } from "../../base/address.ts";
 import { withFlaw } from "../../base/cluster/disk_facts.ts";
-import { diskAt, DISKS_FOLDER, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
+import {
+  diskAt,
+  DISKS_FOLDER,
+  distrustOtherCopy,
+  type ReplicatedDisk,
+} from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
 import { commandOf } from "../../host/linux/system/command.ts";
@@ -25,6 +31,7 @@ import { diskStatus } from "./disk_status.ts";
 import { DISK_EVENTS } from "./helper.ts";
 import { AnswerPipes } from "./pipes.ts";
 import { type CopyPlaces, copyPlaces } from "./places.ts";
+import { Peers } from "./peers.ts";
 import { CopyRecords } from "./records.ts";
 import { disksHere } from "./marker.ts";
 import { NotYetError } from "./metadata.ts";
@@ -62,6 +69,7 @@ export class ReplicatedDisks {
   readonly #places: CopyPlaces;
   readonly #pipes: AnswerPipes;
   readonly #records: CopyRecords;
+  readonly #peers: Peers;
   readonly #work: BlockWorks;
   readonly #attention: Attention;
   readonly #backoff = new AttachBackoff();
@@ -106,6 +114,7 @@ export class ReplicatedDisks {
     this.#places = copyPlaces(parts.settings);
     this.#pipes = new AnswerPipes(this.#places.run, DISK_EVENTS);
     this.#records = new CopyRecords(parts, this.#pipes);
+    this.#peers = new Peers(parts);
     this.#attention = new Attention(this.#records);
     this.#work = new BlockWorks(this.#records, (text, code) => this.#say(text, code));
   }
@@ -127,6 +136,8 @@ export class ReplicatedDisks {
 
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
+    this.#peers.onFact(fact);
+    this.#records.store.onFact(fact);
     // DRBD's configuration contains the addresses of the members.
     if (fact.fact === "config.spec") {
       this.#resting.clear();
@@ -181,13 +192,15 @@ export class ReplicatedDisks {
     const { disk } = this.#records.read(name);
     const { self, states } = this.#records;
     if (disk === null) return null;
-    const status = diskStatus(name, disk, {
+    const shown = this.#peers.lacksOwner(disk) ? distrustOtherCopy(disk) : disk;
+    const status = diskStatus(name, shown, {
       self,
       state: states.of(name),
       work: this.#work.of(name),
       hosts: this.#hosts,
     });
-    if (!this.#attention.has(name)) this.#resting.set(name, status);
+    // What is shown depends on whether another sole owner is alive, which changes no record.
+    if (!this.#attention.has(name) && !isOwnedByOther(disk, self)) this.#resting.set(name, status);
     return status;
   }
 
@@ -334,6 +347,7 @@ export class ReplicatedDisks {
       rest = lines.pop() ?? "";
       for (const line of lines) this.#wake(this.#records.states.take(line));
       if (lines.includes(ALL_KNOWN)) onKnown();
+      this.#records.store.tendSoon();
       this.#look();
       this.onEvent();
     }
@@ -377,6 +391,7 @@ export class ReplicatedDisks {
       // connected to the former peer, whose state says nothing about the new copy.
       const { disk } = this.#records.read(name);
       if (disk !== null && this.#pairs.get(name) !== pairOf(name, disk)) continue;
+      if (disk?.sole?.node === this.#records.self) this.#report(name, disk);
       await this.#records.record(name);
     }
     // Track resyncs and comparisons in the background, so that replies to DRBD are never delayed.
@@ -400,6 +415,7 @@ export class ReplicatedDisks {
   #tick(): void {
     const { runtime } = this.#parts;
     this.#attention.review(this.#own.keys(), runtime.node.config.view().quorate);
+    this.#records.store.tendSoon();
     const basis = describeSecretBasis(runtime);
     const names = basis === this.#secretBasis ? [] : this.#own.keys();
     this.#secretBasis = basis;

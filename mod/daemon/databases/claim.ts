@@ -108,8 +108,10 @@ async function survey(
   let asked = 0;
   await updateRecord(parts, `${self} compares its data with the others`, (database, version) => {
     if (!nodes.some((node) => canAnswer(database, node))) return null;
-    asked = version;
-    return { ...database, survey: version };
+    // A sole owner counts its versions anew in each daemon, so an old report may have this number.
+    const answered = nodes.map((node) => notesOf(database, node).report?.survey ?? 0);
+    asked = Math.max(version, ...answered.map((number) => number + 1));
+    return { ...database, survey: asked };
   });
   const reports = new Map<string, Position | null>();
   for (const end = performance.now() + SURVEY_MS; performance.now() < end; await pause(LOOK_MS)) {

@@ -11,6 +11,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../ha/mod.ts";
 import {
+  awaitsRelease,
   FollowerProgress,
   isAwaitedByWriter,
   nextOfWriter,
@@ -168,7 +169,8 @@ export class DatabaseKeeper {
   }
 
   async #reply(question: DatabaseQuestion, local: LocalDatabase): Promise<void> {
-    const { answer, say } = this.#parts;
+    const { answer, say, read } = this.#parts;
+    if (question.event === "claim" && awaitsRelease(read().database, this.#parts)) return;
     try {
       answer(question, DATABASE_ANSWERS[await this.#judge(question.event, local)]);
     } catch (error) {

@@ -12,11 +12,9 @@ import { notesOf } from "../../base/cluster/database_lineage.ts";
 import { findPackageUnit } from "../../base/databases/package_units.ts";
 import {
   databaseAt,
-  databasePath,
   databaseResource,
   DATABASES_FOLDER,
-  parseDatabase,
-  printDatabase,
+  distrustOtherInstances,
   type ReplicatedDatabase,
   sharedConfigPath,
 } from "../../base/cluster/replicated_database.ts";
@@ -38,11 +36,13 @@ import {
 import type { AgentPlaces } from "../../host/ports.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
-import { LEAVE_MS } from "../../storage/mod.ts";
+import { openDatabaseRecords } from "../../runtime/mod.ts";
+import { LEAVE_MS, type RecordStore } from "../../storage/mod.ts";
 import type { Fact } from "../../streams.ts";
 import type { ServerRestarts } from "../control/server_restarts.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
 import { Peers } from "../copies/peers.ts";
+import { awaitOutcome, majorityRequests } from "../copies/record_requests.ts";
 import { replaceFile, type TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import type { DatabaseStatus } from "../../node/view.ts";
@@ -90,6 +90,7 @@ interface Kept {
 }
 
 export class ReplicatedDatabases {
+  readonly store: RecordStore<ReplicatedDatabase>;
   readonly #parts: DatabasesParts;
   readonly #folder: string;
   readonly #kept = new Map<string, Kept>();
@@ -110,6 +111,7 @@ export class ReplicatedDatabases {
 
   constructor(parts: DatabasesParts) {
     this.#parts = parts;
+    this.store = openDatabaseRecords(parts.runtime, majorityRequests(parts));
     this.#folder = `${parts.settings.run}/databases`;
     this.#peers = new Peers(parts);
     this.#faults = new RepeatedFaults(parts.recorder, "databases");
@@ -118,6 +120,7 @@ export class ReplicatedDatabases {
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     this.#peers.onFact(fact);
+    this.store.onFact(fact);
     if (fact.fact !== "config.applied") return;
     if (touches(fact, REQUIREMENTS_FOLDER)) this.#kept.forEach(({ inspector }) => inspector.wake());
     if (!touches(fact, DATABASES_FOLDER)) return;
@@ -176,9 +179,16 @@ export class ReplicatedDatabases {
       const name = databaseAt(path);
       const database = name === null ? null : this.#read(name).database;
       if (name === null || database === null) return [];
-      return [
-        databaseStatus(name, database, readRequirements(this.#parts, databaseResource(name))),
-      ];
+
+      const shown = this.#peers.lacksOwner(database) ? distrustOtherInstances(database) : database;
+      const status = databaseStatus(
+        name,
+        shown,
+        readRequirements(this.#parts, databaseResource(name)),
+      );
+      const { role, waitsFor } = this.#kept.get(name)?.keeper.monitor.instance ?? {};
+      const waits = role === "writer" && waitsFor?.some((node) => !this.#peers.isAlive(node));
+      return [waits ? { ...status, waits } : status];
     });
   }
 
@@ -242,6 +252,7 @@ export class ReplicatedDatabases {
     inMemory(this.#folder, (path) => Deno.mkdirSync(path, { recursive: true, mode: 0o700 }));
     this.#timer ??= setInterval(() => {
       this.#kept.forEach((_, each) => this.#work(each));
+      this.store.tendSoon();
       this.#guardUnits();
     }, TICK_MS);
   }
@@ -362,17 +373,11 @@ export class ReplicatedDatabases {
   }
 
   #read(name: string) {
-    const { runtime: { node: { config } }, member } = this.#parts;
-    const path = databasePath(name);
-    const bytes = config.read(path);
-    return {
-      database: bytes === null ? null : parseDatabase(bytes),
-      version: member.entry(path)?.version ?? 0,
-    };
+    const { record: database, version } = this.store.read(name);
+    return { database, version };
   }
 
   #partsOf(name: string, questions: Questions): DatabaseParts {
-    const { member } = this.#parts;
     return {
       self: this.#self,
       read: () => {
@@ -382,10 +387,8 @@ export class ReplicatedDatabases {
         return { database: isGone ? null : this.#withoutStaleNotes(database), version };
       },
       change: (next, version, reason) =>
-        replaceFile(this.#parts, databasePath(name), {
-          ...{ bytes: printDatabase(next), version, reason: `database ${name}: ${reason}` },
-        }),
-      barrier: () => member.barrier(),
+        awaitOutcome((done) => this.store.change(name, { next, version, reason }, done)),
+      barrier: async () => void await awaitOutcome((done) => this.store.barrier(name, done)),
       isAlive: (node) => this.#peers.isAlive(node),
       addressOf: (node) => this.#addressOf(name, node),
       isLeftAlone: () => this.#isLeftAlone(),

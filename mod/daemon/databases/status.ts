@@ -5,7 +5,7 @@ import type { DatabaseStatus } from "../../node/view.ts";
 
 export function databaseStatus(
   name: string,
-  { writer, current, at, rejected, checks, instances = {} }: ReplicatedDatabase,
+  { writer, current, at, rejected, checks, sole, instances = {} }: ReplicatedDatabase,
   requirements = NO_REQUIREMENTS,
 ): DatabaseStatus {
   const findings = listFindings(requirements, Object.keys(checks));
@@ -16,6 +16,7 @@ export function databaseStatus(
     refusals: Object.entries(instances)
       .flatMap(([node, { refusal }]) => refusal ? [{ node, why: refusal }] : []),
     faults: Object.entries(checks).flatMap(([node, why]) => why ? [{ node, why }] : []),
+    ...(sole && { sole_owner: sole.node }),
     ...(findings.length > 0 && { findings }),
   };
 }

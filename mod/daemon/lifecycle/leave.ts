@@ -18,6 +18,9 @@ import { busyOn, type HaView } from "../../ha/mod.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
 import type { ShutdownHow } from "../../base/cluster/shutdown.ts";
+import { releaseRecords } from "../copies/record_requests.ts";
+import type { ReplicatedDisks } from "../copies/service.ts";
+import type { ReplicatedDatabases } from "../databases/service.ts";
 import { mustNotBeNeeded, releaseCopies } from "../members/records.ts";
 import { forgetKeys } from "../members/remove_ssh_keys.ts";
 import type { NodeRequests } from "../requests.ts";
@@ -52,6 +55,21 @@ export function drain(runtime: NodeRuntime, how: ShutdownHow = "stop"): Promise<
     });
     runtime.request({ request: "ha.shutdown", tag: "api:shutdown", how });
   });
+}
+
+/** Lets the other nodes' copies go on without this node, while it still votes. Never rejects. */
+export async function leaveData(
+  { copies, databases }: {
+    readonly copies: ReplicatedDisks;
+    readonly databases: ReplicatedDatabases;
+  },
+  how: ShutdownHow,
+): Promise<void> {
+  await Promise.all([
+    releaseRecords(copies.records.store),
+    releaseRecords(databases.store),
+    how === "restart" ? null : databases.leave(),
+  ]);
 }
 
 /**

@@ -52,6 +52,10 @@ export class LocalVolume {
     return this.parts.copies.records.self;
   }
 
+  get isSoleOwner(): boolean {
+    return this.parts.copies.records.store.isSoleOwner(this.diskName);
+  }
+
   get hasCopy(): boolean {
     return this.parts.copies.records.read(this.diskName).disk?.nodes.includes(this.self) === true;
   }
@@ -93,7 +97,8 @@ export class LocalVolume {
         )
       ) ?? null;
     const isCurrent = copies.records.read(this.diskName).disk?.current.includes(self) === true;
-    const isQuorate = config.view().quorate;
+    // The other node can claim nothing from a sole owner until both have a majority again.
+    const isQuorate = config.view().quorate || this.isSoleOwner;
     return {
       ...facts,
       self,

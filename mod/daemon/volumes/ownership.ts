@@ -8,7 +8,7 @@ const RETRY_MS = 500;
 
 /** Leaves the volume without a mapping. Throws if it is in use on either node. */
 export async function acquire(volume: LocalVolume): Promise<void> {
-  await volume.parts.member.barrier();
+  await volume.parts.copies.records.barrier(volume.diskName);
   const facts = { mapping: "none", isOpen: !await volume.mapping.remove() } as const;
   const deadline = performance.now() + PEER_MS;
   for (;;) {

@@ -84,7 +84,9 @@ export class Volumes {
     for (const entry of this.#entries.values()) {
       const { volume, handover, device, pool } = entry;
       const report = (error: unknown) => this.#report(entry, error);
-      if (handover.isDue(quorate)) device.offer(() => handover.advance().catch(report));
+      if (handover.isDue(quorate || volume.isSoleOwner)) {
+        device.offer(() => handover.advance().catch(report));
+      }
       const isPending = volume.record.remains === null
         ? listPending(volume).length > 0
         : hasRemains(volume);

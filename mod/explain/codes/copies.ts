@@ -63,6 +63,11 @@ export const COPIES: Explanations = {
     "nothing was changed: data written after the copy was made would be lost",
     "the node with the newest data has not sent it, because it is down or cut off",
   ],
+  "storage.sole-owner": [
+    "nothing was changed",
+    "a host of a pair may write without a majority once it has lost its standby or the witness, " +
+    "so its silence does not show that it has stopped",
+  ],
   "storage.no-snapshot": [
     "nothing was changed",
     "the first transfer or a resynchronization to that node is not complete, its copy was emptied, " +

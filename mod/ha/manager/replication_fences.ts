@@ -35,7 +35,7 @@ function hasHeir(database: ReplicatedDatabase, node: string): boolean {
   const isWriter = writer === node && claim === undefined &&
     notesOf(database, node).proven !== undefined;
   // The writer's check fails if a setting lets it confirm without its followers.
-  if (!isWriter || checks[node] !== "") return false;
+  if (!isWriter || checks[node] !== "" || database.sole !== undefined) return false;
   // A node without notes runs release 0.1.0, which lets any writer overwrite its instance.
   if (!Object.keys(checks).every((each) => Object.hasOwn(instances, each))) return false;
   return trustedNodes(database).some((each) => each !== node);
@@ -61,9 +61,12 @@ export function diskFenceOf(situation: Situation, node: NodeId, id: ResourceId):
   return { proof: "replication", silenceMs: situation.timing.addressGoneMs };
 }
 
-function hasOtherCopy({ nodes, current, faults, isNew }: ReplicatedDisk, node: string): boolean {
+function hasOtherCopy(
+  { nodes, current, faults, isNew, sole }: ReplicatedDisk,
+  node: string,
+): boolean {
   const isSetUp = nodes.includes(node) && !isNew && faults[node] === undefined;
-  return isSetUp && current.some((each) => each !== node);
+  return isSetUp && sole === undefined && current.some((each) => each !== node);
 }
 
 /** Returns the disks that are writable on a node before this resource can run there. */

@@ -52,6 +52,11 @@ function lossOf(grounds: Grounds, { host, members }: Service): Millis | Gap {
     const acceptsStorage = situation.definitions.resources.get(id)?.recoverOn === "storage";
     const loss = grounds.lossOf(host, acceptsStorage);
     if (typeof loss !== "number") return loss;
+    const owner = situation.readiness?.soleOwnerOf?.(id) ?? null;
+    if (owner !== null) {
+      const reason = `${owner} is still the sole owner of its data`;
+      return { cause: "sole-owner", reason, remedy: `wait until ${owner} has released it` };
+    }
     const fencedMs = ownFenceOf(situation, host, id)?.silenceMs ?? Infinity;
     longest = Math.max(longest, Math.min(loss, fencedMs));
   }

@@ -75,6 +75,13 @@ export class ClusterReadiness implements ReadinessFacts {
     );
   }
 
+  soleOwnerOf(id: ResourceId): string | null {
+    const { records } = this.#parts.files;
+    if (records.isEmpty) return null;
+    const disks = this.#subjects.disksOf(id).map((disk) => records.mirror(disk));
+    return [records.database(id), ...disks].find((record) => record?.sole)?.sole?.node ?? null;
+  }
+
   /** True for a guest of a host on which pentad serves Proxmox VE, and a node that is none. */
   #lacksProxmox(id: ResourceId, node: NodeId): boolean {
     const { machines, status: { nodes } } = this.#parts.files;

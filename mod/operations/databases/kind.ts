@@ -1,10 +1,13 @@
 /** The records of replicated databases. Pure. @module */
+import { liftsGrant } from "../../base/replication/sole_owner.ts";
 import { notesOf, withAllNotes, withNotes } from "../../base/cluster/database_lineage.ts";
 import {
   databaseAt,
+  distrustOtherInstances,
   parseDatabase,
   printDatabase,
   type ReplicatedDatabase,
+  skipOwnerEpochs,
   trustedNodes,
 } from "../../base/cluster/replicated_database.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -34,7 +37,7 @@ export const DATABASE_KIND: RecordKind<ReplicatedDatabase> = {
   // The instance may outlive the membership. Unless it is rejected, the writer finds it following
   // and records it as current again.
   withoutNode(before, { node, now }) {
-    const database = withoutNotes(before, node);
+    const database = withoutNotes(withoutOwner(before, node), node);
     if (!Object.hasOwn(database.current, node)) return database;
     const { [node]: _, ...current } = database.current;
     return {
@@ -49,7 +52,7 @@ export const DATABASE_KIND: RecordKind<ReplicatedDatabase> = {
 
   withSuccessor(before, name, succession) {
     const { node } = succession;
-    const why = whyIrreplaceable(before, name, succession);
+    const why = whyIrreplaceable(withoutOwner(before, node), name, succession);
     if (why !== null) throw new ProblemError("config.irreplaceable", why);
     const database = DATABASE_KIND.withoutNode(before, succession);
     return {
@@ -70,6 +73,7 @@ export const DATABASE_KIND: RecordKind<ReplicatedDatabase> = {
       claim: undefined,
       survey: undefined,
       basis: "restored",
+      sole: undefined,
     };
   },
 
@@ -84,9 +88,17 @@ export const DATABASE_KIND: RecordKind<ReplicatedDatabase> = {
     if (before === null) return after.generation === 0 ? [] : current;
     // Either basis lets an instance write that the lineage would refuse.
     if (after.basis !== undefined && after.basis !== before.basis) return Object.keys(after.checks);
-    return current.filter((node) => before.current[node] !== after.current[node]);
+    return current.filter((node) =>
+      before.current[node] !== after.current[node] || liftsGrant(before, after, node)
+    );
   },
 };
+
+/** A sole owner that is gone can no longer say whether its followers have kept up. */
+function withoutOwner(database: ReplicatedDatabase, node: string): ReplicatedDatabase {
+  if (database.sole?.node !== node) return database;
+  return { ...distrustOtherInstances(database), epoch: skipOwnerEpochs(database), sole: undefined };
+}
 
 /**
  * A pending comparison stays: after a restore, every other node is a former member until it has

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { describeSoleOwner, isOwnedByOther } from "../../base/replication/sole_owner.ts";
 import * as z from "zod";
 import { notesOf } from "../../base/cluster/database_lineage.ts";
 import {
@@ -16,6 +17,7 @@ import {
   withLoss,
 } from "../../base/cluster/replicated_database.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { isOwnerAway, overruleOwner } from "../disks/sole_owner.ts";
 import { retryFailed } from "../files/definitions.ts";
 import { type Cluster, operation } from "../operation.ts";
 import { LOSS_ACCEPTED } from "../record_writes.ts";
@@ -43,6 +45,7 @@ export const DATABASE_USE = operation({
     "ha.no-database",
     "ha.database-unready",
     "storage.would-lose",
+    "storage.sole-owner",
     "ha.cannot-hand-over",
     "cli.usage",
   ],
@@ -55,7 +58,8 @@ export const DATABASE_USE = operation({
     mustBeKept(database, { name, node });
     const lost = lossText(database, node, cluster);
     if (!acceptsLoss) throw new ProblemError("storage.would-lose", lost);
-    const after = withLoss(database, { node, now: cluster.now });
+    const chosen = withLoss(database, { node, now: cluster.now });
+    const after = overruleOwner(chosen, { node, command: `database use ${name}` }, cluster);
     cluster.files.write(databasePath(name), printDatabase(after));
     cluster.note(`${node} may now accept writes: ${lost}`);
     const newer = Object.keys(database.current).filter((each) => each !== node);
@@ -105,17 +109,19 @@ export const DATABASE_OVERWRITE = operation({
 });
 
 /** Says what is lost by using the instance on `node`. A current one may have been refused since. */
-function lossText(database: ReplicatedDatabase, node: string, { localDate }: Cluster): string {
+function lossText(database: ReplicatedDatabase, node: string, cluster: Cluster): string {
   const { refusal } = notesOf(database, node);
   const better = trustedNodes(database).filter((each) => each !== node).join(" and ");
   if (refusal !== undefined) {
     return better === "" ? refusal : `${refusal}; whatever only ${better} has would be given up`;
   }
   if (Object.hasOwn(database.current, node)) {
+    const isInDoubt = isOwnedByOther(database, node) && isOwnerAway(database, cluster);
+    if (isInDoubt) return describeSoleOwner(database, node);
     return `${node} is current, and takes over by itself while it is up; this would set the ` +
       "other copies aside";
   }
-  return `data written after ${localDate(database.at)} may be missing on ${node}` +
+  return `data written after ${cluster.localDate(database.at)} may be missing on ${node}` +
     (better === "" ? "" : `; ${better} has it`);
 }
 

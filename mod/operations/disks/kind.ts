@@ -1,4 +1,5 @@
 /** The records of replicated disks. Pure. @module */
+import { liftsGrant } from "../../base/replication/sole_owner.ts";
 import { factsWithout, findPools, without } from "../../base/cluster/disk_facts.ts";
 import {
   ANYWHERE,
@@ -9,6 +10,7 @@ import {
 } from "../../base/cluster/disk_place.ts";
 import {
   diskAt,
+  distrustOtherCopy,
   parseDisk,
   printDisk,
   type ReplicatedDisk,
@@ -35,7 +37,8 @@ export const DISK_KIND: RecordKind<ReplicatedDisk> = {
       `remove ${name}`;
   },
 
-  withoutNode(disk, { node, now }) {
+  withoutNode(before, { node, now }) {
+    const disk = withoutOwner(before, node);
     // The generation stays, so that a machine with this name must prove that it has the data.
     const known = {
       ...disk,
@@ -47,8 +50,9 @@ export const DISK_KIND: RecordKind<ReplicatedDisk> = {
     return current.length > 0 ? { ...known, current, at: now } : unconfirmed(known);
   },
 
-  withSuccessor(disk, name, succession) {
+  withSuccessor(before, name, succession) {
     const { node, now } = succession;
+    const disk = withoutOwner(before, node);
     const why = whyIrreplaceable(disk, name, succession);
     if (why !== null) throw new ProblemError("config.irreplaceable", why);
     const others = (nodes: readonly string[]) => nodes.filter((each) => each !== node);
@@ -81,6 +85,7 @@ export const DISK_KIND: RecordKind<ReplicatedDisk> = {
     formerPools: findPools(disk),
     generations: {},
     boots: {},
+    sole: undefined,
   }),
 
   howToRefill: (_disk, name) =>
@@ -93,10 +98,16 @@ export const DISK_KIND: RecordKind<ReplicatedDisk> = {
     // Without its flaws, a record with no current copy would let a comparison choose one.
     return after.nodes.filter((node) =>
       (after.current.includes(node) && !before.current.includes(node)) ||
+      (after.current.includes(node) && liftsGrant(before, after, node)) ||
       (before.current.length === 0 && node in before.flaws && !(node in after.flaws))
     );
   },
 };
+
+/** A sole owner that is gone can no longer say whether the other copy has kept up. */
+function withoutOwner(disk: ReplicatedDisk, node: string): ReplicatedDisk {
+  return disk.sole?.node === node ? { ...distrustOtherCopy(disk), sole: undefined } : disk;
+}
 
 function unconfirmed(disk: ReplicatedDisk): ReplicatedDisk {
   return disk.current.length === 0 ? disk : { ...disk, current: [], lastCurrent: disk.current };

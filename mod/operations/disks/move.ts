@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { describeSoleOwner } from "../../base/replication/sole_owner.ts";
 import * as z from "zod";
 import { factsWithout, findPools, without } from "../../base/cluster/disk_facts.ts";
 import {
@@ -23,6 +24,7 @@ import { chooseLink, describeLink, isPublic } from "../links/choice.ts";
 import { type Addresses, findLink } from "../links/search.ts";
 import { placeText } from "./definition.ts";
 import { isAt, placeOf } from "./new_disk.ts";
+import { isOwnerAway } from "./sole_owner.ts";
 import {
   diskIn,
   diskName,
@@ -121,6 +123,12 @@ function* moveCopy(name: string, move: CopyMove, cluster: Cluster): Asking<Finis
     const progress = disk.current.includes(node) ? "has" : "is receiving";
     cluster.note(`${node} already ${progress} its new copy`);
     return { result: { nodes: [...disk.nodes] } };
+  }
+  if (disk.sole?.node === from && isOwnerAway(disk, cluster)) {
+    const other = disk.nodes.find((each) => each !== from) ?? "";
+    const why = `${describeSoleOwner(disk, other)}: bring it back, or first run pentad disk use ` +
+      `${name} --on ${other} --accept-loss`;
+    throw new ProblemError("storage.copy-unready", why);
   }
   const shown = statusOfDisk(cluster, name);
   if (shown !== undefined && node !== from) refuseWriter(shown, from);

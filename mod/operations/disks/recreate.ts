@@ -89,5 +89,6 @@ export function recreated(
     faults: {},
     comparison: null,
     growth: undefined,
+    sole: undefined,
   };
 }

@@ -1,4 +1,5 @@
 /** `disk use`: an administrator switches to an old copy, because the newer one is lost. Pure. @module */
+import { describeSoleOwner, isOwnedByOther } from "../../base/replication/sole_owner.ts";
 import * as z from "zod";
 import { without } from "../../base/cluster/disk_facts.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
@@ -8,6 +9,7 @@ import { retryFailed } from "../files/definitions.ts";
 import { type Cluster, operation } from "../operation.ts";
 import { LOSS_ACCEPTED } from "../record_writes.ts";
 import { type Choice, useSnapshot } from "../scheduled/use.ts";
+import { isOwnerAway, overruleOwner } from "./sole_owner.ts";
 import { diskIn, diskName, isScheduled, nodeName, usage, writeDisk } from "./stored.ts";
 
 export const DISK_USE = operation({
@@ -23,7 +25,13 @@ export const DISK_USE = operation({
     }),
   }),
   result: () => z.strictObject({ node: z.string() }),
-  problems: ["storage.no-disk", "storage.no-snapshot", "storage.would-lose", "cli.usage"],
+  problems: [
+    "storage.no-disk",
+    "storage.no-snapshot",
+    "storage.would-lose",
+    "storage.sole-owner",
+    "cli.usage",
+  ],
   subject: ({ name }) => name,
   // Another operation may be waiting for the very node that is lost, and must not delay this one.
   locks: () => [],
@@ -37,15 +45,20 @@ export const DISK_USE = operation({
 /** Returns false if the copy is current anyway. */
 function useCopy({ name, node, acceptsLoss }: Choice, cluster: Cluster): boolean {
   const disk = diskIn(cluster.files, name);
-  if (disk.current.includes(node)) {
+  const isListed = disk.current.includes(node);
+  if (isListed && !(isOwnedByOther(disk, node) && isOwnerAway(disk, cluster))) {
     cluster.note(`the copy on ${node} is already current`);
     return false;
   }
   const next = withLoss(disk, node, cluster.now);
   const other = next.rejected.join();
-  const lost = lossText(disk, { node, other }, cluster);
+  const lost = isListed ? describeSoleOwner(disk, node) : lossText(disk, { node, other }, cluster);
   if (!acceptsLoss) throw new ProblemError("storage.would-lose", lost);
-  writeDisk(cluster.files, name, next);
+  writeDisk(
+    cluster.files,
+    name,
+    overruleOwner(next, { node, command: `disk use ${name}` }, cluster),
+  );
   cluster.note(`the copy on ${node} will be used from now on: ${lost}`);
   cluster.note(
     `the copy on ${other} stays untouched and unused until you run pentad disk replace ` +

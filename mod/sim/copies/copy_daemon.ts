@@ -4,8 +4,9 @@
  *
  * @module
  */
-import { diskPath, parseDisk, printDisk } from "../../base/cluster/replicated_disk.ts";
+import { diskPath, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import type { Millis } from "../../base/time.ts";
+import { openDiskRecords } from "../../runtime/mod.ts";
 import {
   type CopyDecision,
   CopyDecisions,
@@ -13,6 +14,7 @@ import {
   type CopyQuestion,
   type CopyStep,
   type KnownDisk,
+  type RecordStore,
   showsPeerCurrent,
   withComparison,
 } from "../../storage/mod.ts";
@@ -39,6 +41,7 @@ export interface CopyDaemonParts extends DaemonParts {
 }
 
 export class CopyDaemon implements CopyNode {
+  readonly store: RecordStore<ReplicatedDisk>;
   readonly #parts: CopyDaemonParts;
   readonly #at: number;
   readonly #decisions = new CopyDecisions<CopyQuestion>(this);
@@ -54,6 +57,7 @@ export class CopyDaemon implements CopyNode {
   constructor(parts: CopyDaemonParts) {
     this.#parts = parts;
     this.#requests = new RecordRequests(parts);
+    this.store = openDiskRecords(parts.runtime, this.#requests, this.#decisions.states);
     this.#at = parts.node.host.index;
     const place = parts.disk.places[this.#at];
     if (place === undefined) return;
@@ -66,6 +70,7 @@ export class CopyDaemon implements CopyNode {
 
   #take(lines: string): void {
     for (const line of lines.split("\n")) this.#decisions.states.take(line);
+    this.store.tendSoon();
     this.look();
   }
 
@@ -82,15 +87,13 @@ export class CopyDaemon implements CopyNode {
   }
 
   read(name: string): KnownDisk {
-    const { config } = this.#parts.runtime.node;
-    const path = diskPath(name);
-    const bytes = config.read(path);
-    const version = config.stat(path)?.version ?? 0;
-    return { disk: bytes === null ? null : parseDisk(bytes), version };
+    const { record: disk, version } = this.store.read(name);
+    return { disk, version };
   }
 
   onFact(fact: Fact): void {
     this.#requests.onFact(fact);
+    this.store.onFact(fact);
     if (fact.fact !== "config.applied") return;
     if (!fact.whole && !fact.changes.some(({ path }) => path === diskPath(DISK))) return;
     this.#requests.after(0, () => {
@@ -147,6 +150,7 @@ export class CopyDaemon implements CopyNode {
   #tick(): void {
     this.#requests.after(AGAIN_MS, () => {
       this.look();
+      this.store.tendSoon();
       this.#tick();
     });
   }
@@ -192,12 +196,15 @@ export class CopyDaemon implements CopyNode {
         this.#parts.onReport(step.code);
         return resume(true);
       case "barrier":
-        return this.#requests.barrier(resume);
+        return this.store.barrier(step.name, resume);
       case "change": {
         const { version, disk: next, reason } = step.change;
         say(`current=${next.current}, because ${reason}`);
-        const change = { path: diskPath(step.name), version, bytes: printDisk(next), reason };
-        return this.#requests.change(change, resume);
+        return this.store.change(
+          step.name,
+          { next, version, reason },
+          (isStored) => resume(isStored === true),
+        );
       }
     }
   }

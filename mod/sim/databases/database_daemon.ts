@@ -6,16 +6,12 @@
  * @module
  */
 import { notesOf, withNotes } from "../../base/cluster/database_lineage.ts";
-import {
-  databasePath,
-  parseDatabase,
-  printDatabase,
-  type ReplicatedDatabase,
-  withDiscarded,
-} from "../../base/cluster/replicated_database.ts";
+import { type ReplicatedDatabase, withDiscarded } from "../../base/cluster/replicated_database.ts";
 import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../ha/mod.ts";
+import { openDatabaseRecords } from "../../runtime/mod.ts";
 import {
+  awaitsRelease,
   type Claimant,
   isAwaitedByWriter,
   judgeClaim,
@@ -23,16 +19,16 @@ import {
   LEAVE_MS,
   nextOfFollower,
   nextOfWriter,
+  type RecordStore,
   withSent,
   type WriterStep,
 } from "../../storage/mod.ts";
 import type { Fact } from "../../streams.ts";
 import { type DaemonParts, RecordRequests, type Resume } from "../host/record_requests.ts";
 import { draw, type Range } from "../options.ts";
-import { claimOfRelease, recordOfRelease, sentOfRelease } from "./release.ts";
+import { claimOfRelease, openRecordsOfRelease, sentOfRelease } from "./release.ts";
 import { DATABASE, type Server, type SimServers } from "./servers.ts";
 
-const PATH = databasePath(DATABASE);
 const TICK_MS: Millis = 100;
 const COMMAND_MS: Range = [2, 40];
 const TRIES_MAX = 16;
@@ -62,10 +58,10 @@ interface Known {
 type Work<Result = void> = Generator<(resume: Resume) => void, Result, boolean>;
 
 export class DatabaseDaemon {
+  readonly store: RecordStore<ReplicatedDatabase>;
   readonly #parts: DatabaseDaemonParts;
   readonly #requests: RecordRequests;
   readonly #self: string;
-  #known: Known | null = null;
   #isUncertain = true;
   #runs = "";
   #isLeaving = false;
@@ -73,21 +69,22 @@ export class DatabaseDaemon {
   constructor(parts: DatabaseDaemonParts) {
     this.#parts = parts;
     this.#requests = new RecordRequests(parts);
+    this.store = (parts.isReleased ? openRecordsOfRelease : openDatabaseRecords)(
+      parts.runtime,
+      this.#requests,
+    );
     this.#self = parts.node.name;
     this.#rest();
   }
 
   onFact(fact: Fact): void {
     this.#requests.onFact(fact);
+    this.store.onFact(fact);
   }
 
   read(): Known | null {
-    const { runtime: { node: { config } }, isReleased } = this.#parts;
-    const version = config.stat(PATH)?.version ?? 0;
-    if (version === (this.#known?.version ?? 0)) return this.#known;
-    const stored = parseDatabase(config.read(PATH) ?? new Uint8Array());
-    const database = stored !== null && isReleased ? recordOfRelease(stored) : stored;
-    return this.#known = database === null ? null : { database, version };
+    const { record: database, version } = this.store.read(DATABASE);
+    return database && { database, version };
   }
 
   /** Runs `pentad database overwrite` for this node, if its instance is set aside. */
@@ -104,9 +101,10 @@ export class DatabaseDaemon {
   leave(done: () => void, leftMs = LEAVE_MS): void {
     const { isAlive, isReleased } = this.#parts;
     this.#isLeaving = !isReleased;
+    this.store.leave();
     const known = this.read();
     const isAwaited = known && isAwaitedByWriter(known.database, { self: this.#self, isAlive });
-    if (!isAwaited || leftMs <= 0) return done();
+    if ((!isAwaited && this.store.isSettled) || leftMs <= 0) return done();
     this.#requests.after(TICK_MS, () => this.leave(done, leftMs - TICK_MS));
   }
 
@@ -116,9 +114,12 @@ export class DatabaseDaemon {
   }
 
   *#work(): Work {
-    const { questions, server } = this.#parts;
+    const { questions, server, isAlive } = this.#parts;
+    this.store.tendSoon();
     if (this.read() === null) return;
     for (const question of [...questions]) {
+      const mustWait = awaitsRelease(this.read()?.database ?? null, { self: this.#self, isAlive });
+      if (question.event === "claim" && mustWait) continue;
       const isYes = yield* this.#judge(question.event);
       if (questions.delete(question)) question.answer(DATABASE_ANSWERS[isYes ? "yes" : "no"]);
     }
@@ -313,15 +314,14 @@ export class DatabaseDaemon {
   }
 
   *#change(next: ReplicatedDatabase, { version }: Known, reason: string): Work<boolean> {
-    const bytes = printDatabase(this.#parts.isReleased ? recordOfRelease(next) : next);
-    const change = { path: PATH, version, bytes, reason };
-    const isStored = yield (resume) => this.#requests.change(change, resume);
+    const isStored = yield (resume) =>
+      this.store.change(DATABASE, { next, version, reason }, resume);
     if (isStored) this.#parts.say(`${reason}; current: ${Object.keys(next.current).toSorted()}`);
     return isStored;
   }
 
   *#barrier(): Work {
-    yield (resume) => this.#requests.barrier(resume);
+    yield (resume) => this.store.barrier(DATABASE, resume);
   }
 
   /** Runs a program of the database, which ends only with the host. */

@@ -1,11 +1,37 @@
 /** Where the daemon of release 0.1.0 decides otherwise about a database. @module */
-import { DURABLE, type ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
-import type { Claim, Claimant } from "../../storage/mod.ts";
+import {
+  DURABLE,
+  parseDatabase,
+  printDatabase,
+  type ReplicatedDatabase,
+} from "../../base/cluster/replicated_database.ts";
+import { describeRecordHost, type NodeRuntime } from "../../runtime/mod.ts";
+import {
+  type Claim,
+  type Claimant,
+  type MajorityRequests,
+  OWNABLE_DATABASE,
+  RecordStore,
+} from "../../storage/mod.ts";
 
 /** The release knows no other fields, and drops them when it rewrites the record. */
-export function recordOfRelease(database: ReplicatedDatabase): ReplicatedDatabase {
+function recordOfRelease(database: ReplicatedDatabase): ReplicatedDatabase {
   const { writer, current, generation, at, rejected, checks } = database;
   return { writer, current, generation, at, rejected, checks };
+}
+
+/** Opens the records as the release sees them. It never asks to be a sole owner. */
+export function openRecordsOfRelease(
+  runtime: NodeRuntime,
+  requests: MajorityRequests,
+): RecordStore<ReplicatedDatabase> {
+  const parse = (bytes: Uint8Array) => {
+    const database = parseDatabase(bytes);
+    return database && recordOfRelease(database);
+  };
+  const print = (database: ReplicatedDatabase) => printDatabase(recordOfRelease(database));
+  const host = describeRecordHost(runtime, () => false);
+  return new RecordStore({ ...OWNABLE_DATABASE, parse, print }, host, requests);
 }
 
 /** A claimant becomes the only current instance at once, before its promotion. */

@@ -5,6 +5,7 @@ import type { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
 import { timingOf } from "../../base/timing.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
+import type { MajorityRequests, RecordWrite } from "../../storage/mod.ts";
 import type { Fact, Tag } from "../../streams.ts";
 import { wholeFile } from "../admin.ts";
 import type { SimNode } from "../cluster.ts";
@@ -27,15 +28,7 @@ export interface DaemonParts {
  */
 export type Resume = (result: boolean | null) => void;
 
-/** New content for a file, which is stored only if the file still has `version`. */
-export interface RecordChange {
-  readonly path: string;
-  readonly version: number;
-  readonly bytes: Uint8Array;
-  readonly reason: string;
-}
-
-export class RecordRequests {
+export class RecordRequests implements MajorityRequests {
   readonly #parts: DaemonParts;
   /** Callbacks for the cluster requests that are awaiting a response, keyed by request tag. */
   readonly #waiting = new Map<Tag, Resume>();
@@ -49,7 +42,7 @@ export class RecordRequests {
     if (fact.fact === "config.barrier") this.#resume(fact.tag, fact.ok ? true : null);
     if (fact.fact !== "config.outcome") return;
     const { outcome } = fact;
-    const isUnknown = !outcome.ok && outcome.problem.code === "config.unknown-outcome";
+    const isUnknown = !outcome.ok && outcome.problem.code !== "config.version-mismatch";
     this.#resume(fact.tag, isUnknown ? null : outcome.ok);
   }
 
@@ -57,7 +50,7 @@ export class RecordRequests {
     this.#parts.runtime.request({ request: "config.barrier", tag: this.#wait(resume) });
   }
 
-  change({ path, version, bytes, reason }: RecordChange, resume: Resume): void {
+  change({ path, version, bytes, reason }: RecordWrite, resume: Resume): void {
     const { runtime, prng, node } = this.#parts;
     const { config } = runtime.node;
     const tag = this.#wait(resume);
@@ -71,6 +64,10 @@ export class RecordRequests {
       time: 0,
     };
     runtime.request({ request: "config.propose", tag, transaction });
+  }
+
+  defer(run: () => void): void {
+    this.after(0, run);
   }
 
   /**

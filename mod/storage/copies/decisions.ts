@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { isOwnedByOther } from "../../base/replication/sole_owner.ts";
 import {
   ALREADY_WRITER,
   type PROMOTION,
@@ -65,7 +66,7 @@ export interface CopyQuestion {
  */
 export type CopyStep<Question extends CopyQuestion> =
   | ProofStep
-  | { readonly step: "barrier" }
+  | { readonly step: "barrier"; readonly name: string }
   | { readonly step: "confirm"; readonly name: string }
   | {
     readonly step: "answer";
@@ -142,7 +143,13 @@ export class CopyDecisions<Question extends CopyQuestion> {
     this.#asked = new Set(
       questions.filter(({ event }) => event === "fence-peer").map(({ about }) => about),
     );
-    for (const question of questions) yield* this.#answer(question);
+
+    // Without a majority, any other request ends this pass, so those of a sole owner come first.
+    const rank = ({ about }: Question) =>
+      Number(this.#node.read(about).disk?.sole?.node !== this.#node.self);
+    for (const question of questions.toSorted((a, b) => rank(a) - rank(b))) {
+      yield* this.#answer(question);
+    }
   }
 
   /**
@@ -182,7 +189,12 @@ export class CopyDecisions<Question extends CopyQuestion> {
       : event === "before-promotion"
       ? { first: null, answer: judgePromotion(disk, self, state) }
       : judgeResync(disk, { self, target, now, isOverdue, peer: state?.peer });
-    if (answer === null) return null;
+    if (answer === null) {
+      // A sole owner that has let go of the disk is about to release it. Any other may never do so.
+      const isIdle = state?.isReached === true && !state.isPeerPrimary;
+      const isFutile = disk !== null && isOwnedByOther(disk, self) && !isIdle;
+      return isFutile && isOverdue && !isWriter ? ANSWERS.beOld : null;
+    }
     const yes = event === "before-promotion" && isWriter ? ALREADY_WRITER : 0;
     const status = answer === true ? yes : answer;
     if (first !== null) {
@@ -194,7 +206,7 @@ export class CopyDecisions<Question extends CopyQuestion> {
     }
     // Before refusing a request, have a majority confirm that this node has read the newest record
     // of the disk's current copies.
-    yield { step: "barrier" };
+    yield { step: "barrier", name };
     return this.#node.read(name).version === version ? status : null;
   }
 
@@ -209,15 +221,16 @@ export class CopyDecisions<Question extends CopyQuestion> {
     if (state === null || disk === null || disk.rejected.includes(self)) return;
     yield* this.#mend(name, { state, disk });
     yield* this.#report(name, { state, disk });
+    if (isOwnedByOther(disk, self)) return;
     const isEmpty = isBlank(state) || isBlankAlone(state, disk, self);
     if (isEmpty && disk.isNew && disk.current.join() === self && isSizeSettled(disk)) {
       // Without the peer, only the record tells a new copy from one that is half synchronized.
-      if (!state.isReached) yield { step: "barrier" };
+      if (!state.isReached) yield { step: "barrier", name };
       if (this.#node.read(name).version === version) yield { step: "first-sync", name };
       return;
     }
     if (needsForce(disk, self, state)) {
-      yield { step: "barrier" };
+      yield { step: "barrier", name };
       if (this.#node.read(name).version === version) yield { step: "use-old", name };
       return;
     }

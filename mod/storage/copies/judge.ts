@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { isOwnedByOther } from "../../base/replication/sole_owner.ts";
 import { type CopyFacts, without } from "../../base/cluster/disk_facts.ts";
 import type { DiskCopies, ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { isWhole } from "./disk_states.ts";
@@ -52,6 +53,7 @@ export function judgeAlone<Copies extends DiskCopies>(
   },
 ): Judgement<Copies, CopyAnswer> {
   if (copies?.current.includes(self)) {
+    if (isOwnedByOther(copies, self)) return { first: null, answer: null };
     return { first: only(copies, self, now), answer: ANSWERS.goOn };
   }
   return { first: null, answer: isWriter || copies === null ? null : ANSWERS.beOld };
@@ -64,14 +66,15 @@ export function judgeAlone<Copies extends DiskCopies>(
  * died, neither copy could be used.
  *
  * Returns null if the promotion must wait: the copies are equal, and the other node is about to
- * record that. A refusal would count as a failed start, and leave the disk with no node to run on.
+ * record that, or it has yet to release the disk as its sole owner. A refusal would count as a failed
+ * start, and leave the disk with no node to run on.
  */
 export function judgePromotion(
   copies: JudgedCopies | null,
   self: string,
   view: CopyView | null,
 ): true | CopyAnswer | null {
-  if (copies?.current.includes(self)) return true;
+  if (copies?.current.includes(self)) return isOwnedByOther(copies, self) ? null : true;
   const isEqual = view?.isConnected === true && view.own === CURRENT && view.peer === CURRENT;
   if (copies === null || !isEqual) return ANSWERS.beOld;
   return copies.current.length > 0 || isComparable(copies) ? null : ANSWERS.beOld;
@@ -105,7 +108,7 @@ function isComparable({ flaws, rejected }: JudgedCopies): boolean {
  * A source that is not current waits until the target has recorded it as current. The target never
  * does so if its handler script was killed, which DRBD treats as permission to proceed. So a
  * request that has waited too long (`isOverdue`) is refused, and both nodes ask again with the next
- * connection.
+ * connection. The same holds for the peer of a sole owner, whatever the list says.
  */
 export function judgeResync<Copies extends JudgedCopies>(
   copies: Copies | null,
@@ -122,6 +125,9 @@ export function judgeResync<Copies extends JudgedCopies>(
   if (copies === null || source === undefined) return { first: null, answer: null };
   if (copies.rejected.includes(source)) return { first: null, answer: ANSWERS.beOld };
   if (copies.flaws[source] !== undefined) return { first: null, answer: ANSWERS.beOld };
+  if (self === source && isOwnedByOther(copies, self)) {
+    return { first: null, answer: isOverdue ? ANSWERS.beOld : null };
+  }
   const first = overwriting(only(copies, source, now), target);
   if (copies.current.includes(self)) return { first, answer: true };
   if (copies.current.length > 0 && self === target) return { first: null, answer: true };

@@ -8,7 +8,9 @@
  *
  * @module
  */
+import { describeSoleOwner, isOwnedByOther } from "../../base/replication/sole_owner.ts";
 import {
+  type Lineage,
   notesOf,
   type PendingClaim,
   type Position,
@@ -50,6 +52,15 @@ export function refusalByRecord(database: ReplicatedDatabase, node: string): str
     : `no instance is known to have every transaction, so ${node} may be old`;
 }
 
+/** True if a claim of this node should wait, because the sole owner is about to release the data. */
+export function awaitsRelease(
+  database: ReplicatedDatabase | null,
+  { self, isAlive }: { readonly self: string; readonly isAlive: (node: string) => boolean },
+): boolean {
+  if (database?.sole === undefined || !isOwnedByOther(database, self)) return false;
+  return isAlive(database.sole.node) && refusalByRecord(database, self) === null;
+}
+
 /**
  * Judges a claim. The other instances stay current until the claimant has been promoted, so that
  * they can still take over if its promotion fails. The record is rewritten even if the claimant was
@@ -60,6 +71,9 @@ export function judgeClaim(database: ReplicatedDatabase, claimant: Claimant): Cl
   const claim = claimOf(database, claimant);
   const own = refusalByRecord(database, self) ?? refusalByData(database, claimant);
   if (own !== null) return { verdict: "refuse", why: own };
+  if (isOwnedByOther(database, self)) {
+    return { verdict: "defer", why: describeSoleOwner(database, self) };
+  }
   const rivals = rivalsOf(database, claimant, claim);
   if (rivals.length > 0 && reports === null) return { verdict: "compare", nodes: rivals };
   for (const node of rivals) {
@@ -72,11 +86,38 @@ export function judgeClaim(database: ReplicatedDatabase, claimant: Claimant): Cl
     writer: self,
     current: Object.hasOwn(current, self) ? { ...current, [self]: heldBy(claimant) } : current,
     generation: database.generation + 1,
-    claim: { ...claim, run },
+    claim: { ...claim, run, isWhole: claim.isWhole || hasEveryMarker(database, claimant) },
+    lineage: withUnrecordedEnd(database, claimant),
     epoch: Math.max(claim.epoch, database.epoch ?? 0),
     survey: undefined,
   };
   return { verdict: "grant", next };
+}
+
+/** True if the claimant has begun an epoch as the sole owner, and rebooted before that was recorded. */
+function hasUnrecordedEpoch(database: ReplicatedDatabase, { self, position }: Claimant): boolean {
+  const { id, epochs = [] } = database.lineage ?? {};
+  const isBeyond = position.id === id && epochs.every(({ epoch }) => epoch < position.epoch);
+  return isBeyond && notesOf(database, self).mayBeAhead === true;
+}
+
+/** Ends the newest recorded epoch where an unrecorded one began, so that its followers may catch up. */
+function withUnrecordedEnd(database: ReplicatedDatabase, claimant: Claimant): Lineage | undefined {
+  const { lineage } = database;
+  const newest = lineage?.epochs.at(-1);
+  if (!lineage || !newest || !hasUnrecordedEpoch(database, claimant)) return lineage;
+  const ended = { ...newest, index: claimant.position.origin };
+  return { ...lineage, epochs: lineage.epochs.with(-1, ended) };
+}
+
+/**
+ * True if an asynchronous sole owner has rebooted, and has the last marker of each follower. It cannot
+ * show the writes since that marker, but had them on its disk before it sent them.
+ */
+function hasEveryMarker(database: ReplicatedDatabase, claimant: Claimant): boolean {
+  const { self, isSynchronous, reports } = claimant;
+  if (isSynchronous || !notesOf(database, self).mayBeAhead) return false;
+  return Object.keys(database.checks).every((node) => node === self || reports?.get(node));
 }
 
 /** Returns the claim of this node that was granted earlier, if its data has not fallen back since. */
@@ -113,6 +154,7 @@ function refusalByData(database: ReplicatedDatabase, claimant: Claimant): string
   const isBeyond = position.id === lineage?.id && position.epoch > newest;
   // A backup knows nothing of later epochs, and a promotion is recorded only after it has happened.
   if (isBeyond && (basis === "restored" || earlierClaim(database, claimant) !== null)) return null;
+  if (hasUnrecordedEpoch(database, claimant)) return null;
   const shortfall = shortfallOf(position, lineage);
   return shortfall === null ? null : `the data on ${self} ${shortfall}`;
 }

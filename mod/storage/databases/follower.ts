@@ -53,7 +53,9 @@ export function nextOfFollower(
     return { step: "store", next, why: `${self} follows ${writer}` };
   }
   const isSettled = claim === undefined && notesOf(database, writer).refusal === undefined;
-  if (isSettled && isWriterAlive && !isLeaving) return { step: "follow", writer };
+  // A sole owner may have begun an epoch alone. It records that when it drops this follower.
+  const mayBeOutdated = database.sole !== undefined && Object.hasOwn(database.current, self);
+  if (isSettled && !mayBeOutdated && isWriterAlive && !isLeaving) return { step: "follow", writer };
   return role === "follower" ? { step: "detach" } : null;
 }
 

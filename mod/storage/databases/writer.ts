@@ -147,7 +147,7 @@ function promoted(database: ReplicatedDatabase, scene: WriterScene): ReplicatedD
   const cleared = Object.keys(database.instances ?? {})
     .filter((node) => !rejected.includes(node))
     .reduce(
-      (record, node) => withNotes(record, node, { refusal: undefined }),
+      (record, node) => withNotes(record, node, { refusal: undefined, mayBeAhead: undefined }),
       withAllNotes(database, { run: undefined, proven: undefined, report: undefined }),
     );
   return {

@@ -20,6 +20,8 @@ export interface ClusteredDatabase {
   readonly reboot: string;
   /** Writes the number `$2` to the address `$1`; prints "yes" if a follower has it as well. */
   readonly write: string;
+  /** Replaces {@link write} if that fails while there is no follower. */
+  readonly writeAlone?: string;
   /** Prints all numbers at the address `$1`. */
   readonly read: string;
   /** Prints "yes" if the instance of this host accepts writes. */
@@ -60,6 +62,7 @@ const redis: ClusteredDatabase = {
   reboot: ":",
   write: `printf 'SADD numbers %s\\nWAIT 1 2000\\n' "$2" | timeout 3 ${REDIS} -h "$1" 2>&1 |
     tr '\\n' ' ' | grep -qx '1 1 ' && echo yes`,
+  writeAlone: `timeout 3 ${REDIS} -h "$1" sadd numbers "$2" 2>&1 | grep -qx 1 && echo yes`,
   read: `${REDIS} -e -h "$1" smembers numbers`,
   writes: `${REDIS} -s redis.sock role 2>&1 | head -n 1 | grep -q master && echo yes`,
   ballast:

@@ -47,10 +47,11 @@ export class Shop {
   /** The power supplies of the two database hosts. */
   readonly power: readonly [HostPower, HostPower];
 
-  constructor(hosts: SshHosts) {
+  /** In a pair, the third host has only the clients. */
+  constructor(hosts: SshHosts, { isPair = false } = {}) {
     this.hosts = hosts;
     this.cluster = new LocalCluster({
-      names: NAMES,
+      names: isPair ? NAMES.slice(0, 2) : NAMES,
       disk: false,
       watchdog: "process",
       network: hosts,
@@ -64,9 +65,9 @@ export class Shop {
     this.power = [powerOf(0), powerOf(1)];
   }
 
-  /** The third node, which stays up. */
+  /** The third node, which stays up. In a pair, the first takes its place. */
   get third() {
-    return this.cluster.node(2);
+    return this.cluster.nodes[2] ?? this.cluster.node(0);
   }
 
   async on(at: number, script: string, ...words: readonly string[]): Promise<string> {

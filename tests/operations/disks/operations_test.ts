@@ -320,3 +320,49 @@ Deno.test("a volume needs one of its nodes, and only Proxmox VE resizes or remov
   const single = { ...volume, nodes: ["nodeA"] };
   assert.equal(await refusal(pair, "/v1/volumes", single), "storage.volume-unready");
 });
+
+Deno.test("an accepted loss overrules a sole owner only after its death, or with its own release", async () => {
+  using pair = new Pair();
+  pair.react = settingUp();
+  await run(pair, DISKS, NEW);
+  const sole = { node: "nodeB", id: "1" };
+  const disk = {
+    ...diskOn(pair.node) ?? assert.fail(),
+    current: ["nodeA", "nodeB"],
+    flaws: {},
+    sole,
+  };
+  const use = { node: "nodeA", accept_loss: true };
+  const decide = (entry: object) =>
+    pair.node.put(
+      "ha/manager_status",
+      JSON.stringify({ form: 1, nodes: { 2: entry }, services: {} }),
+    );
+  pair.react = () => {};
+
+  putDisk(pair.node, { ...disk, current: ["nodeB"] });
+  await run(pair, `${DATA}/use`, use);
+  assert.deepEqual(
+    diskOn(pair.node)?.sole,
+    sole,
+    "an owner that is online releases the disk itself",
+  );
+
+  putDisk(pair.node, disk);
+  setNode(pair.node, "nodeB", { state: "down" });
+  assert.equal(await refusal(pair, `${DATA}/use`, { node: "nodeA" }), "storage.would-lose");
+  assert.equal(await refusal(pair, `${DATA}/replace`, { node: "nodeB" }), "storage.copy-unready");
+  decide({ state: "fence" });
+  const { why } = await ask(pair.nodeA, `${DATA}/use`, use);
+  assert.match(
+    why,
+    /pentad node confirm-dead nodeB, and then pentad disk use data --on nodeA --accept-loss/,
+  );
+
+  decide({ state: "dead", proof: "confirmed" });
+  await run(pair, `${DATA}/use`, use);
+  const after = diskOn(pair.node);
+  assert.deepEqual([after?.sole, after?.current, after?.rejected], [undefined, ["nodeA"], [
+    "nodeB",
+  ]]);
+});

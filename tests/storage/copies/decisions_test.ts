@@ -265,3 +265,25 @@ Deno.test("a new disk can be used once one copy is complete", () => {
   assert.ok(stored?.step === "change");
   assert.deepEqual([stored.change.disk.isNew, stored.change.disk.current], [false, ["a"]]);
 });
+
+Deno.test("the peer of a sole owner is neither promoted nor a source, although it is listed as current", () => {
+  for (const event of ["before-promotion", "fence-peer", "before-resync-source"] as const) {
+    const scene = new Scene();
+    scene.disk = { ...DISK, sole: { node: "b", id: "1" } };
+    scene.show("Secondary", "no", "Connecting", "UpToDate", "DUnknown");
+    assert.deepEqual(stepsOf(scene.ask(event)), [], "the release may be on its way");
+    scene.clock = 10_000;
+    const answer = stepsOf(scene.ask(event)).at(-1);
+    assert.ok(answer?.step === "answer" && answer.status === 6, event);
+  }
+});
+
+Deno.test("the peer of a sole owner waits for the release while they are connected, and records nothing", () => {
+  const scene = new Scene();
+  scene.disk = { ...DISK, sole: { node: "b", id: "1" } };
+  scene.show("Secondary", "no", "Connected", "UpToDate", "Diskless");
+  for (const clock of [0, 20_000]) {
+    scene.clock = clock;
+    assert.deepEqual([...stepsOf(scene.ask("before-promotion")), ...scene.look()], []);
+  }
+});
