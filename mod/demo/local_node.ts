@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { locateBootNotes } from "../host/linux/fs/boot_notes.ts";
 import { ControlGroups } from "../host/linux/process/cgroup.ts";
 import { type ProcessName, readStat } from "../host/linux/process/proc.ts";
 import { pause } from "../host/linux/process/process_tracker.ts";
@@ -201,6 +202,11 @@ export class LocalNode {
       await pause(LOOK_MS);
     }
     await this.ended();
+
+    // The kernel has not rebooted, so the next daemon would find the boot notes.
+    await Deno.remove(locateBootNotes(`${this.folder}/run`), { recursive: true }).catch((error) => {
+      if (!(error instanceof Deno.errors.NotFound)) throw error;
+    });
   }
 
   /**

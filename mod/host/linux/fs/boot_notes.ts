@@ -11,12 +11,17 @@ import { inMemory } from "./lease_thread.ts";
 
 const NOTE_BYTES_MAX = 1024 * 1024;
 
+/** Returns the folder with the notes of the present boot. */
+export function locateBootNotes(run: string): string {
+  return `${run}/notes-${hostBoot(run)}`;
+}
+
 /** Keeps the boot notes of the node with this run directory. */
 export class LinuxBootNotes implements BootNotes {
   readonly #folder: string;
 
   constructor(run: string) {
-    this.#folder = `${run}/notes-${hostBoot(run)}`;
+    this.#folder = locateBootNotes(run);
   }
 
   read(name: string): string | null {
