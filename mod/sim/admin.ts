@@ -143,7 +143,12 @@ export class Admin {
     const operations = make(config);
     const verdict = checkClientWrite(config, { expect: [], operations, reason: "" });
     if ("problem" in verdict) return;
-    const transaction = this.#signer.sign(config, { expect: verdict.expect, operations });
+    this.propose(runtime, { expect: verdict.expect, operations });
+  }
+
+  /** Proposes a change once, through this node. */
+  propose(runtime: NodeRuntime, change: ReturnType<Make>): void {
+    const transaction = this.#signer.sign(runtime.node.config, change);
     runtime.request({ request: "config.propose", tag: this.#signer.tag(), transaction });
   }
 

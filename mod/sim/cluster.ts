@@ -16,7 +16,6 @@ import type { ConfigLimits } from "../config/mod.ts";
 import { LASTING, NodeRuntime, type RuntimeOptions } from "../runtime/mod.ts";
 import { freshBlocks } from "../storage/mod.ts";
 import type { Fact, Outcome, Saying, Tag } from "../streams.ts";
-import type { DaemonBuild } from "./build.ts";
 import type { SimDisk } from "./disks/disk.ts";
 import type { SimHost } from "./host/host.ts";
 import { draw, type Range, type WorldOptions } from "./options.ts";
@@ -96,7 +95,7 @@ export class SimNode {
   /** The runtime of the current daemon, ready or not; null if no daemon is running. */
   incarnation: NodeRuntime | null = null;
   /** The version that the host has installed; null for this one. */
-  build: DaemonBuild | null = null;
+  build: { readonly NodeRuntime: typeof NodeRuntime } | null = null;
   /** How long the next daemon takes to start; null for a random time. */
   startMs: number | null = null;
   /** Callbacks for the outcomes of configuration requests, by tag. The daemon may never respond. */
@@ -229,6 +228,12 @@ export class SimCluster {
     spare.keys = node.keys;
     spare.host.store.take(node.host.store);
     spare.host.powerOn();
+  }
+
+  /** Puts a new, empty witness in the place of the one that is not a disk. */
+  replaceHome(): void {
+    assert(this.home !== null, "The cluster has such a witness");
+    this.#format({ path: this.home, uuid: toHex(this.#prng.bytes(16)) }, []).idleMs = IDLE_MS;
   }
 
   /** Shuts the host down cleanly, as its init system would, and lets it boot again. */

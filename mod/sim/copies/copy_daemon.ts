@@ -183,10 +183,13 @@ export class CopyDaemon implements CopyNode {
       case "inspect":
         return this.#inspect(step.take, resume);
       case "first-sync":
-      case "use-old":
-        // The steps `first-sync` and `use-old` never occur in the simulation: the disk is never
-        // new, and a newer copy is never abandoned.
+        // The simulated disk is never new.
         return resume(null);
+      case "use-old": {
+        const drbd = disk.places[this.#at]?.drbd;
+        if (drbd?.isWhole) drbd.own = "UpToDate";
+        return resume(true);
+      }
       case "command":
         say(`drbdadm ${step.verb}`);
         disk.command(this.#at, step.verb);

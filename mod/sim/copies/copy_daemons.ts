@@ -14,6 +14,8 @@ export interface CopyDaemonsParts {
 }
 
 export class CopyDaemons {
+  /** The class for hosts that have another version installed. */
+  otherBuild = CopyDaemon;
   readonly #cluster: SimCluster;
   readonly #parts: CopyDaemonsParts;
   readonly #newest = new Map<SimNode, { readonly life: number; readonly daemon: CopyDaemon }>();
@@ -48,7 +50,7 @@ export class CopyDaemons {
     if (runtime === null || host.daemon === null) return;
 
     if (this.find(node) === undefined) {
-      const daemon = new (node.build?.CopyDaemon ?? CopyDaemon)({
+      const daemon = new (node.build === null ? CopyDaemon : this.otherBuild)({
         world,
         node,
         runtime,

@@ -33,6 +33,8 @@ interface Place {
 }
 
 export class DatabaseInstances {
+  /** The class for hosts that have another version installed. */
+  otherBuild = DatabaseDaemon;
   /** Called when the driver on a host makes a request. */
   onQuestion: (host: number, event: DatabaseEvent) => void = () => {};
   readonly #cluster: SimCluster;
@@ -117,7 +119,7 @@ export class DatabaseInstances {
     if (place === undefined || runtime === null || host.daemon === null) return null;
     if (place.life?.number === host.lives) return place.life;
     const states = new Map<string, MemberState>();
-    const daemon = new (node.build?.DatabaseDaemon ?? DatabaseDaemon)({
+    const daemon = new (node.build === null ? DatabaseDaemon : this.otherBuild)({
       world,
       node,
       runtime,

@@ -158,6 +158,11 @@ export class SimServers {
     return this.all.filter(({ role }) => role === "writer");
   }
 
+  /** Called when an administrator gives up what was confirmed so far. */
+  acceptLoss(): void {
+    this.#confirmed = null;
+  }
+
   canTalk(one: Server, other: Server): boolean {
     return this.#canSend(one, other) && this.#canSend(other, one);
   }

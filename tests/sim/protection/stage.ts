@@ -4,7 +4,8 @@ import { resourceId } from "../../../mod/base/id.ts";
 import { timingOf } from "../../../mod/base/timing.ts";
 import { FENCE_FILE } from "../../../mod/ha/mod.ts";
 import { SWEEP_MS } from "../../../mod/ha/readiness/readiness.ts";
-import { overviewOf, resourcesOf, type StatusDocument } from "../../../mod/node/mod.ts";
+import type { StatusDocument } from "../../../mod/node/mod.ts";
+import { statusOf } from "../../../mod/sim/status.ts";
 import { Admin, RULES_FILE } from "../../../mod/sim/admin.ts";
 import { SHARED_DISK } from "../../../mod/sim/cluster.ts";
 import { switchSection } from "../../../mod/sim/host/power.ts";
@@ -23,11 +24,6 @@ export interface Setup {
 const { deadMs, fenceWaitMs } = timingOf("fast");
 /** Longer than a proof of death, and than it takes to notice that a remote witness is gone. */
 export const SETTLE_MS = 3 * (deadMs + fenceWaitMs);
-const HEAD = {
-  name: "",
-  at: "2026-11-22T09:04:00.000Z",
-  mount: { path: null, state: "off", why: null },
-} as const;
 
 export class Stage {
   readonly cluster: SimCluster;
@@ -96,8 +92,7 @@ export class Stage {
   status(name: string): StatusDocument {
     const { runtime } = this.node(name);
     assert.ok(runtime, `${name} is running`);
-    const overview = overviewOf(runtime, HEAD);
-    return { ...overview, resources: [...resourcesOf(runtime, overview)] };
+    return statusOf(runtime);
   }
 
   /** Whether a host really has a process of the resource, whatever the cluster believes. */

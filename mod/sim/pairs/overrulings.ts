@@ -1,0 +1,186 @@
+/**
+ * An administrator who wants the services on the other host, whatever pentad thinks. The administrator lies
+ * about nothing: a host is switched off before its death is confirmed. Until then no command may start
+ * a service twice, and only `--accept-loss` may lose a write.
+ *
+ * @module
+ */
+import { requestId } from "../../base/id.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { Millis } from "../../base/time.ts";
+import { DATABASE_USE } from "../../operations/databases/use.ts";
+import { DISK_USE } from "../../operations/disks/use.ts";
+import { Draft } from "../../operations/draft.ts";
+import type { AnyOperation } from "../../operations/operation.ts";
+import { withoutNodes } from "../../operations/records.ts";
+import type { NodeRuntime } from "../../runtime/mod.ts";
+import { wholeFile } from "../admin.ts";
+import { DISK } from "../copies/replicated_disk.ts";
+import { DATABASE } from "../databases/servers.ts";
+import { statusOf } from "../status.ts";
+import type { PairOracle } from "./oracle.ts";
+import type { Overruling } from "./plan.ts";
+import type { PairStage } from "./stage.ts";
+import { type HostRole, peerOf, ROLES } from "./topology.ts";
+
+const COMMAND_MS: Millis = 2000;
+
+export class Overrulings {
+  /** True once the other host can return only after further commands. */
+  isFinal = false;
+  readonly #stage: PairStage;
+  readonly #oracle: PairOracle;
+  /** The host on which the administrator works. */
+  #heir: HostRole | null = null;
+  #isLossAccepted = false;
+  #isDeathConfirmed = false;
+  /** The daemons that have not yet read where the new witness is. */
+  readonly #uninformed = new Set<NodeRuntime>();
+
+  constructor(stage: PairStage, oracle: PairOracle) {
+    this.#stage = stage;
+    this.#oracle = oracle;
+  }
+
+  /** Returns false if the command is impossible or refused. */
+  carryOut(command: Overruling): boolean {
+    const stage = this.#stage;
+    if (command === "replace-witness") return this.#replaceWitness();
+    const lost = ROLES.find((role) => !stage.topology.isUp(role));
+    const heir = this.#heir ??= peerOf(lost ?? stage.hostOf("disk") ?? "active");
+    const { runtime } = stage.node(heir);
+    if (runtime === null || !stage.topology.isApart) return false;
+
+    if (!stage.hasQuorum(heir)) {
+      return command === "force-single" && this.#forceSingle(heir, runtime);
+    }
+    if (command === "confirm-dead") return this.#confirmDeath(heir);
+    return command === "accept-loss" && this.#acceptLoss(heir, runtime);
+  }
+
+  /** Tells each daemon of a new witness once it has the current configuration. */
+  announceWitness(): void {
+    for (const role of ROLES) {
+      const { runtime } = this.#stage.node(role);
+      if (!runtime || !this.#stage.hasQuorum(role) || !this.#uninformed.delete(runtime)) continue;
+      runtime.setHome(null);
+      runtime.setHome(this.#stage.cluster.home);
+    }
+  }
+
+  #replaceWitness(): boolean {
+    const stage = this.#stage;
+    const role = ROLES.find((each) => stage.hasQuorum(each));
+    if (role === undefined || stage.witness === null) return false;
+
+    this.#oracle.waive();
+    const change = { change: "witness", disk: null } as const;
+    stage.node(role).runtime?.request({ request: "config.change-spec", tag: "witness", change });
+    stage.cluster.replaceHome();
+    for (const { incarnation } of stage.cluster.nodes) {
+      if (incarnation) this.#uninformed.add(incarnation);
+    }
+    this.announceWitness();
+    return true;
+  }
+
+  #forceSingle(heir: HostRole, runtime: NodeRuntime): boolean {
+    const stage = this.#stage;
+    const node = stage.node(heir);
+    const ask = {
+      commit: true,
+      id: requestId("f".repeat(16)),
+      time: 0,
+      author: "admin",
+      reason: "",
+    };
+    this.#oracle.waive();
+    stage.checks.allowLoss(node);
+    runtime.request({ request: "config.force-single", tag: "forced", ask });
+    stage.pass(COMMAND_MS, () => stage.hasQuorum(heir));
+    if (runtime.spec.members.length > 1) return false;
+
+    this.isFinal = true;
+    const { config } = runtime.node;
+    const operations = withoutNodes(config, (name) => name !== node.name, 0).flatMap((
+      { path, bytes },
+    ) => wholeFile(config, path, bytes));
+    stage.admin.propose(runtime, { expect: [], operations });
+    // The command accepts the loss of changes to the configuration, such as that a copy is old.
+    this.#isLossAccepted = true;
+    return true;
+  }
+
+  #confirmDeath(heir: HostRole): boolean {
+    const stage = this.#stage;
+    const dead = peerOf(heir);
+    if (stage.topology.isUp(dead)) stage.connect(stage.topology.toggle(dead));
+    this.#isDeathConfirmed = true;
+    this.#forgiveLoss(heir);
+    stage.admin.order(`confirm-dead ${stage.node(dead).name}`);
+    stage.pass(COMMAND_MS);
+    return true;
+  }
+
+  #acceptLoss(heir: HostRole, runtime: NodeRuntime): boolean {
+    const stage = this.#stage;
+    const node = stage.node(heir).name;
+    const commands = [
+      { kind: "disk", operation: DISK_USE, name: DISK },
+      { kind: "database", operation: DATABASE_USE, name: DATABASE },
+    ] as const;
+
+    let isAccepted = false;
+    for (const { kind, operation, name } of commands) {
+      if (stage.hostOf(kind) === heir) continue;
+      if (!this.#runOperation(runtime, operation, { name, node, accept_loss: true })) continue;
+      isAccepted = this.isFinal = this.#isLossAccepted = true;
+      this.#oracle.waive();
+      if (this.#isDeathConfirmed) this.#oracle.demand(kind);
+      this.#forgiveLoss(heir);
+      stage.pass(COMMAND_MS);
+    }
+    return isAccepted;
+  }
+
+  #forgiveLoss(heir: HostRole): void {
+    const stage = this.#stage;
+    if (!this.#isLossAccepted || stage.topology.isUp(peerOf(heir))) return;
+    stage.disk.pair.exchange(stage.copiesOn(peerOf(heir)).drbd, null);
+    stage.servers.acceptLoss();
+  }
+
+  /** Runs an operation of one step, as the API does; returns false if it is refused. */
+  #runOperation(
+    runtime: NodeRuntime,
+    operation: AnyOperation,
+    input: Record<string, unknown>,
+  ): boolean {
+    const stage = this.#stage;
+    const { config } = runtime.node;
+    const files = new Draft({
+      entry: (path) => config.stat(path),
+      read: (path) => config.read(path),
+      list: () => [],
+    });
+    try {
+      operation.begin(input, {
+        files,
+        status: statusOf(runtime),
+        now: Math.round(stage.cluster.world.now),
+        waitedMs: 0,
+        isOverdue: false,
+        isRepeat: false,
+        isDryRun: false,
+        note: (text) => stage.say(text),
+        localDate: String,
+      });
+    } catch (error) {
+      if (!(error instanceof ProblemError)) throw error;
+      stage.say(`${operation.name} is refused: ${error.message}`);
+      return false;
+    }
+    stage.admin.propose(runtime, files.transaction());
+    return true;
+  }
+}
