@@ -289,6 +289,9 @@ function troubleFields() {
     state_disk_wait_ms: z.int().optional().meta({
       description: "How long the state directory's disk has not responded; absent unless it hangs",
     }),
+    state_disk_fault: z.string().optional().meta({
+      description: "node.disk-full or node.disk-read-only while this node can store nothing",
+    }),
     log_flood: z.strictObject({ at: z.string(), id: z.string(), bytes: z.int() }).optional().meta({
       description: "The last time that a resource on this node printed more than its log can keep",
     }),

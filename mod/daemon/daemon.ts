@@ -81,7 +81,7 @@ import { CarrierWatch } from "./network/carrier_watch.ts";
 import { PathWatch } from "./network/path_watch.ts";
 import { endings, outlast } from "./lifecycle/disk_space.ts";
 import { DirectoryWatch } from "./lifecycle/directory_watch.ts";
-import { whyMakeWay } from "./lifecycle/hung_disk.ts";
+import { shouldMakeWay, whyMakeWay } from "./lifecycle/make_way.ts";
 import { takeDowntime } from "./drill/downtime.ts";
 import { lieDead, stayDown } from "./drill/play_dead.ts";
 import { BootTests } from "./boot_tests/service.ts";
@@ -298,6 +298,7 @@ export class Daemon implements RunningNode {
       driveFaults: this.#running?.proxmox?.drives.faults ?? [],
       replicas: this.#running?.proxmox?.inspector.replicas() ?? [],
       stateDiskWaitMs: this.#directories.stateDiskWaitMs,
+      stateDiskFault: this.#running?.runtime.diskFault?.code ?? null,
       logFlood: this.#directories.flood,
       servesProxmox: this.#settings.proxmox,
       proxmoxIpcFault: this.#running?.proxmox?.ipcFault ?? null,
@@ -503,7 +504,7 @@ export class Daemon implements RunningNode {
     this.#followHealthPort();
     if (this.isRunning) this.#running?.addresses.look();
     this.#directories.look();
-    if (this.#directories.stateDiskWaitMs !== null) this.#onHungDisk();
+    this.#makeWayIfUseful();
     this.#carriers.look(this.#interfaces.now);
   }
 
@@ -512,12 +513,32 @@ export class Daemon implements RunningNode {
     this.#health.setPort(parseHealthPort(setting));
   }
 
-  #onHungDisk(): void {
+  #onDiskFault(fault: Problem | null): void {
+    const error = fault && new ProblemError(fault.code, this.#located(fault));
+    this.#running?.member.refuseWrites(error?.problem ?? null);
+    this.#makeWayIfUseful();
+    if (!this.isRunning) return;
+
+    const text = error?.message ?? "the database can be written again";
+    this.#recorder.write({ stream: "config", text, routine: false, code: fault?.code ?? null });
+  }
+
+  /** Fails a node that cannot write its state, if that lets another node carry on. */
+  #makeWayIfUseful(): void {
     const runtime = this.#running?.runtime;
-    if (runtime === undefined || !this.isRunning || this.#going.isUnderWay) return;
+    if (runtime === undefined || !this.isRunning) return;
+    const { diskFault } = runtime;
+    if (diskFault === null && this.#directories.stateDiskWaitMs === null) return;
+
     const overview = this.overview();
-    const why = whyMakeWay(overview, resourcesOf(runtime, overview));
-    if (why !== null) runtime.giveUpOnDisk(why);
+    const resources = resourcesOf(runtime, overview);
+    const isGoing = this.#going.isUnderWay;
+    if (diskFault !== null) {
+      if (isGoing || shouldMakeWay(overview, resources)) runtime.giveUpOnDisk(diskFault);
+    } else if (!isGoing) {
+      const why = whyMakeWay(overview, resources);
+      if (why !== null) runtime.giveUpOnDisk({ code: "node.disk-hung", why });
+    }
   }
 
   /** Stores the configuration more compactly in memory, in slices that delay no heartbeat. */
@@ -634,8 +655,12 @@ export class Daemon implements RunningNode {
     return await formatHere(this.#selfCommand, path, ask);
   }
 
-  readonly shutdown = (how: ShutdownHow = "stop"): Promise<void> =>
-    this.#going.stop(() => this.#stop(how), () => this.#running?.runtime.hurry());
+  readonly shutdown = (how: ShutdownHow = "stop"): Promise<void> => {
+    const runtime = this.#running?.runtime;
+    // An orderly stop needs commits, for which it would wait in vain.
+    if (runtime?.diskFault) runtime.giveUpOnDisk(runtime.diskFault);
+    return this.#going.stop(() => this.#stop(how), () => this.#running?.runtime.hurry());
+  };
 
   async #stop(how: ShutdownHow): Promise<void> {
     let stays = false;
@@ -714,6 +739,7 @@ export class Daemon implements RunningNode {
         ...{ watch: this.watch, drills: this.#drills, rehearsals: this.#rehearsals },
         bootTests: this.#bootTests,
         ...{ space: this.#space, recordings: this.recordings },
+        onDiskFault: (fault) => this.#onDiskFault(fault),
         onFatal: (code, why) => this.#onFatal(code, why),
       });
       this.#running = running;

@@ -72,6 +72,7 @@ export class NodeRequests {
   #looking: ReturnType<typeof setTimeout> | undefined;
   /** Why the node no longer answers requests; null while it does. */
   #failure: Problem | null = null;
+  #writeFault: Problem | null = null;
 
   /** Called when one of pentad's own services tries to store a record that does not parse. */
   onBadRecord: (problem: Problem) => void = () => {};
@@ -107,14 +108,26 @@ export class NodeRequests {
    */
   fail(failure: Problem): void {
     this.#failure = failure;
-    const { code, why } = failure;
-    const open = `this node failed during the write, which may still take effect: ` +
-      `${clauseOf(PROBLEMS[code].title)} (${code})`;
-    for (const { late, stopped } of this.#waiting.values()) {
-      const isWrite = stopped === "config.unknown-outcome";
-      late(isWrite ? new ProblemError(stopped, open) : new ProblemError(code, why));
+    this.refuseWrites(failure);
+    for (const { late } of this.#waiting.values()) {
+      late(new ProblemError(failure.code, failure.why));
     }
     this.#waiting.clear();
+  }
+
+  /** Refuses writes until it is called with null. Those that wait end with an unknown outcome. */
+  refuseWrites(fault: Problem | null): void {
+    this.#writeFault = fault;
+    if (fault === null) return;
+
+    const { code } = fault;
+    const why = `this node failed during the write, which may still take effect: ` +
+      `${clauseOf(PROBLEMS[code].title)} (${code})`;
+    for (const [tag, { late, stopped }] of this.#waiting.entries()) {
+      if (stopped !== "config.unknown-outcome") continue;
+      this.#waiting.delete(tag);
+      late(new ProblemError(stopped, why));
+    }
   }
 
   /** Like {@link change}, for a client: it may not revive an old copy, or remove a record in use. */
@@ -297,7 +310,9 @@ export class NodeRequests {
 
   #wait(ask: (tag: Tag) => void, stopped: ProblemCode, longMs?: number): Promise<Fact> {
     // A command that retries, or has several steps, can get here after the node has failed.
-    if (this.#failure !== null) throw new ProblemError(this.#failure.code, this.#failure.why);
+    const isWrite = stopped === "config.unknown-outcome";
+    const failure = this.#failure ?? (isWrite ? this.#writeFault : null);
+    if (failure) throw new ProblemError(failure.code, failure.why);
     if (this.#waiting.size >= WAITING_MAX) {
       throw new ProblemError("api.busy", `${WAITING_MAX} requests are already waiting`);
     }

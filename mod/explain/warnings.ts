@@ -253,8 +253,13 @@ export function warningsOf(status: StatusDocument): Warning[] {
     const fix = "try again in a moment";
     return [...ofNetwork(status), { grade: "warn", code: "node.starting", what, fix }];
   }
+  return warnOfMember(status);
+}
+
+function warnOfMember(status: StatusDocument): Warning[] {
   const found = [
     ...ofNetwork(status),
+    ...warnOfDiskFault(status),
     ...ofMode(status),
     // The lost quorum and the waiting resources below are only consequences of these failures.
     ...status.nodes.filter(hasFailed).map((node) => ofFailed(node, status)),
@@ -289,6 +294,15 @@ export function warningsOf(status: StatusDocument): Warning[] {
   ];
   return [...found, ...ofStreams(status, found), ...warningsOfProtection(status, found)]
     .sort((a, b) => Number(b.grade === "bad") - Number(a.grade === "bad"));
+}
+
+function warnOfDiskFault(status: StatusDocument): Warning[] {
+  const { state_disk_fault: code = "" } = status;
+  if (!isProblemCode(code)) return [];
+  const { title, remedy } = PROBLEMS[code];
+  const what = `${title}; services keep running here, because no other node is ready to take ` +
+    "over, but nothing can be changed";
+  return [{ grade: "bad", code, what, fix: remedy + whereStateIs(status) }];
 }
 
 /** A clause that names this node's state directory; empty if its daemon does not report it. */
@@ -477,7 +491,7 @@ function ofQuorum(status: StatusDocument): Warning[] {
         "pentad events)",
     });
   }
-  if (!config.writable) {
+  if (!config.writable && status.state_disk_fault === undefined) {
     found.push({
       grade: "bad",
       code: "config.no-leader",
@@ -874,11 +888,12 @@ function ofDatabase({ config }: StatusDocument): Warning[] {
   return [{ grade: "warn", code: "config.damaged", what: `${title}: ${damaged[0]}`, fix: remedy }];
 }
 
-/** Warns about low disk space, because a node with a full disk stops its resources. */
+/** Warns about low disk space, because a node with a full disk lives on its reserve. */
 function ofSpace(status: StatusDocument): Warning[] {
   const { config: { free_bytes: free }, low_space = [] } = status;
   const code = "node.low-disk";
-  const fix = "free some space or enlarge the disk: a node whose disk is full stops its resources";
+  const fix =
+    "free some space or enlarge the disk: on a full disk, a node has only a small reserve";
   // A heartbeat says only that space is low, not how much is left.
   const others = low_space.map((node): Warning => ({
     ...{ grade: "warn", code, fix },

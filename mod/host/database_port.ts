@@ -337,6 +337,11 @@ export interface Database {
    */
   poll?(): void;
   /**
+   * Present if commits wait, instead of failing, while the disk is full or read-only. `listener` gets
+   * the reason when they begin to wait, and null when they go on.
+   */
+  onBlocked?(listener: (why: string | null) => void): void;
+  /**
    * Reads the committed history; on failure, returns the reason. It reads only one page of records
    * at a time, so that commits are not held up.
    */

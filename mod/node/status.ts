@@ -68,6 +68,7 @@ export interface StatusHead {
   readonly mount: MountStatus;
   readonly stall?: StallStatus | null;
   readonly stateDiskWaitMs?: number | null;
+  readonly stateDiskFault?: string | null;
   readonly logFlood?: LogFloodStatus | null;
   readonly servesProxmox?: boolean;
   readonly proxmoxIpcFault?: string | null;
@@ -135,6 +136,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...withDirectory(memberStatus(source, head), head),
     ...(stall && { stall }),
     ...(stateDiskWaitMs !== null && { state_disk_wait_ms: stateDiskWaitMs }),
+    ...(head.stateDiskFault && { state_disk_fault: head.stateDiskFault }),
     ...(logFlood && { log_flood: logFlood }),
     ...(head.servesProxmox === true && { serves_proxmox: true as const }),
     ...(proxmoxIpcFault !== null && { proxmox_ipc_fault: proxmoxIpcFault }),
@@ -238,7 +240,7 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
       crc32: formatCrc(config.stateCrc),
       content: formatCrc(config.content),
       verified: verifiedStatus(source),
-      writable: board.position?.writable === true && view.quorate,
+      writable: board.position?.writable === true && view.quorate && !head.stateDiskFault,
       free_bytes: freeBytes,
     },
     backup,

@@ -87,6 +87,8 @@ export interface StatusDocument {
   readonly stall?: StallStatus | undefined;
   /** How long the disk of this node's state directory has not responded; absent unless it hangs. */
   readonly state_disk_wait_ms?: number | undefined;
+  /** `node.disk-full` or `node.disk-read-only` while this node can store nothing. */
+  readonly state_disk_fault?: string | undefined;
   /** The last time that a resource on this node flooded its log; absent if none has. */
   readonly log_flood?: LogFloodStatus | undefined;
   /** Present if this node serves Proxmox VE in place of pmxcfs. */

@@ -31,7 +31,7 @@ import type {
   Ports,
   TimerHandle,
 } from "../host/ports.ts";
-import type { ProblemCode } from "../base/problem/problem.ts";
+import type { Problem, ProblemCode } from "../base/problem/problem.ts";
 import { formatReason } from "../base/reason.ts";
 import { judgeLoss } from "../config/mod.ts";
 import { FuseDriver } from "../config/fuse/fuse_driver.ts";
@@ -99,6 +99,8 @@ export class NodeRuntime {
   #farewell: Farewell | null = null;
   /** True if the resources of this node may still be running after it failed. */
   mayRun = false;
+  /** Why this node can store nothing for now, although it keeps running; null if it can. */
+  diskFault: Problem | null = null;
   /** Observes this node's traffic; null while no capture is running. */
   tap: Tap | null = null;
 
@@ -282,9 +284,15 @@ export class NodeRuntime {
     else this.#standing.push(done);
   }
 
-  /** Fails the node because its state disk hangs, which its database never reports. */
-  giveUpOnDisk(why: string): void {
-    if (!this.#stopped) this.#fail(why, "node.disk-hung");
+  /** Fails the node because its commits wait for the state disk, so that others can take over. */
+  giveUpOnDisk({ why, code }: Problem): void {
+    if (!this.#stopped) this.#fail(why, code);
+  }
+
+  #onBlocked(why: string | null): void {
+    this.diskFault = why === null ? null : { code: failureCode(why), why };
+    this.#drivers?.persist.setBlocked(why !== null);
+    this.#options.onDiskFault?.(this.diskFault);
   }
 
   /** Stops the node immediately, as a crash would, without notifying any other node. */
@@ -332,6 +340,7 @@ export class NodeRuntime {
     try {
       assert(this.#database !== null, "The database has been opened");
       this.#drivers = this.#makeDrivers(this.#database);
+      this.#database.onBlocked?.((why) => this.#onBlocked(why));
     } catch (error) {
       return this.#fail(error instanceof Error ? error.message : String(error), "settings.invalid");
     }

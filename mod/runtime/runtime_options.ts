@@ -3,7 +3,7 @@ import type { ClusterSpec } from "../base/cluster/cluster.ts";
 import type { PastTest } from "../base/cluster/disk_test.ts";
 import type { BootId, NodeId } from "../base/id.ts";
 import type { KeyRing } from "../base/cluster/key_ring.ts";
-import type { ProblemCode } from "../base/problem/problem.ts";
+import type { Problem, ProblemCode } from "../base/problem/problem.ts";
 import type { Instant, Millis } from "../base/time.ts";
 import type { ConfigLimits, FileMerger } from "../config/mod.ts";
 import type { HostDrivers } from "../ha/agents/agent_driver.ts";
@@ -83,6 +83,8 @@ export interface RuntimeOptions extends KeyRing {
   readonly onSaying?: (saying: Saying) => void;
   /** Reports an event that took the cores a millisecond or more, including its effects. */
   readonly onStep?: (what: string, ms: Millis) => void;
+  /** Called when commits begin to wait for a full or read-only disk, and with null when they go on. */
+  readonly onDiskFault?: (fault: Problem | null) => void;
   /** Called when the node has started. */
   readonly onReady?: () => void;
   /**

@@ -22,7 +22,9 @@ export function formatSpace(bytes: number): string {
 export function lowSpaceText(freeBytes: number): string {
   if (freeBytes < LEAST_SPACE_BYTES) {
     return `the disk that holds the state directory is ${freeBytes < 1e6 ? "" : "almost "}full ` +
-      `(${formatSpace(freeBytes)} free): as soon as a write fails, the node stops its resources`;
+      `(${
+        formatSpace(freeBytes)
+      } free): once its reserve is used up, the node can store no changes`;
   }
   return `the disk that holds the state directory has ${formatSpace(freeBytes)} free; ` +
     `it should have at least ${formatSpace(LOW_SPACE_BYTES)}`;

@@ -129,6 +129,7 @@ export class PersistDriver {
   #barrier = -1;
   #lazyDue: Instant = NEVER;
   #stopped = false;
+  #isBlocked = false;
 
   constructor(parts: PersistDriverParts) {
     this.#parts = parts;
@@ -162,6 +163,12 @@ export class PersistDriver {
     this.#readNext();
   }
 
+  /** While commits wait for an administrator to repair the disk, readers get what it has. */
+  setBlocked(isBlocked: boolean): void {
+    this.#isBlocked = isBlocked;
+    this.#readNext();
+  }
+
   /**
    * Drops the waiting writes and frames, and tells the waiting readers that the node is stopping.
    * No callback follows. The database stays open.
@@ -190,8 +197,9 @@ export class PersistDriver {
 
   #readNext(): void {
     if (this.#reads.length === 0) return;
-    const ready = this.#reads.filter(({ behind }) => behind <= this.#whole);
-    this.#reads = this.#reads.filter(({ behind }) => behind > this.#whole);
+    const upTo = this.#isBlocked ? Infinity : this.#whole;
+    const ready = this.#reads.filter(({ behind }) => behind <= upTo);
+    this.#reads = this.#reads.filter(({ behind }) => behind > upTo);
     for (const read of ready) {
       this.#reading.add(read);
       this.#parts.database.history(read.ask, (page) => {

@@ -3,7 +3,7 @@ import { toHex } from "../../base/codec/bytes.ts";
 import manifest from "../../../deno.json" with { type: "json" };
 import { memberOf } from "../../base/cluster/cluster.ts";
 import { type BootId, bootId } from "../../base/id.ts";
-import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
+import { type Problem, type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
 import type { FreeSpace } from "../../host/linux/fs/free_space.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
@@ -47,6 +47,7 @@ export interface Beginning {
   readonly space: FreeSpace;
   /** Directory for a recording of the node's inputs; null if they are not recorded. */
   readonly recordings: string | null;
+  readonly onDiskFault: (fault: Problem | null) => void;
   /** Called when the node fails after it was ready. */
   readonly onFatal: (code: ProblemCode, why: string) => void;
 }
@@ -107,6 +108,7 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
         lastWords?.renew();
         if (running !== null) resolve(running);
       },
+      onDiskFault: beginning.onDiskFault,
       onFatal: (why, code) => ready ? onFatal(code, why) : reject(new ProblemError(code, why)),
     });
     lastWords = new LastWords({

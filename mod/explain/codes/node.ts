@@ -121,13 +121,13 @@ export const NODE: Explanations = {
     "a failing disk or file system",
   ],
   "node.disk-full": [
-    "the node cannot store the cluster's decisions; it stops its resources, and other nodes " +
-    "take them over",
+    "the node cannot store the cluster's decisions; it stops its resources for a takeover, " +
+    "but in a pair only if the other node is ready",
     "logs, images or backups on the file system of the state directory, or too many small files",
   ],
   "node.disk-read-only": [
-    "the node cannot store the cluster's decisions; it stops its resources, and other nodes " +
-    "take them over",
+    "the node cannot store the cluster's decisions; it stops its resources for a takeover, " +
+    "but in a pair only if the other node is ready",
     "Linux makes a file system read-only after a disk error",
   ],
   "node.unsupported-host": [

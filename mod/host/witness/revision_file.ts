@@ -6,6 +6,7 @@
  * @module
  */
 import { bytesDurable } from "../linux/fs/atomic_write.ts";
+import { folderOf } from "../linux/fs/files.ts";
 import type { RevisionMemory } from "./memory.ts";
 import { highestIn, revisionPaths } from "./revision_store.ts";
 import type { SightMemory } from "./shared_volume.ts";
@@ -23,15 +24,19 @@ export function shortMemory(): RevisionMemory {
  */
 export function fileMemory(folder: string, name: string): Required<SightMemory> {
   const [path, noted] = revisionPaths(folder, name);
-  const note = (revision: number) =>
-    Deno.writeTextFileSync(noted, `${revision}\n`, { mode: 0o600 });
   return {
-    note,
+    note(revision) {
+      try {
+        Deno.writeTextFileSync(noted, `${revision}\n`, { mode: 0o600 });
+      } catch {
+        // A note that fails is lost, as it may be in a power cut.
+      }
+    },
     load: () => highestIn(path, read(path), read(noted)),
     save(revision) {
       Deno.mkdirSync(folder, { recursive: true, mode: 0o700 });
-      bytesDurable(path, new TextEncoder().encode(`${revision}\n`));
-      if (read(noted) !== null) note(revision);
+      bytesDurable(path, new TextEncoder().encode(`${revision}\n`), folderOf(folder));
+      if (read(noted) !== null) Deno.truncateSync(noted);
     },
   };
 }

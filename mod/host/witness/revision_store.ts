@@ -49,7 +49,7 @@ export function revisionStore(folder: string, name: string): Required<RevisionSt
       offThread(path, async () => {
         await Deno.mkdir(folder, { recursive: true, mode: 0o700 });
         await replaceFile(path, `${revision}\n`);
-        await Deno.writeTextFile(noted, `${revision}\n`, { create: false }).catch(nullIfAbsent);
+        await Deno.truncate(noted).catch(nullIfAbsent);
       }),
   };
 }

@@ -587,7 +587,7 @@ Deno.test("a disk that is almost full is told apart from one that is merely low"
     ...["warn", "warn", "bad", "bad"],
   ]);
   assert.equal(at(0).code, "node.low-disk");
-  assert.match(at(0).what, /is full \(0 MB free\): .* stops its resources/);
+  assert.match(at(0).what, /is full \(0 MB free\): .* can store no changes/);
   assert.match(at(5e6).what, /is almost full \(5 MB free\)/);
   for (const free of [0, 90e6]) assert.match(at(free).fix, /"\/srv\/state"/);
 });

@@ -4,6 +4,7 @@ import { type ProfileName, timingOf } from "../../../mod/base/timing.ts";
 import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { until } from "../../../scripts/lab/shell.ts";
+import { ServerWorld } from "../../host/witness/server_world.ts";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
 import { MISSING, mounted } from "../files/mount_world.ts";
 import { put } from "../formed.ts";
@@ -49,27 +50,15 @@ function onSmallDisk(
 }
 
 Deno.test({
-  name: "on a full disk a node stops its resources, reports it, refuses writes and serves reads",
+  name: "on a full disk a single node keeps its resources, refuses writes and serves reads",
   ignore: !ROOT,
   fn: onSmallDisk(async (cluster, solo, state) => {
-    const command = await formed(cluster, solo, "fast");
+    const command = await formed(cluster, solo, "standard");
     assert.equal((await put(solo, "a", "one")).status, 201);
-    const out = await untilOut(solo, state);
-    assert.deepEqual([out.quorate, out.guard.state, out.config.writable], [
-      ...[false, "lapsed", false],
-    ]);
-    assert.deepEqual([out.nodes[0]?.state, out.votes.present, out.resources[0]?.state], [
-      ...["failed", 0, "unknown"],
-    ]);
-    // Nothing resets the watchdog any more: if it were still armed, it would have fired by then.
-    const bitten = performance.now() + 2 * timingOf("fast").watchdogMs;
-    while (performance.now() < bitten) await solo.status();
-    assert.equal(await runs(command), false);
-    const ended = /exec:web\s.*ended on this node: cannot write the database: its disk is full/;
-    assert.match(await solo.run("ha", "list"), ended);
-    // The resource's whole log can still be read here, including its stop.
+    const before = solo.pids(`${SLEEP_SECONDS}`);
+    const out = await useUpReserve(solo, state);
+    assert.deepEqual([out.failed, out.guard.state, out.config.writable], [null, "held", false]);
     assert.match(await solo.run("ha", "log", "exec:web"), /events on solo:[^]*exec-web started/);
-    assert.match(await solo.run("ha", "log", "exec:web"), ended);
     const refused = await put(solo, "c", "x");
     assert.equal(refused.status, 507);
     const { code, why } = await refused.json();
@@ -77,18 +66,19 @@ Deno.test({
     assert.ok(why.includes(state), why);
     assert.ok((await solo.cli("status")).stdout.includes(`the state directory is "${state}"`));
     assert.equal(await (await solo.api("GET", "/v1/config/a")).text(), "one");
-    // There is space again: the daemon rereads its database and continues.
+    // There is space again: the daemon stores what has waited, and continues.
     const { pid } = solo;
     Deno.removeSync(`${state}/filler`);
     await solo.until("it works", ({ config, resources: [web] }) => (
       config.writable && web?.state === "started"
     ));
     assert.equal(solo.pid, pid);
-    await untilRunning(command);
+    assert.deepEqual(solo.pids(`${SLEEP_SECONDS}`), before);
     assert.equal(await (await solo.api("GET", "/v1/config/a")).text(), "one");
     // An orderly stop on a full disk is not mistaken for a crash.
-    await untilOut(solo, state);
+    await useUpReserve(solo, state);
     await solo.stop();
+    assert.equal(await runs(command), false);
     Deno.removeSync(`${state}/filler`);
     await solo.start();
     const { death } = await solo.until("it works again", ({ config }) => config.writable);
@@ -145,65 +135,98 @@ Deno.test({
   }),
 });
 
-for (const names of [["nodeA", "nodeB"], ["nodeA", "nodeB", "nodeC"]]) {
-  const isPair = names.length === 2;
-  Deno.test({
-    name: isPair
-      ? "two nodes: both name the full disk, and say that nothing is taken over"
-      : "three nodes: the others name the full disk, and take over as soon as all has ended there",
-    ignore: !ROOT,
-    fn: onSmallDisk(async (cluster, full, state) => {
-      // With `fast`, waiting would prove the node dead almost as soon as its own report does.
-      const command = await formed(cluster, full, isPair ? "fast" : "standard");
-      const [, other = full] = cluster.nodes;
-      const runsOn = async (node: LocalNode) => {
-        await other.until(`it runs on ${node.name}`, ({ resources: [web] }) => (
-          web?.state === "started" && web.node === node.name
-        ));
-      };
-      await other.until("little space is told", ({ low_space = [] }) => low_space[0] === "nodeA");
-      await full.run("ha", "migrate", "exec:web", "nodeA");
-      await runsOn(full);
-      await untilOut(full, state);
-      await full.until("all has ended", ({ resources: [web] }) => web?.node === null);
-      await other.until("it is missed", ({ nodes: [first] }) => first?.state === "down");
-      const becomes = isPair
-        ? /stay down until this node is back/
-        : /other nodes will take them over/;
-      assert.match((await full.cli("status")).stdout, becomes);
-      const named = /nodeA has failed: cannot write the database: its disk is full/;
-      const { stdout } = await other.cli("status");
-      assert.match(stdout, named);
-      if (isPair) assert.match(/^! .*/m.exec(stdout)?.[0] ?? "", named);
-      assert.match(stdout, /last incident: .* nodeA: Cannot write the database: its disk is full/);
-      if (isPair) {
-        assert.equal(await runs(command), false);
-        assert.match((await (await put(other, "a", "one")).json()).why, named);
-      } else {
-        await other.until("it is taken over", ({ resources: [web] }) => (
-          web?.state === "started" && web.node !== "nodeA"
-        ));
-        assert.match(
-          await other.run("ha", "log", "exec:web"),
-          /nodeA reported that it is no longer running anything/,
-        );
-      }
-      Deno.removeSync(`${state}/filler`);
-      await other.until("it is back", ({ nodes: [first] }) => (
-        first?.state === "online" && first.failed === undefined
-      ));
-      if (isPair) await runsOn(full);
-    }, { names }),
-  });
-}
+Deno.test({
+  name: "a pair lives on its reserve, and yields only once the standby is ready",
+  ignore: !ROOT,
+  fn: onSmallDisk(async (cluster, full, state) => {
+    await using stack = new AsyncDisposableStack();
+    const server = stack.adopt(new ServerWorld(), (each) => each.close());
+    const other = cluster.node(1);
+    await formed(cluster, full, "standard");
+    await full.run("storage", "witness", "set", server.ticket());
+    await full.run("ha", "migrate", "exec:web", "nodeA");
+    const isReady = ({ resources: [web] }: StatusDocument) =>
+      web?.node === "nodeA" && web.protected === true;
+    await full.until("it is protected", isReady);
+    const before = full.pids(`${SLEEP_SECONDS}`);
+
+    await other.stop();
+    fill(`${state}/filler`);
+    const runaway = stack.adopt(setInterval(() => fill(`${state}/filler`), 20), clearInterval);
+    await full.until("it is alone", ({ nodes }) => nodes[1]?.state === "down");
+    await other.start();
+    await full.until("the standby is ready again", isReady);
+    assert.equal((await put(other, "a", "one")).status, 201);
+    assert.deepEqual(full.pids(`${SLEEP_SECONDS}`), before);
+
+    await untilOut(full, state);
+    clearInterval(runaway);
+    await other.until("it takes over", ({ resources: [web] }) => (
+      web?.state === "started" && web.node === "nodeB"
+    ));
+  }, { names: ["nodeA", "nodeB"] }),
+});
 
 Deno.test({
-  name: "a node that starts on a full disk reports it, and runs once there is space",
+  name: "three nodes: the others name the full disk, and take over as soon as all has ended there",
+  ignore: !ROOT,
+  fn: onSmallDisk(async (cluster, full, state) => {
+    // With `fast`, waiting would prove the node dead almost as soon as its own report does.
+    await formed(cluster, full, "standard");
+    const other = cluster.node(1);
+    await other.until("little space is told", ({ low_space = [] }) => low_space[0] === "nodeA");
+    await full.run("ha", "migrate", "exec:web", "nodeA");
+    await other.until("it runs on nodeA", ({ resources: [web] }) => (
+      web?.state === "started" && web.node === "nodeA"
+    ));
+
+    const out = await untilOut(full, state);
+    const bitten = performance.now() + 2 * timingOf("standard").watchdogMs;
+    assert.deepEqual([out.quorate, out.guard.state, out.nodes[0]?.state], [
+      false,
+      "lapsed",
+      "failed",
+    ]);
+    await full.until("all has ended", ({ resources: [web] }) => web?.node === null);
+    const ended = /exec:web\s.*ended on this node: cannot write the database: its disk is full/;
+    assert.match(await full.run("ha", "list"), ended);
+    assert.match(await full.run("ha", "log", "exec:web"), ended);
+    assert.match((await full.cli("status")).stdout, /other nodes will take them over/);
+
+    await other.until("it is missed", ({ nodes: [first] }) => first?.state === "down");
+    const { stdout } = await other.cli("status");
+    assert.match(stdout, /nodeA has failed: cannot write the database: its disk is full/);
+    assert.match(stdout, /last incident: .* nodeA: Cannot write the database: its disk is full/);
+    await other.until("it is taken over", ({ resources: [web] }) => (
+      web?.state === "started" && web.node !== "nodeA"
+    ));
+    assert.match(
+      await other.run("ha", "log", "exec:web"),
+      /nodeA reported that it is no longer running anything/,
+    );
+
+    // Nothing resets the watchdog any more: if it were still armed, it would have fired by then.
+    await full.until("the watchdog's time is over", () => performance.now() > bitten);
+    Deno.removeSync(`${state}/filler`);
+    await other.until("it is back", ({ nodes: [first] }) => (
+      first?.state === "online" && first.failed === undefined
+    ));
+  }, { names: ["nodeA", "nodeB", "nodeC"] }),
+});
+
+Deno.test({
+  name: "a node starts on a full disk; without its reserve, it reports that and waits for space",
   ignore: !ROOT,
   fn: onSmallDisk(async (cluster, solo, state) => {
     await cluster.form();
     assert.equal((await put(solo, "a", "one")).status, 201);
     await solo.stop();
+    fill(`${state}/filler`);
+    await solo.start();
+    await solo.until("it works on its reserve", ({ config }) => config.writable);
+    assert.equal((await put(solo, "b", "two")).status, 201);
+    await solo.stop();
+    Deno.removeSync(`${state}/config.db-wal.spare`);
     fill(`${state}/filler`);
     await solo.start();
     const { cluster: named, config } = await solo.until(
@@ -224,6 +247,7 @@ Deno.test({
     assert.equal(await (await solo.api("GET", "/v1/config/a")).text(), "one");
     // A daemon that is waiting for space can be stopped.
     await solo.stop();
+    Deno.removeSync(`${state}/config.db-wal.spare`);
     fill(`${state}/filler`);
     await solo.start();
     await solo.until("it waits", ({ failed }) => failed === "node.disk-full");
@@ -294,10 +318,15 @@ let filled = 0;
 
 /** Fills the disk until the node gives up because of it. */
 async function untilOut(solo: LocalNode, state: string): Promise<StatusDocument> {
+  await useUpReserve(solo, state);
+  return await solo.until("it is out", ({ failed }) => failed === "node.disk-full");
+}
+
+/** Fills the disk, and writes until the node can store no more. */
+async function useUpReserve(solo: LocalNode, state: string): Promise<StatusDocument> {
   filled++;
   fill(`${state}/filler`);
   const text = "x".repeat(512 * 1024);
-  // The space reserved for SQLite's log is still available; after it, the disk is full.
   const write = async (name: string) => {
     try {
       return await put(solo, name, text);
@@ -313,7 +342,7 @@ async function untilOut(solo: LocalNode, state: string): Promise<StatusDocument>
     assert.doesNotMatch(why, / is unknown; /, "it blames no healthy node");
     break;
   }
-  return await solo.until("it is out", ({ failed }) => failed === "node.disk-full");
+  return await solo.until("it says so", (status) => status.state_disk_fault === "node.disk-full");
 }
 
 /** What the keeper killed, and why; empty if it killed nothing. */
@@ -332,7 +361,7 @@ async function runs(command: string): Promise<boolean> {
 }
 
 function fill(path: string): void {
-  const file = Deno.openSync(path, { create: true, write: true });
+  const file = Deno.openSync(path, { create: true, append: true });
   const block = new Uint8Array(4096);
   try {
     for (;;) file.writeSync(block);

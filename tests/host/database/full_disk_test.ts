@@ -4,7 +4,8 @@ import { failureCode } from "../../../mod/host/database_failure.ts";
 import { DATABASE_NAME, linuxDatabase } from "../../../mod/host/linux/database/port.ts";
 import { DatabaseFile } from "../../../mod/host/linux/database/store.ts";
 import { TAIL_BYTES, TAIL_SUFFIX } from "../../../mod/host/tail/tail_format.ts";
-import type { Database } from "../../../mod/host/ports.ts";
+import { reserveThreadsFor, writeDurably } from "../../../mod/host/linux/fs/off_thread.ts";
+import type { DatabaseBatch, DatabaseContent, DatabaseDamage } from "../../../mod/host/ports.ts";
 import { applied, entry } from "../../contract/database_suite.ts";
 
 const MIB = 1024 * 1024;
@@ -20,14 +21,15 @@ function run(program: string, ...args: string[]): void {
 async function onDisk(
   kind: "tmpfs" | "ext4",
   body: (folder: string) => void | Promise<void>,
+  megabytes = kind === "tmpfs" ? 8 : 24,
 ): Promise<void> {
   const folder = Deno.makeTempDirSync({ prefix: "pentad-full-" });
   const place = `${folder}/disk`;
   Deno.mkdirSync(place);
-  if (kind === "tmpfs") run("mount", "-t", "tmpfs", "-o", "size=8m", "none", place);
+  if (kind === "tmpfs") run("mount", "-t", "tmpfs", "-o", `size=${megabytes}m`, "none", place);
   else {
     Deno.writeFileSync(`${folder}/image`, new Uint8Array(0));
-    Deno.truncateSync(`${folder}/image`, 24 * 2 ** 20);
+    Deno.truncateSync(`${folder}/image`, megabytes * MIB);
     run("mkfs.ext4", "-q", "-b", "1024", "-m", "0", `${folder}/image`);
     run("mount", "-o", "loop", `${folder}/image`, place);
   }
@@ -42,7 +44,7 @@ async function onDisk(
 
 /** Fills the file system except for `leave` bytes. */
 function fill(folder: string, leave = 0): void {
-  const file = Deno.openSync(`${folder}/filler`, { create: true, write: true });
+  const file = Deno.openSync(`${folder}/filler`, { create: true, append: true });
   for (let size = 64 * 1024; size > 0;) {
     try {
       file.writeSync(new Uint8Array(size));
@@ -85,36 +87,78 @@ for (const kind of ["tmpfs", "ext4"] as const) {
   });
 }
 
-Deno.test({
-  name: "writes after the seal has hit a full disk report the full disk",
-  ignore: !ROOT,
-  fn: () =>
-    onDisk("tmpfs", async (folder) => {
-      const port = linuxDatabase(folder);
-      const database = await new Promise<Database>((resolve, reject) => {
-        const opening = port.open((content) =>
-          "damaged" in content ? reject(content.damaged) : resolve(opening)
-        );
-      });
-      fill(folder);
-      const commit = (index: number) =>
-        new Promise<string | null>((done) => database.commit({ entries: [entry(index)] }, done));
-      let failure: string | null = null;
-      // The space for SQLite's log is reserved, but the space for the seal is not.
-      for (let index = 1; failure === null; index++) {
-        // deno-lint-ignore no-await-in-loop -- one after the other, as a leader writes them
-        failure = await commit(index);
-      }
-      assert.equal(failureCode(failure), "node.disk-full", failure);
-      assert.equal(await commit(9999), failure);
-      const page = await new Promise<unknown>((done) =>
-        database.history({ below: 9, from: 0, limit: 1, undo: false }, done)
-      );
-      assert.deepEqual(page, { failure });
-      database.close();
-      await port.settled();
-    }),
-});
+/** Opens the database as the daemon does. */
+async function openInWorker(folder: string) {
+  const port = linuxDatabase(folder);
+  const opened = Promise.withResolvers<DatabaseContent | DatabaseDamage>();
+  const database = port.open(opened.resolve);
+  const content = await opened.promise;
+  if ("damaged" in content) assert.fail(content.damaged);
+
+  const blocked = new Promise<string | null>((resolve) => database.onBlocked?.(resolve));
+  const commit = (batch: DatabaseBatch) =>
+    new Promise<string | null>((done) => database.commit(batch, done));
+  const close = () => {
+    database.close();
+    return port.settled();
+  };
+  return { content, blocked, commit, [Symbol.asyncDispose]: close };
+}
+
+/** A batch that writes the log, the history and the seal. */
+function makeBatch(index: number, bytes: number): DatabaseBatch {
+  const entries = [{ index, term: 1, body: new Uint8Array(bytes).fill(index) }];
+  return { ...applied(index), entries, hardState: { term: index, vote: 1, diverged: false } };
+}
+
+for (const kind of ["tmpfs", "ext4"] as const) {
+  Deno.test({
+    name: `the reserve outlasts commits and restarts, while every freed block is taken (${kind})`,
+    ignore: !ROOT,
+    fn: () =>
+      onDisk(kind, async (folder) => {
+        reserveThreadsFor(folder);
+        for (const begun of [0, 20, 40]) {
+          if (begun > 0) fill(folder);
+          await using node = await openInWorker(folder);
+          assert.deepEqual([node.content.term, node.content.applied.index], [begun, begun]);
+          for (let index = begun + 1; index <= begun + 20; index++) {
+            fill(folder);
+            const committed = node.commit(makeBatch(index, 16_000));
+            assert.equal(await Promise.race([committed, node.blocked]), null);
+            fill(folder);
+            await writeDurably(`${folder}/note`, `${index}`);
+            assert.equal(Deno.readTextFileSync(`${folder}/note`), `${index}`);
+          }
+        }
+        // SQLite removes its log only if all of it has found room in the database.
+        assert.throws(() => Deno.statSync(`${folder}/${DATABASE_NAME}-wal`), Deno.errors.NotFound);
+      }, 40),
+  });
+}
+
+for (const [what, bytes] of [["its seal", 10], ["its rows", 3 * MIB]] as const) {
+  Deno.test({
+    name: `a commit that finds no room for ${what} waits, and is stored once there is some`,
+    ignore: !ROOT,
+    fn: () =>
+      onDisk("tmpfs", async (folder) => {
+        {
+          await using node = await openInWorker(folder);
+          Deno.removeSync(`${folder}/reserve`, { recursive: true });
+          fill(folder);
+          const commits = [node.commit(makeBatch(1, bytes)), node.commit(makeBatch(2, 10))];
+          const why = await Promise.race([...commits, node.blocked]);
+          assert.equal(failureCode(why ?? "acknowledged"), "node.disk-full");
+          Deno.removeSync(`${folder}/filler`);
+          assert.deepEqual(await Promise.all(commits), [null, null]);
+        }
+        await using again = await openInWorker(folder);
+        assert.deepEqual(again.content.entries.map(({ body }) => body.length), [bytes, 10]);
+        assert.equal(again.content.applied.index, 2);
+      }, 40),
+  });
+}
 
 for (const kind of ["tmpfs", "ext4"] as const) {
   Deno.test({

@@ -1,6 +1,7 @@
 /**
- * The Worker that owns the database file, so that a slow fsync stalls only this thread. After a
- * failed commit it commits nothing more, and answers every request with that first failure.
+ * The Worker that owns the database file, so that a slow fsync stalls only this thread. A commit
+ * that finds the disk full or read-only waits and is retried, and later ones wait behind it. After any
+ * other failure, the Worker commits nothing more, and answers every request with that failure.
  *
  * @module
  */
@@ -8,6 +9,8 @@ import { answerProbe } from "../../../base/build/probe.ts";
 import { useCrc32 } from "../../../base/codec/checksum.ts";
 import { collectGarbage } from "../system/garbage.ts";
 import { hostCrc32 } from "../../ffi/host_crc.ts";
+import { failureCode } from "../../database_failure.ts";
+import { keepWal } from "./disk_reserve.ts";
 import { DatabaseFile } from "./store.ts";
 import { whyFailed } from "./open.ts";
 import { verifySteps } from "./verify.ts";
@@ -45,7 +48,16 @@ const PAUSE_MS = 12;
 const REST_MS = 15_000;
 /** A smaller heap is not worth shrinking. */
 const SMALL_HEAP_BYTES = 8 * 2 ** 20;
+/** The pause before a commit that found no room is tried again. */
+const RETRY_MS = 1000;
+/** The interval at which the disk space reserve is refilled. */
+const REFILL_MS = 60_000;
 
+/** The commits that have not been answered, the oldest first. */
+const queue: CommitRequest[] = [];
+/** How often the first of them has failed. */
+let failures = 0;
+let isBlocked = false;
 let file: DatabaseFile | null = null;
 /** Why the database file is not open; requests fail with this message. */
 let whyClosed = "the database is not open";
@@ -56,10 +68,12 @@ let resting: ReturnType<typeof setTimeout> | undefined;
 
 scope.onmessage = ({ data: ask }) => {
   if (ask.kind === "open") open(ask);
-  else if (ask.kind === "commit") commit(ask);
-  else if (ask.kind === "history") history(ask);
+  else if (ask.kind === "commit") {
+    if (queue.push(ask) === 1) commitQueued();
+  } else if (ask.kind === "history") history(ask);
   else if (ask.kind === "verify") verify();
   else {
+    if (queue.splice(0).length > 0) file?.markFailed();
     closeFile();
     scope.postMessage({ kind: "closed" });
     scope.close();
@@ -75,6 +89,8 @@ function open(
     : DatabaseFile.renew(path, beginning, limits);
   if ("damaged" in opened) return scope.postMessage({ kind: "damaged", damage: opened });
   file = opened.file;
+  file.refillReserve();
+  setInterval(() => isBlocked || file?.refillReserve(), REFILL_MS);
   const { content } = opened;
   const buffers = buffersOf([
     ...content.entries.map((entry) => entry.body),
@@ -83,24 +99,42 @@ function open(
   scope.postMessage({ kind: "opened", content, epoch: file.beginTail() }, buffers);
 }
 
-function commit({ number, batch: rest, packed, state, epoch }: CommitRequest): void {
-  let failure: string | null = null;
-  try {
-    const batch = packed === null ? rest : { ...rest, ...unpackBatch(packed) };
-    if (file === null) failure = whyClosed;
-    else if (state === null) file.commit(batch, { epoch });
-    else {
-      const { rows, requests } = state;
-      const installed = { rows: unpackRows(rows), requests: unpackRequests(requests) };
-      file.commit(batch, { installed, epoch });
+function commit(open: DatabaseFile, { batch: rest, packed, state, epoch }: CommitRequest): void {
+  const batch = packed === null ? rest : { ...rest, ...unpackBatch(packed) };
+  if (state === null) return open.commit(batch, { epoch });
+  const installed = { rows: unpackRows(state.rows), requests: unpackRequests(state.requests) };
+  open.commit(batch, { installed, epoch });
+}
+
+/** Carries out the queued commits in order, until one has to wait for the disk. */
+function commitQueued(): void {
+  for (let next = queue[0]; next !== undefined; next = queue[0]) {
+    try {
+      if (file !== null && (failures === 0 || !file.recover())) commit(file, next);
+    } catch (error) {
+      const why = whyFailed(filePath, error);
+      if (failureCode(why) === "node.database-failed") fail(why);
+      // The first retry follows at once, because the recovery itself may make room.
+      else if (++failures === 1) continue;
+      else return waitForDisk(why);
     }
-  } catch (error) {
-    failure = fail(error);
+    failures = 0;
+    queue.shift();
+    const failure = file === null ? whyClosed : null;
+    scope.postMessage({ kind: "committed", number: next.number, failure });
   }
-  scope.postMessage({ kind: "committed", number, failure });
+
+  if (isBlocked) scope.postMessage({ kind: "blocked", why: null });
+  isBlocked = false;
   tendSeal();
   vacuumIn(VACUUM_MS);
   restLater();
+}
+
+function waitForDisk(why: string): void {
+  if (!isBlocked) scope.postMessage({ kind: "blocked", why });
+  isBlocked = true;
+  setTimeout(commitQueued, RETRY_MS);
 }
 
 /** Releases memory once no further work has arrived for {@link REST_MS}. */
@@ -122,27 +156,28 @@ function vacuumIn(ms: number): void {
   vacuuming = true;
   setTimeout(() => {
     vacuuming = false;
-    if (file?.vacuum()) vacuumIn(PAUSE_MS);
+    if (!isBlocked && file?.vacuum()) vacuumIn(PAUSE_MS);
   }, ms);
 }
 
 /**
  * Rewrites the seal file (used to detect a rolled-back database) if an update is due. This runs
- * after a commit has been acknowledged, so a write error fails the next commit instead.
+ * after a commit has been acknowledged, so a write error fails the next commit instead. No
+ * promise rests on this update, so it can wait for room.
  */
 function tendSeal(): void {
   try {
     file?.tendSeal();
   } catch (error) {
-    fail(error);
+    const why = whyFailed(filePath, error);
+    if (failureCode(why) === "node.database-failed") fail(why);
   }
 }
 
-function fail(error: unknown): string {
-  whyClosed = whyFailed(filePath, error);
+function fail(why: string): void {
+  whyClosed = why;
   file?.markFailed();
   closeFile();
-  return whyClosed;
 }
 
 function history({ number, ask }: Extract<DatabaseRequest, { kind: "history" }>): void {
@@ -181,6 +216,7 @@ function closeFile(): void {
   const open = file;
   file = null;
   try {
+    if (open !== null) keepWal(filePath);
     open?.close();
   } catch {
     // If closing fails, nothing is lost: committed data is already on the disk.

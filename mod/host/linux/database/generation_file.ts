@@ -12,7 +12,7 @@ import { fromHex, toHex } from "../../../base/codec/bytes.ts";
 import { crc32, formatCrc } from "../../../base/codec/checksum.ts";
 import type { SealedSpec } from "../../ports.ts";
 import { bytesDurable } from "../fs/atomic_write.ts";
-import { smallText } from "../fs/files.ts";
+import { folderOf, smallText } from "../fs/files.ts";
 
 /** Suffix of the file that is used to detect a lost or rolled-back database: `config.db-seal`. */
 export const SEAL_SUFFIX = "-seal";
@@ -85,7 +85,8 @@ export function writeSeal(path: string, seal: Seal): void {
     alone: sealed.alone,
   };
   const body = JSON.stringify({ format: FORMAT, ...rest, sealed: plain });
-  bytesDurable(`${path}${SEAL_SUFFIX}`, new TextEncoder().encode(`${body}\n${crcOf(body)}\n`));
+  const bytes = new TextEncoder().encode(`${body}\n${crcOf(body)}\n`);
+  bytesDurable(`${path}${SEAL_SUFFIX}`, bytes, folderOf(path));
 }
 
 /**

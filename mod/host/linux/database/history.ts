@@ -87,6 +87,10 @@ export class HistoryWriter {
     return body.length + (before?.length ?? 0) + ROW_BYTES;
   }
 
+  discard(): void {
+    this.#rows.discard();
+  }
+
   flush(): void {
     this.#rows.flush();
   }
@@ -143,6 +147,13 @@ export class DatabaseHistory {
         ) WHERE bytes > ?`,
       ),
     };
+    this.#measure();
+  }
+
+  /** Forgets what a transaction that was rolled back has added or removed. */
+  reload(): void {
+    this.#writer.discard();
+    this.forgetExpected();
     this.#measure();
   }
 

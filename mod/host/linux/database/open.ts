@@ -18,6 +18,7 @@ import type {
 } from "../../ports.ts";
 import { contentOf } from "../../../base/codec/content_sum.ts";
 import { failureCode, isUnwritable } from "../../database_failure.ts";
+import { reuseWal } from "./disk_reserve.ts";
 import { allowVacuum } from "./vacuum.ts";
 import { bringToForm, NewerForm, putMeta, putOrigin } from "./schema.ts";
 import {
@@ -38,6 +39,7 @@ import { takeTail } from "./tail_epoch.ts";
 import { TAIL_SUFFIX } from "../../tail/tail_format.ts";
 import { mustHold, syncDirectory } from "../fs/atomic_write.ts";
 import {
+  CHECKPOINT_PAGES,
   INDEX_SUFFIX,
   RESERVED_BYTES,
   reserveIndex,
@@ -98,7 +100,7 @@ export function openSealed(path: string, mustExist: boolean): Opening | Database
       if (typeof why === "string" && isUnwritable(why)) throw new Error(why);
     }
     if (wal !== null) throw new Damage(wal);
-    mustHold(folderOf(path), OPENING_BYTES);
+    if (!reuseWal(path)) mustHold(folderOf(path), OPENING_BYTES);
     makePrivate(path);
     database = connect(path);
     begin(database, path);
@@ -132,6 +134,7 @@ function connect(path: string): DatabaseSync {
     return database;
   } catch {
     database.close();
+    mustHold(folderOf(path), OPENING_BYTES);
     return new DatabaseSync(path);
   }
 }
@@ -229,6 +232,7 @@ function configure(database: DatabaseSync): void {
   // A long transaction makes the write-ahead log grow. Without this limit, SQLite would overwrite
   // the log from its beginning, but never truncate it.
   database.exec(`PRAGMA journal_size_limit = ${RESERVED_BYTES}`);
+  database.exec(`PRAGMA wal_autocheckpoint = ${CHECKPOINT_PAGES}`);
 }
 
 function begin(database: DatabaseSync, path: string): void {

@@ -123,6 +123,7 @@ interface Opening {
 
 class WorkerDatabase implements Database {
   readonly appendsBeside = true;
+  #onBlocked: (why: string | null) => void = () => {};
   readonly #opening: Opening;
   readonly #done: DatabaseOpened;
   readonly #commits = new Map<number, CommitDone>();
@@ -149,6 +150,10 @@ class WorkerDatabase implements Database {
   commit(batch: DatabaseBatch, done: CommitDone, options?: CommitOptions): void {
     assert(this.#opened && !this.#closed, "A batch is committed only while the database is open");
     this.#router.commit(batch, done, options);
+  }
+
+  onBlocked(listener: (why: string | null) => void): void {
+    this.#onBlocked = listener;
   }
 
   poll(): void {
@@ -226,6 +231,8 @@ class WorkerDatabase implements Database {
       case "damaged":
         this.close();
         return this.#done(answer.damage);
+      case "blocked":
+        return this.#onBlocked(answer.why);
       case "committed": {
         const done = this.#commits.get(answer.number);
         this.#commits.delete(answer.number);

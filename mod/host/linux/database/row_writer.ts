@@ -43,6 +43,11 @@ export class RowWriter {
     if (this.#values.length === SIZES[0] * this.#columns) this.flush();
   }
 
+  /** Drops the rows that have not been written yet, because their transaction has failed. */
+  discard(): void {
+    this.#values = [];
+  }
+
   /** Writes all rows that were added and have not been written yet. */
   flush(): void {
     for (let place = 0; this.#values.length > 0; place++) {

@@ -35,7 +35,17 @@ import { DiskReserve } from "./disk_reserve.ts";
 import { DatabaseHistory, HISTORY_LIMITS, type HistoryLimits } from "./history.ts";
 import { beginTail, endTail, putEpoch } from "./tail_epoch.ts";
 import { RowWriter } from "./row_writer.ts";
-import { entryCrc, locksCrc, type Meta, type Origin, requestCrc, rowCrc } from "./rows.ts";
+import {
+  EMPTY_META,
+  entryCrc,
+  locksCrc,
+  type Meta,
+  type Origin,
+  readMeta,
+  readOrigin,
+  requestCrc,
+  rowCrc,
+} from "./rows.ts";
 
 /**
  * The rows and remembered requests of a snapshot that is being installed. They may be unpacked one
@@ -70,6 +80,7 @@ export class DatabaseFile {
   readonly #path: string;
   readonly #statements: Statements;
   readonly #writers: Writers;
+  readonly #reserve: DiskReserve;
   readonly #history: DatabaseHistory;
   readonly #vacuum: Vacuum;
   readonly #putMeta: (meta: Meta) => void;
@@ -77,6 +88,8 @@ export class DatabaseFile {
   #origin: Origin;
   #sealed: SealedSpec | null;
   #unsealed = 0;
+  /** True if the last commit is in the database, but has yet to write the seal. */
+  #isSealDue = false;
   /**
    * True if the seal file, which is used to detect rollbacks, is damaged, so this database could be
    * an older copy. That file is not rewritten until the node has decided whether data was lost.
@@ -111,6 +124,7 @@ export class DatabaseFile {
     };
     this.#putMeta = putMeta(database);
     const reserve = new DiskReserve(database, path);
+    this.#reserve = reserve;
     this.#history = new DatabaseHistory(database, limits, reserve);
     this.#vacuum = new Vacuum(database, path, reserve);
   }
@@ -151,7 +165,7 @@ export class DatabaseFile {
   }
 
   /**
-   * Commits one durable transaction. Throws if that fails; the file must not be used afterwards. If
+   * Commits one durable transaction. Throws if that fails; only {@link recover} may follow. If
    * the batch installs a snapshot, `installed` provides its rows and requests. `epoch` is the new
    * generation number of the journal that holds the newest log entries (`tail_format.ts`); null if
    * it does not change.
@@ -181,12 +195,51 @@ export class DatabaseFile {
     if (epoch !== null) putEpoch(this.#database, epoch);
     this.#statements.commit.run();
     this.#broken = false;
+    this.#isSealDue = true;
     if (sealed) this.#sealed = sealed;
     if (recovery !== undefined) this.#unproven = false;
     // Record the new term, vote or cluster spec in a second file (the seal file) before any other
     // node learns of it, so that a rollback of the database can be detected.
     if (hardState || sealed || recovery !== undefined || install) this.#seal();
     else this.#unsealed++;
+    this.#isSealDue = false;
+  }
+
+  /**
+   * Follows a commit that has thrown because the disk is full or read-only. Returns true if only its
+   * seal was missing, which is now written. Otherwise it is undone, and must be repeated. After a
+   * throw, this method may be called again.
+   */
+  recover(): boolean {
+    if (this.#isSealDue) {
+      this.#seal();
+      this.#isSealDue = false;
+      return true;
+    }
+
+    this.#rollBack();
+    for (const writer of Object.values(this.#writers)) writer.discard();
+    Object.assign(this.#meta, readMeta(this.#database) ?? EMPTY_META);
+    this.#origin = readOrigin(this.#database);
+    this.#history.reload();
+
+    // After a checkpoint, the next transaction has the whole write-ahead log to itself.
+    this.#database.exec("PRAGMA wal_checkpoint");
+    return false;
+  }
+
+  /** SQLite ends a failed transaction by itself after some errors, but not after all. */
+  #rollBack(): void {
+    if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
+  }
+
+  /** Called between commits. The next commit will report what is wrong with the disk, if anything. */
+  refillReserve(): void {
+    try {
+      this.#reserve.refill();
+    } catch {
+      this.#rollBack();
+    }
   }
 
   /**

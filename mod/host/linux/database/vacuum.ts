@@ -11,13 +11,11 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { folderOf } from "../fs/files.ts";
 import { freeBytesAt } from "../fs/free_space.ts";
-import { type DiskReserve, pragma } from "./disk_reserve.ts";
+import { type DiskReserve, pragma, SPARE_PAGES } from "./disk_reserve.ts";
 import { RESERVED_BYTES, reserveWal, WAL_SUFFIX } from "./wal_check.ts";
 
 /** The value of `PRAGMA auto_vacuum` for a file that can be vacuumed in steps. */
 const INCREMENTAL = 2;
-/** Minimum number of free pages that are kept for the next writes. */
-const SPARE_PAGES = 256;
 /**
  * Minimum fraction of the file that is kept as free pages, if that is more than
  * {@link SPARE_PAGES}.

@@ -38,10 +38,12 @@ const FRAME_HEADER_BYTES = 24;
 const MAGIC = 0x377f0682;
 
 /**
- * Size to which the write-ahead log is extended in advance: slightly more than it reaches between
- * two checkpoints (1000 pages of 4 KiB each, SQLite's default).
+ * Size to which the write-ahead log is extended in advance. It holds {@link CHECKPOINT_PAGES} and
+ * one more transaction, so that it need not grow on a full disk.
  */
 export const RESERVED_BYTES = HEADER_BYTES + 1024 * (FRAME_HEADER_BYTES + 4096);
+/** The number of pages in the write-ahead log at which SQLite copies them to the database. */
+export const CHECKPOINT_PAGES = 900;
 const ZEROS = 64 * 1024;
 
 /**

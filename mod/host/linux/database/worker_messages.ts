@@ -53,6 +53,8 @@ export type DatabaseAnswer =
    */
   | { readonly kind: "opened"; readonly content: DatabaseContent; readonly epoch: number | null }
   | { readonly kind: "damaged"; readonly damage: DatabaseDamage }
+  /** Commits wait, because the disk is full or read-only; `why` is null when they go on. */
+  | { readonly kind: "blocked"; readonly why: string | null }
   | { readonly kind: "committed"; readonly number: number; readonly failure: string | null }
   | {
     readonly kind: "history";

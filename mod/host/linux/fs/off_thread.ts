@@ -6,6 +6,7 @@
  */
 import type { Millis } from "../../../base/time.ts";
 import { folderOf, isAbsence, SMALL_BYTES_MAX } from "./files.ts";
+import { isDiskFull, isReusable, listSparePaths, SPARE_BYTES } from "./spare_files.ts";
 
 /**
  * How many calls may wait for disks at once, in the state directory and elsewhere. The runtime has 32
@@ -140,7 +141,7 @@ export async function removePath(path: string): Promise<void> {
 
 /**
  * Creates or replaces a file atomically, and resolves when it is durable. By default, only its owner
- * may read it.
+ * may read it. On a full disk, it uses a spare file of the state directory.
  */
 export function writeDurably(path: string, data: Uint8Array | string, mode = 0o600): Promise<void> {
   return offThread(path, () => replaceFile(path, data, mode));
@@ -156,10 +157,43 @@ export async function replaceFile(
   const temporary = `${path}.new`;
   // The runtime closes an open file on the calling thread, and closing one with unwritten data can
   // wait for the disk. `writeFile` closes its file on the blocking thread.
-  await Deno.writeFile(temporary, bytes, { mode });
-  await flush(temporary);
+  let spare: string | null = null;
+  try {
+    await Deno.writeFile(temporary, bytes, { mode });
+    await flush(temporary);
+  } catch (error) {
+    if (isDiskFull(error) && bytes.length <= SPARE_BYTES) spare = await claimSpare(temporary);
+    if (spare === null) throw error;
+    await Deno.chmod(temporary, mode);
+    await overwrite(temporary, bytes);
+  }
+
+  const isKept = spare !== null && await linkIfReusable(path, `${spare}.old`).catch(() => false);
   await Deno.rename(temporary, path);
   await flush(folderOf(path));
+  if (spare !== null && isKept) await Deno.rename(`${spare}.old`, spare).catch(() => {});
+}
+
+/** Moves a spare file to `path`, and returns where it was; null if its file system has none. */
+async function claimSpare(path: string): Promise<string | null> {
+  for (const spare of stateDirectory === null ? [] : listSparePaths(stateDirectory)) {
+    if (await Deno.rename(spare, path).then(() => true, () => false)) return spare;
+  }
+  return null;
+}
+
+async function overwrite(path: string, bytes: Uint8Array): Promise<void> {
+  using file = await Deno.open(path, { write: true });
+  for (let at = 0; at < bytes.length;) at += await file.write(bytes.subarray(at));
+  await file.truncate(bytes.length);
+  await file.sync();
+}
+
+async function linkIfReusable(path: string, name: string): Promise<boolean> {
+  await Deno.remove(name).catch(nullIfAbsent);
+  if (!isReusable(await Deno.lstat(path))) return false;
+  await Deno.link(path, name);
+  return true;
 }
 
 async function flush(path: string): Promise<void> {
