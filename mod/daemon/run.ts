@@ -20,6 +20,9 @@ import { hostCipher } from "../host/ffi/host_cipher.ts";
 import { hostCrc32 } from "../host/ffi/host_crc.ts";
 import { startWorker } from "../host/ffi/priority.ts";
 import { takeDirectoryLock } from "../host/linux/database/port.ts";
+import { boottime } from "../host/ffi/pidfd.ts";
+import { type DaemonPulse, writePulse } from "../host/linux/keeper/daemon_pulse.ts";
+import { readStat } from "../host/linux/process/proc.ts";
 import { readersSocket } from "../host/linux/process/run_directory.ts";
 import { groupId } from "../host/linux/fuse/group.ts";
 import {
@@ -110,7 +113,7 @@ export async function runDaemon(
   const service = new Service(daemon, { api, run: settings.run, release, protection });
   const endProtection = protection.begin(settings.run, () => daemon.profile);
   const stop = () => {
-    service.notifier.stopping(STOP_LIMIT_MS);
+    service.onStopping();
     whyStopped().then((how) => daemon.shutdown(how)).catch((error) => {
       say(describe(error));
       ended.resolve(1);
@@ -118,7 +121,7 @@ export async function runDaemon(
   };
   try {
     await daemon.start(acceptMachine);
-    service.notifier.ready();
+    service.onReady();
     Deno.addSignalListener("SIGTERM", stop);
     Deno.addSignalListener("SIGINT", stop);
     return await ended.promise;
@@ -170,7 +173,10 @@ interface ServiceParts {
  * events to the journal.
  */
 class Service {
-  readonly notifier: ServiceNotifier;
+  readonly #notifier: ServiceNotifier;
+  readonly #run: string;
+  /** Null unless systemd would replace this daemon if the keeper killed it. */
+  #pulse: Omit<DaemonPulse, "at"> | null = null;
   readonly #journal: Journal;
   readonly #unlisten: () => void;
   readonly #cancels: readonly (() => void)[];
@@ -179,7 +185,8 @@ class Service {
     daemon: Daemon,
     { api, run, release, protection }: ServiceParts,
   ) {
-    const notifier = this.notifier = new ServiceNotifier(run, Deno.env.get("NOTIFY_SOCKET"));
+    this.#run = run;
+    const notifier = this.#notifier = new ServiceNotifier(run, Deno.env.get("NOTIFY_SOCKET"));
     const journaled = Deno.env.get("JOURNAL_STREAM") !== undefined;
     const journal = this.#journal = new Journal(run, journaled ? JOURNAL_SOCKET : null);
     this.#unlisten = journaled
@@ -213,15 +220,39 @@ class Service {
     };
     this.#cancels = [
       every(WATCH_MS, (heldMs) => daemon.watch.look(heldMs)),
+      every(WATCH_MS, () => this.#sendPulse()),
       every(NOTIFY_MS, notify),
       every(SAMPLE_MS, () => daemon.sample(show())),
     ];
   }
 
+  onReady(): void {
+    this.#notifier.ready();
+    // systemd sets this variable for a unit with `WatchdogSec`.
+    const self = Deno.env.get("WATCHDOG_PID") === `${Deno.pid}` ? readStat(Deno.pid) : null;
+    this.#pulse = self && { ...self, startupMs: performance.now() };
+    this.#sendPulse();
+  }
+
+  onStopping(): void {
+    this.#notifier.stopping(STOP_LIMIT_MS);
+    this.#endPulse();
+  }
+
+  #sendPulse(): void {
+    if (this.#pulse !== null) writePulse(this.#run, { ...this.#pulse, at: boottime() });
+  }
+
+  #endPulse(): void {
+    if (this.#pulse !== null) writePulse(this.#run, null);
+    this.#pulse = null;
+  }
+
   async close(): Promise<void> {
+    this.#endPulse();
     for (const cancel of this.#cancels) cancel();
     this.#unlisten();
-    await Promise.all([this.notifier.close(), this.#journal.close()]);
+    await Promise.all([this.#notifier.close(), this.#journal.close()]);
   }
 }
 

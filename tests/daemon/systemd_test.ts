@@ -23,7 +23,7 @@ if (missing !== null) console.log(`skipped  under a real systemd: ${missing}`);
 
 const STEPS: readonly (readonly [string, (it: Host) => Promise<void>])[] = [
   ["install enables and starts it, and it is ready when it answers", installed],
-  ["a restart, and a death, touch nothing that runs", restarted],
+  ["a restart, a death and a hang touch nothing that runs", restarted],
   ["a unit is a resource: begun, watched and ended", ofUnit],
   ["an upgrade touches nothing that runs, nor does the way back", changed],
   ["a version that does not come up is taken back", takenBack],
@@ -86,15 +86,15 @@ async function restarted(it: Host): Promise<void> {
   await it.until("one process", async () => /^\d+$/.test(await it.pids(COMMAND)));
   const web = await it.pids(COMMAND);
   let daemon = await it.show("MainPID");
-  for (
-    const words of [["restart", "pentad"], ["kill", "--kill-whom=main", "-s", "KILL", "pentad"]]
-  ) {
+  const signal = (name: string) => ["kill", "--kill-whom=main", "-s", name, "pentad"];
+  for (const words of [["restart", "pentad"], signal("KILL"), signal("STOP")]) {
     await it.host.must("systemctl", ...words);
     await it.isAnother(daemon);
     daemon = await it.show("MainPID");
     await it.until("it is started", async () => await it.resource("exec:web") === "started");
-    assert.equal(await it.pids(COMMAND), web, words[0]);
+    assert.equal(await it.pids(COMMAND), web, words.join(" "));
   }
+  assert.match(await it.pentad("events"), /its daemon hung, and was restarted/);
   // A resource does not belong to the service's control group, so systemd does not stop it with the
   // service.
   const group = await it.show("ControlGroup");

@@ -74,6 +74,8 @@ function causeOf(
   const killed = keeper.findLast((line) => line.startsWith("killed "));
   const how = why !== null
     ? `its daemon gave up: ${why}`
+    : keeper.some((line) => line.startsWith("ended hung daemon"))
+    ? "its daemon hung, and was restarted"
     : bite < 0
     ? "its daemon crashed or was killed"
     : left?.startsWith("cannot end") === true

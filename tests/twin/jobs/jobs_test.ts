@@ -229,6 +229,8 @@ async function hangDaemon(bed: Bed): Promise<void> {
   const { rack } = bed;
   await rack.must("nodeA", "sed -i 's/psql.*/sleep 1000/' /usr/local/bin/dump");
   await bed.expectTrue("nodeA", "pgrep -u postgres -x sleep");
+  // Without the pulse, the keeper does not have the daemon restarted in time.
+  await rack.must("nodeA", "ln -sf /dev/null /run/pentad/daemon.pulse");
   await rack.must("nodeA", "systemctl kill --kill-whom=main --signal=STOP pentad");
   await bed.expectTrue(
     "nodeA",

@@ -22,7 +22,9 @@ const FAULTS: readonly (readonly [name: string, begin: Act, end: Act])[] = [
   ],
   [
     "a frozen daemon",
-    ({ rack }, node) => rack.must(node, `${SIGNAL} STOP`),
+    // Without the pulse, the keeper does not have the daemon restarted in time.
+    ({ rack }, node) =>
+      rack.must(node, `ln -sf /dev/null /run/pentad/daemon.pulse; ${SIGNAL} STOP`),
     ({ rack }, node) => rack.run(node, `${SIGNAL} CONT`),
   ],
 ];

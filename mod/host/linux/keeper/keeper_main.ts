@@ -15,6 +15,7 @@ import { CodeLock } from "../system/paging.ts";
 import { ControlGroups } from "../process/cgroup.ts";
 import { HeldList, UNDO_LIMIT_MS, UNLISTED } from "../process/cleanup_records.ts";
 import { KeeperDuty } from "./deadlines.ts";
+import { watchForHangs } from "./hang_watch.ts";
 import { KEEPER_ARGUMENT, KEEPER_PROTOCOL, KEEPER_READY, type KeeperRequest } from "./protocol.ts";
 import { LineReader, parseAsk } from "./protocol.ts";
 import { nodeToken, runPaths } from "../process/run_directory.ts";
@@ -154,6 +155,8 @@ class Keeper {
     this.#log = runPaths(options.folder).keeperLog;
     this.#listener = options.listener;
     this.#self = options.self;
+    const log = (text: string) => this.#write(text);
+    void watchForHangs({ run: options.folder, heardAt: () => this.#heardAt, log });
   }
 
   async run(): Promise<number> {
