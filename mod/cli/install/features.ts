@@ -66,6 +66,7 @@ export interface Feature {
 
 const PAF_AGENT = "/usr/lib/ocf/resource.d/heartbeat/pgsqlms";
 const REDIS_AGENT = "/usr/lib/ocf/resource.d/heartbeat/redis";
+const FILESYSTEM_AGENT = "/usr/lib/ocf/resource.d/heartbeat/Filesystem";
 const LATER_SETTINGS = ["readers", "softdog", "api.read_token", "api.certificate", "api.key"];
 
 export const FEATURES: readonly Feature[] = [
@@ -214,6 +215,13 @@ export const FEATURES: readonly Feature[] = [
     remedy: "install the packages resource-agents and bc",
     uses: (cluster) =>
       cluster.hasFile(REDIS_AGENT) ? [] : sectionsIn(RESOURCES_FILE, usesPackagedAgent)(cluster),
+  },
+  {
+    name: "built-in-mounts",
+    what: "mounts without the agent Filesystem",
+    remedy: "install the package resource-agents",
+    uses: (cluster) =>
+      cluster.hasFile(FILESYSTEM_AGENT) ? [] : sectionsIn(RESOURCES_FILE, isMount)(cluster),
   },
   {
     // An older daemon would promote an instance that may be old, or start a half-copied one.
@@ -422,6 +430,10 @@ function usesPafAgent(section: ConfigSection): boolean {
 
 function usesPackagedAgent(section: ConfigSection): boolean {
   return /heartbeat:(mariadb|redis)$/.test(wordOf(section, "agent") ?? "");
+}
+
+function isMount(section: ConfigSection): boolean {
+  return wordOf(section, "agent")?.endsWith("heartbeat:Filesystem") === true;
 }
 
 function sharesConfig({ properties }: ConfigSection): boolean {

@@ -14,7 +14,6 @@ import { lookForLines } from "./task.ts";
 /** The programs that a host with a copy of the disk needs, each with its package in Debian. */
 const TOOLS: Readonly<Record<string, string>> = {
   "drbdadm": "drbd-utils",
-  "/usr/lib/ocf/resource.d/heartbeat/Filesystem": "resource-agents",
   "fuser": "psmisc",
   "mkfs.ext4": "e2fsprogs",
   "rsync": "rsync",

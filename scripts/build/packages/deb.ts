@@ -23,8 +23,6 @@ const RECOMMENDED = [
   // sendmail. This one has no daemon and asks no questions. It must come first.
   "esmtp-run | mail-transport-agent",
   ...["drbd-utils", "e2fsprogs", "iproute2", "kmod", "openssh-client", "openssh-server", "psmisc"],
-  "resource-agents-base | resource-agents",
-  "resource-agents-extra | resource-agents",
   "rsync",
 ];
 
@@ -150,7 +148,8 @@ function controlOf({ version, machine }: PackageParts, kilobytes: number): strin
     `Installed-Size: ${kilobytes}`,
     "Depends: libc6 (>= 2.31), libgcc-s1, init-system-helpers (>= 1.58)",
     `Recommends: ${RECOMMENDED.join(", ")}`,
-    "Suggests: fence-agents, qemu-system-x86",
+    // apt keeps a suggested package that an earlier version has brought along.
+    "Suggests: fence-agents, qemu-system-x86, resource-agents-extra | resource-agents",
     `Description: ${SUMMARY}`,
     ...DESCRIPTION.map((line) => ` ${line}`),
     "",

@@ -71,7 +71,7 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
   {
     name: "links: the agent gets a mount point that a user can redirect",
     file: "host/linux/process/mount_guard.ts",
-    find: "if (!isExposed) return null;",
+    find: "if (!isOurs) return null;",
     put: "return null;",
     shape: "tests/host/fs/own_mounts_test.ts",
     only: "follows a user's link",

@@ -90,6 +90,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
   ],
   "built-in-postgresql-agent": [resources("ocf: shop\n\tagent heartbeat:pgsqlms\n"), "ocf:shop"],
   "built-in-database-agents": [resources("ocf: shop\n\tagent heartbeat:redis\n"), "ocf:shop"],
+  "built-in-mounts": [resources("ocf: files\n\tagent heartbeat:Filesystem\n"), "ocf:files"],
   "unconfirmed-instances": [
     {
       files: {

@@ -61,9 +61,15 @@ Deno.test("a mount that returns after everything was killed is taken back before
   }
 });
 
-Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
+Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async (t) => {
+  await t.step("with the agent", () => playMounts(true));
+  await t.step("on a host that lacks it", () => playMounts(false));
+});
+
+async function playMounts(isInstalled: boolean): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const node = stack.adopt(new AgentNode(), (each) => each.close()).boot();
+  const ocf = isInstalled ? undefined : "/nonexistent";
+  const node = stack.adopt(new AgentNode([], ocf), (each) => each.close()).boot();
   const [image, device] = [`${node.folder}/image`, `/dev/drbd9${Deno.pid}`];
   const [root, directory] = [`${MOUNTS_FOLDER}/test-${Deno.pid}`, `${node.folder}/the data`];
   await must("mkfs.ext4", "-q", image, "8M");
@@ -97,8 +103,14 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
   await using user = new Deno.Command("sleep", { args: ["600"], cwd: directory }).spawn();
   await stopBoth();
   assert.equal((await user.status).signal, "SIGTERM");
-  assert.notEqual(await listAgentLogs(), "");
+  assert.equal(await listAgentLogs() !== "", isInstalled);
   assert.deepEqual(await node.health(BOUND, bound), { state: "stopped" });
+
+  const tuned = define({ ...files.parameters, options: "noatime" });
+  assert.equal((await node.start(FILES, tuned)).failure, null);
+  assert.match(await must("findmnt", "-no", "OPTIONS", root), /noatime/);
+  assert.partialDeepStrictEqual(await node.health(FILES, tuned), { state: "running" });
+  assert.equal((await node.stop(FILES)).failure, null);
 
   await startBoth();
   await node.lease(boottime() + 300);
@@ -107,7 +119,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
   stack.defer(() => node.signal("SIGCONT"));
   await until("the keeper unmounts", 120, () => node.held().length === 0);
   assert.deepEqual([root, directory].map(countMounts), [0, 0]);
-});
+}
 
 const LINKS = "no start, probe, stop or cleanup follows a user's link at a mount point";
 

@@ -67,17 +67,6 @@ const REFUSALS: readonly Refusal[] = [
     onStandby('command -v "$program"', "drbdadm\n"),
   ],
   [
-    "a missing agent on Ubuntu",
-    UNREADY,
-    /install resource-agents-base resource-agents-extra$/,
-    changeStandby({
-      outputs: {
-        "os-release": "ID=ubuntu",
-        'command -v "$program"': "/usr/lib/ocf/resource.d/heartbeat/Filesystem",
-      },
-    }),
-  ],
-  [
     "a watchdog that systemd holds",
     UNREADY,
     /^nodeB: held; on nodeB, free it; or .* --waive watchdog$/,

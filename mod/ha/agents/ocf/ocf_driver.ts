@@ -16,7 +16,7 @@ import { agentPath, failureOf, forcedParameters, healthOf, isCertainlyDown } fro
 import { isNeverStarted, isRefusal, type OcfCall, ocfEnvironment, verdictOf } from "./ocf.ts";
 import { advisedTimeout, isPromotable, type OcfMetadata, parameterDoubts } from "./metadata.ts";
 import { misspelled, parseMetadata, pidFileOf } from "./metadata.ts";
-import { findOwnMount, OWN_MOUNT_METADATA } from "./own_mount.ts";
+import { findOwnMount, isServiceMount, OWN_MOUNT_METADATA } from "./own_mount.ts";
 import { agentCommand, engineOf, ENGINES, findBuiltInAgent, pidFile } from "./promotable.ts";
 import { showUnits } from "../systemd/systemd_driver.ts";
 
@@ -273,7 +273,7 @@ export class OcfDriver implements KindDriver<OcfAction> {
     const { id, action } = spec;
     const name = `ocf:${action.provider}:${action.type}`;
     const call = { ...spec, operation: "meta-data", timeoutMs: METADATA_TIMEOUT_MS } as const;
-    const builtIn = findOwnMount(action)
+    const builtIn = isServiceMount(action)
       ? { metadata: OWN_MOUNT_METADATA }
       : findBuiltInAgent(action);
     const read = (done: Operate) =>

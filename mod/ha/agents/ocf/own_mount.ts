@@ -1,7 +1,8 @@
 /**
  * The mounts that `pentad protect` defines. Their agent, `Filesystem`, starts dozens of programs for
  * one system call, so the driver tries that call first. The agent still gets every unusual case, and
- * the keeper's cleanup, unless a user can redirect the path (`mount_guard.ts`). Pure.
+ * the keeper's cleanup, unless a user can redirect the path or the agent is not installed
+ * (`mount_guard.ts`). Pure.
  *
  * @module
  */
@@ -24,6 +25,13 @@ export function findOwnMount(action: OcfAction): Omit<MountSpec, "id"> | null {
     return { type: "bind", source, target };
   }
   return options === undefined ? findServiceDisk(action) : null;
+}
+
+/** True for such a mount even with an administrator's mount options. It can do without the agent. */
+export function isServiceMount(action: OcfAction): boolean {
+  const { options = "", ...rest } = action.parameters;
+  const parameters = options.split(",").includes("bind") ? { ...rest, options: "bind" } : rest;
+  return findOwnMount({ ...action, parameters }) !== null;
 }
 
 /** Returns the mount of a service's disk, whichever options it has; null for any other resource. */

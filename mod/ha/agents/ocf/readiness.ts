@@ -15,6 +15,7 @@ import { exclusiveMount } from "../systemd/boot.ts";
 import { needNoBootMount } from "../systemd/readiness.ts";
 import { isPromotable, misspelled, type OcfMetadata, parseMetadata } from "./metadata.ts";
 import { agentPath, healthOf, ocfEnvironment } from "./ocf.ts";
+import { isServiceMount } from "./own_mount.ts";
 import { engineOf } from "./promotable.ts";
 
 const CALL_MS: Millis = 20_000;
@@ -50,6 +51,7 @@ export function inspectAgent(action: OcfAction, host: Inspection): void {
   const name = `ocf:${action.provider}:${action.type}`;
   const facts = factsAt(host, path);
   if (facts?.state === "missing") {
+    if (isServiceMount(action)) return needDevice(action, host);
     const remedy = `install ${
       action.provider === "heartbeat" ? "resource-agents (on Ubuntu, resource-agents-extra)" : path
     }`;

@@ -4,7 +4,8 @@
  * files over any directory, or unmount another file system and kill the processes that use it.
  *
  * So the agent gets only paths that nobody but root can change, and this module does its work for the
- * others. It recognizes a protected service's mounts by the agent's variables, which lets it serve the
+ * others, and for all of them on a host without the agent, whose package brings some eighty others.
+ * It recognizes a protected service's mounts by the agent's variables, which lets it serve the
  * daemon's operations and the keeper's cleanup records alike, whichever version has written those.
  *
  * @module
@@ -14,7 +15,13 @@ import { isWithin, MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
 import type { Millis } from "../../../base/time.ts";
 import { mount, UMOUNT_NOFOLLOW, unmount } from "../../ffi/fuse_device.ts";
 import type { Operation, OperationResult } from "../../process_port.ts";
-import { isRedirectable, openDirectory, openEntry, UntrustedLinkError } from "../fs/resolver.ts";
+import {
+  isRedirectable,
+  openDirectory,
+  openEntry,
+  openPath,
+  UntrustedLinkError,
+} from "../fs/resolver.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
 import { pause } from "./process_tracker.ts";
@@ -31,6 +38,7 @@ export type MountCreator = (
 
 /** A call of the agent for a protected service's disk, or for the bind mount of one of its directories. */
 export interface MountOperation {
+  readonly agent: string;
   readonly verb: string;
   readonly isBind: boolean;
   readonly source: string;
@@ -53,11 +61,10 @@ export function findMountOperation(
   const target = (environment.OCF_RESKEY_directory ?? "").replace(/\/+$/, "");
   const options = environment.OCF_RESKEY_options ?? "";
   const isBind = isWithin(source, MOUNTS_FOLDER) && options.split(",").includes("bind");
-  const isGuarded = isBind
-    ? ["start", "stop", "monitor"].includes(verb)
-    : verb === "stop" && isWithin(target, MOUNTS_FOLDER);
+  const isGuarded = (isBind || isWithin(target, MOUNTS_FOLDER)) &&
+    ["start", "stop", "monitor"].includes(verb);
   return isGuarded && target.startsWith("/")
-    ? { verb, isBind, source, target, options, timeoutMs }
+    ? { agent, verb, isBind, source, target, options, timeoutMs }
     : null;
 }
 
@@ -85,17 +92,19 @@ export async function guardMount(
 }
 
 async function perform(operation: MountOperation, create?: MountCreator): Promise<number | null> {
-  const { verb, isBind, source, target } = operation;
-  const isExposed = isBind && await isRedirectable(target);
+  const { agent, verb, isBind, source, target } = operation;
+  using installed = await openPath(agent).catch(() => null);
+  const hasAgent = installed !== null;
+  const isOurs = !hasAgent || (isBind && await isRedirectable(target));
   if (verb === "start") {
-    if (!isExposed && !await isRedirectable(source)) return null;
-    await bindDirectory(operation, create);
+    if (!isOurs && !(isBind && await isRedirectable(source))) return null;
+    await (isBind ? bindDirectory : mountDisk)(operation, create);
     return STATUS.success;
   }
 
-  const real = isExposed ? await findRealPath(target) : target;
-  if (verb === "stop") await releaseExposedMounts({ ...operation, target: real });
-  if (!isExposed) return null;
+  const real = isOurs ? await findRealPath(target) : target;
+  if (verb === "stop") await releaseMounts({ ...operation, target: real }, hasAgent);
+  if (!isOurs) return null;
   return verb === "stop" || mountAt(readMounts(), real) ? STATUS.success : STATUS.notRunning;
 }
 
@@ -104,6 +113,28 @@ async function findRealPath(path: string): Promise<string> {
   if (mountAt(readMounts(), path) !== null) return path;
   using directory = await openDirectory(path).catch(() => null);
   return directory?.path ?? path;
+}
+
+/** mount(8) reads the administrator's options, and says why the kernel has refused the disk. */
+async function mountDisk(operation: MountOperation, create?: MountCreator): Promise<void> {
+  const { source, options } = operation;
+  using target = await openDirectory(operation.target, { create: 0o755 });
+  const mounted = mountAt(readMounts(), target.path);
+  if (mounted !== null && mounted.source !== source) {
+    throw new Error(`another file system is mounted at ${target.path}`);
+  }
+
+  let why = "the start was called off";
+  const call = async () => {
+    if (mounted !== null) return true;
+    const words = ["--no-canonicalize", "-t", "ext4", "-o", options || "defaults"];
+    const { code, err } = await outputOf(["mount", ...words, "--", source, target.pinned]);
+    if (code !== 0) why = err.trim();
+    return code === 0;
+  };
+  if (!await create?.(call, () => unmountEntry(target.path))) {
+    throw new Error(`cannot mount ${source} at ${target.path}: ${why}`);
+  }
 }
 
 async function bindDirectory(operation: MountOperation, create?: MountCreator): Promise<void> {
@@ -132,12 +163,13 @@ async function bindDirectory(operation: MountOperation, create?: MountCreator): 
 }
 
 /** Like the agent, this asks the processes in the way to end, and kills them after half of its time. */
-async function releaseExposedMounts(operation: MountOperation): Promise<void> {
+async function releaseMounts(operation: MountOperation, hasAgent: boolean): Promise<void> {
   const began = performance.now();
   for (;;) {
     const busy: string[] = [];
     for (const path of listAffectedMounts(operation)) {
-      if (await isRedirectable(path) && !await unmountEntry(path)) busy.push(path);
+      const isOurs = !hasAgent || await isRedirectable(path);
+      if (isOurs && !await unmountEntry(path)) busy.push(path);
     }
     if (busy.length === 0) return;
 
