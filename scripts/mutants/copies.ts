@@ -107,7 +107,7 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
   {
     name: "a copy is refused based on a possibly stale record",
     ...{ file: decisions, shape: DECISIONS, seeds: 1 },
-    find: 'yield { step: "barrier" };\n    return this.#node.read(name).version',
+    find: 'yield { step: "barrier", name };\n    return this.#node.read(name).version',
     put: "return this.#node.read(name).version",
   },
   {
