@@ -84,6 +84,13 @@ export type {
 export type { GuestPort } from "./guest_port.ts";
 export type { DeadEnd, FileFacts, InspectionPort, ReachTarget } from "./inspection_port.ts";
 export type {
+  FreezeTarget,
+  PausableService,
+  PausePlan,
+  PausePort,
+  PauseRecord,
+} from "./pause_port.ts";
+export type {
   AgentPlaces,
   FailureScope,
   Held,

@@ -6,6 +6,7 @@
  */
 import type { ResourceId } from "../base/id.ts";
 import type { Instant, Millis } from "../base/time.ts";
+import type { PausePort } from "./pause_port.ts";
 
 /** How to run a resource that consists of one command. */
 export interface ProcessSpec {
@@ -154,6 +155,7 @@ export interface ProcessPort {
   readonly places: AgentPlaces;
   readonly mounts?: MountPort;
   readonly ext4?: Ext4Port;
+  readonly pause?: PausePort;
   /** Starts the resource in its own session; on failure, returns the reason. */
   start(spec: ProcessSpec, done: (failure: string | null) => void): void;
   /**

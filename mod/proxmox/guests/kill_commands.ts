@@ -7,7 +7,7 @@
  */
 import type { ResourceId } from "../../base/id.ts";
 import { vmidOf } from "../../ha/files/vm_definitions.ts";
-import { LIMIT_VARIABLE } from "../../host/linux/process/cleanup_records.ts";
+import { LIMIT_VARIABLE, PAUSED_VARIABLE } from "../../host/linux/process/cleanup_records.ts";
 import type { Undo } from "../../host/ports.ts";
 import { VOLUME_FUNCTIONS } from "../storage/release_commands.ts";
 import { type Guest, pveEnvironment } from "./pve_calls.ts";
@@ -97,6 +97,7 @@ release_volumes`;
 /**
  * Kills all tasks that change the guests, and the backup jobs, whose titles name no guest. Then it
  * kills those guests of which there is a trace: the watchdog leaves no time for hundreds of others.
+ * A paused machine is left to its own record.
  *
  * A daemon of an older version takes the record for a removed resource, and stops it. That must not
  * kill the guests that it has just adopted; it is the only caller that allows the full time.
@@ -111,6 +112,11 @@ has_group() {
 }
 end_tasks "((qm|vz)[^:]*|move_volume|resize):($(echo $1 $2 | tr ' ' '|'))|vzdump:"
 end_tasks() { :; }
+doomed=
+for id in $1; do
+  case " $${PAUSED_VARIABLE} " in *" vm:$id "*) ;; *) doomed="$doomed $id" ;; esac
+done
+set -- "$doomed" "$2"
 kills=
 for id in $1; do
   [ -e "/run/qemu-server/$id.pid" ] || has_group "qemu.slice/$id.scope" || continue

@@ -5,16 +5,19 @@
  *
  * @module
  */
+import { resourceId } from "../../../base/id.ts";
 import type { Millis } from "../../../base/time.ts";
 import { SIGKILL } from "../../ffi/pidfd.ts";
 import { raiseChild } from "../../ffi/priority.ts";
 import { smallText } from "../fs/files.ts";
 import {
+  FORMER_PROTOCOL,
   KEEPER_ARGUMENT,
   KEEPER_PROTOCOL,
   KEEPER_READY,
   type KeeperRequest,
   LineReader,
+  NOTICE_TAG,
   printAsk,
 } from "./protocol.ts";
 import type { ProcessName } from "../process/proc.ts";
@@ -43,6 +46,8 @@ const RETRY_MS: Millis = 50;
 const READ_MS: Millis = 50;
 /** Pause between two rounds of attempts to reach or start a keeper. */
 const ROUND_MS: Millis = 1000;
+/** A keeper that would let this resource start holds the lease, and is killing nothing. */
+const PROBE = resourceId("keeper:probe");
 
 /** Options for the keeper client. */
 export interface KeeperOptions {
@@ -60,6 +65,9 @@ export class Keeper {
   readonly runDirectory: string;
   /** Token that identifies this node's processes. */
   readonly token: string;
+  /** Called when the keeper has begun or ended a pause, or another keeper has taken its place. */
+  onNotice: () => void = () => {};
+  #age: "current" | "outdated" | "replaced" = "current";
   readonly #command: readonly string[];
   readonly #replays: (() => readonly KeeperRequest[])[] = [];
   readonly #losses: ((why: string) => void)[] = [];
@@ -79,6 +87,24 @@ export class Keeper {
   /** The running keeper; null while there is none. */
   get process(): ProcessName | null {
     return this.#process;
+  }
+
+  /** False while there is no keeper, or only one of an older version. */
+  get canPause(): boolean {
+    return this.#link !== null && this.#age === "current";
+  }
+
+  /** Replaces a keeper that has outlived an upgrade. Call it only once this daemon has a lease. */
+  async replaceIfOutdated(): Promise<void> {
+    const old = this.#process;
+    if (this.#age !== "outdated" || old === null) return;
+    this.#age = "replaced";
+
+    const refusal = await this.ask({ verb: "add", id: PROBE });
+    this.tell({ verb: "gone", id: PROBE });
+    if (this.#process !== old || this.#closed) return;
+    if (refusal === null) await signalPentad(old, SIGKILL);
+    else this.#age = "outdated";
   }
 
   /**
@@ -166,8 +192,11 @@ export class Keeper {
   }
 
   async #greet(connection: Deno.UnixConn): Promise<boolean> {
-    const link = new Link(connection, (why) => this.#lost(link, why));
-    const answer = await link.ask({ verb: "hello", protocol: KEEPER_PROTOCOL }, ANSWER_MS);
+    const link = new Link(connection, (why) => this.#lost(link, why), () => this.onNotice());
+    const greet = (protocol: number) => link.ask({ verb: "hello", protocol }, ANSWER_MS);
+    const first = await greet(KEEPER_PROTOCOL);
+    const isOutdated = "no" in first && first.no.endsWith(`protocol ${FORMER_PROTOCOL}`);
+    const answer = isOutdated ? await greet(FORMER_PROTOCOL) : first;
     const words = "ok" in answer ? /^(\d+) (\d+) (told|fresh)$/.exec(answer.ok) : null;
     if (words === null || this.#closed) {
       link.close();
@@ -181,7 +210,9 @@ export class Keeper {
       fresh: words[3] === "fresh",
     };
     this.#link = link;
+    this.#age = isOutdated ? "outdated" : "current";
     for (const replay of this.#replays) for (const ask of replay()) this.tell(ask);
+    this.onNotice();
     return true;
   }
 
@@ -222,7 +253,7 @@ export class Keeper {
     if (why === HUNG) this.#killHung();
     this.#process = null;
     if (this.#closed) return;
-    for (const listener of this.#losses) listener(why);
+    for (const listener of this.#age === "replaced" ? [] : this.#losses) listener(why);
     this.#regain();
   }
 
@@ -242,6 +273,7 @@ const HUNG = "the keeper is not responding";
 class Link {
   readonly #connection: Deno.UnixConn;
   readonly #onEnd: (why: string) => void;
+  readonly #onNotice: () => void;
   readonly #pending = new Map<number, (answer: Answer) => void>();
   readonly #encoder = new TextEncoder();
   #writing: Promise<void> = Promise.resolve();
@@ -253,7 +285,8 @@ class Link {
    */
   #patience: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(connection: Deno.UnixConn, onEnd: (why: string) => void) {
+  constructor(connection: Deno.UnixConn, onEnd: (why: string) => void, onNotice: () => void) {
+    this.#onNotice = onNotice;
     this.#connection = connection;
     this.#onEnd = onEnd;
     this.#listen();
@@ -312,6 +345,7 @@ class Link {
     const words = /^(\d{1,15}) (ok|no) ?(.*)$/.exec(line);
     if (words === null) return;
     const tag = Number(words[1]);
+    if (tag === NOTICE_TAG) return this.#onNotice();
     const waiting = this.#pending.get(tag);
     this.#pending.delete(tag);
     clearTimeout(this.#patience);

@@ -1,6 +1,6 @@
 /**
  * Main function of the keeper: one small process per node, in its own session, that kills the
- * node's resources when the lease ends, even if the daemon hangs or is dead. While it is armed as
+ * node's resources when the lease ends, or pauses them, even if the daemon hangs or is dead. As
  * the process watchdog, it also kills a daemon that sends no keepalive.
  *
  * The keeper exits when no daemon is connected, no watchdog is armed and no resource is left.
@@ -17,7 +17,8 @@ import { HeldList, UNDO_LIMIT_MS, UNLISTED } from "../process/cleanup_records.ts
 import { KeeperDuty } from "./deadlines.ts";
 import { watchForHangs } from "./hang_watch.ts";
 import { KEEPER_ARGUMENT, KEEPER_PROTOCOL, KEEPER_READY, type KeeperRequest } from "./protocol.ts";
-import { LineReader, parseAsk } from "./protocol.ts";
+import { FORMER_PROTOCOL, LineReader, NOTICE_TAG, parseAsk } from "./protocol.ts";
+import { KeeperPause } from "../pause/keeper_pause.ts";
 import { nodeToken, runPaths } from "../process/run_directory.ts";
 import { readStat } from "../process/proc.ts";
 import { type DaemonMount, endStuckMount } from "../fuse/abort_mount.ts";
@@ -121,6 +122,7 @@ class Keeper {
   readonly #duty = new KeeperDuty();
   readonly #hunt: ProcessHunt;
   readonly #held: HeldList;
+  readonly #pause: KeeperPause;
   readonly #token: string;
   readonly #log: string;
   readonly #self: string;
@@ -128,7 +130,7 @@ class Keeper {
   readonly #ended = Promise.withResolvers<number>();
   /** Resources that the daemon has announced it is about to start. */
   readonly #pending = new Set<ResourceId>();
-  /** Callbacks for unanswered `kill-all` requests. */
+  /** Callbacks for unanswered `kill-all` and `pause-all` requests. */
   #waiting: ((why: string | null) => void)[] = [];
   #connection: Deno.UnixConn | null = null;
   #heardAt = boottime();
@@ -157,6 +159,14 @@ class Keeper {
     this.#self = options.self;
     const log = (text: string) => this.#write(text);
     void watchForHangs({ run: options.folder, heardAt: () => this.#heardAt, log });
+    this.#pause = new KeeperPause({
+      paths: runPaths(options.folder),
+      hunt: this.#hunt,
+      held: this.#held,
+      log: (text) => this.#writeOnce(text),
+      onChange: () => this.#connection?.write(ENCODER.encode(`${NOTICE_TAG} ok\n`)).catch(() => {}),
+    });
+    if (this.#pause.phase === "ending") this.#endPause();
   }
 
   async run(): Promise<number> {
@@ -210,7 +220,9 @@ class Keeper {
     const answer = (words: string) => {
       connection.write(ENCODER.encode(`${parsed.tag} ${words}\n`)).catch(() => {});
     };
-    if (parsed.ask.verb !== "kill-all") return answer(this.#answer(parsed.ask));
+    const { verb } = parsed.ask;
+    if (verb !== "kill-all" && verb !== "pause-all") return answer(this.#answer(parsed.ask));
+    if (verb === "kill-all") this.#endPause();
     this.#duty.want();
     this.#waiting.push((why) => answer(why === null ? "ok" : `no ${why}`));
   }
@@ -219,7 +231,11 @@ class Keeper {
     const duty = this.#duty;
     switch (ask.verb) {
       case "hello":
-        if (ask.protocol !== KEEPER_PROTOCOL) return `no it speaks protocol ${KEEPER_PROTOCOL}`;
+        // An older daemon would take paused services for running ones.
+        if (ask.protocol === FORMER_PROTOCOL) this.#endPause();
+        else if (ask.protocol !== KEEPER_PROTOCOL) {
+          return `no it speaks protocol ${KEEPER_PROTOCOL}`;
+        }
         return `ok ${this.#self} ${duty.told ? "told" : "fresh"}`;
       case "guard":
         duty.lease(ask.until, ask.sentAt);
@@ -227,6 +243,7 @@ class Keeper {
       case "add":
         if (this.#biting || this.#sweeping) return "no everything is being killed";
         if (!duty.held(boottime())) return "no the lease is not held";
+        if (this.#pause.phase === "paused") return "no the resources are paused";
         this.#pending.add(ask.id);
         return "ok";
       case "main":
@@ -254,8 +271,26 @@ class Keeper {
         this.#mount = ask;
         return "ok";
       default:
-        return "no";
+        return this.#answerAboutPause(ask);
     }
+  }
+
+  #answerAboutPause(ask: KeeperRequest): string {
+    if (ask.verb === "abandon") void this.#pause.abandon(ask.minor);
+    if (ask.verb !== "plan" && ask.verb !== "resume") return "ok";
+
+    if (!this.#duty.held(boottime()) || this.#sweeping) return "no the lease is not held";
+    if (ask.verb === "resume") return this.#pause.resume() ? "ok" : "no nothing is paused";
+    this.#pause.loadPlan();
+    return "ok";
+  }
+
+  /** Drops the plan for a pause, and kills what is paused. */
+  #endPause(): void {
+    // systemd removes the group of a killed unit, so the units come first.
+    if (this.#pause.phase === "paused") this.#held.strikeUnits(new Set());
+    this.#pause.end();
+    if (this.#pause.phase === "ending") this.#duty.want();
   }
 
   /**
@@ -265,6 +300,11 @@ class Keeper {
   #turn(): void {
     clearTimeout(this.#timer);
     const now = boottime();
+    const breach = this.#pause.findBreach(this.#heardAt);
+    if (breach !== null) {
+      this.#endPause();
+      this.#write(`killed the paused resources: ${breach}`);
+    }
     const due = this.#duty.due(now);
     // The kill searches /proc on threads that the runtime starts for it, while the watchdog counts.
     if (this.#sweeping) raiseHelpers();
@@ -287,16 +327,18 @@ class Keeper {
     const wanted = this.#duty.begin(boottime());
     const waiting = this.#waiting;
     this.#waiting = [];
-    const struck = this.#hunt.strike();
-    const others = await this.#hunt.find({ environments: false });
+    const isEnding = this.#pause.phase === "ending";
+
+    const freezing = this.#pause.freeze();
+    const struck = this.#hunt.strike(this.#pause.spared);
+    this.#held.strikeUnits(this.#pause.members);
+    const answering = this.#held.removeAddresses(this.#pause.members);
+    const others = await this.#hunt.find({ environments: false, spared: this.#pause.spared });
     await signalAll(others, SIGKILL);
-    let left = await this.#hunt.killAll({}, SOON_MS);
-    if (left.length > 0) {
-      // A process that is stuck in the kernel must not delay the cleanup of the other resources.
-      await this.#undoBeside(new Set(left.map(({ id }) => id)));
-      left = await this.#hunt.killAll({}, KILL_LIMIT_MS - SOON_MS);
-    }
-    const why = left.length > 0 ? describeLeft(left) : await this.#undoAll();
+    await freezing;
+
+    const why = await this.#killAndUndo() ?? answering;
+    if (why === null && isEnding) this.#pause.onAllGone();
     this.#sweeping = false;
     if (why === null) {
       this.#duty.killed(wanted);
@@ -309,6 +351,22 @@ class Keeper {
     this.#turn();
   }
 
+  /** Ends all resources that are not paused. Returns null, or what is left. */
+  async #killAndUndo(): Promise<string | null> {
+    const { spared } = this.#pause;
+    let left = await this.#hunt.killAll({ spared }, SOON_MS);
+    if (left.length > 0) {
+      // A process that is stuck in the kernel must not delay the cleanup of the other resources.
+      await this.#undoBeside(new Set(left.map(({ id }) => id)));
+      left = await this.#hunt.killAll({ spared }, KILL_LIMIT_MS - SOON_MS);
+    }
+    if (left.length > 0) return describeLeft(left);
+
+    const { members } = this.#pause;
+    const isAllPaused = members.size > 0 && this.#held.ids()?.every((id) => members.has(id));
+    return isAllPaused ? null : await this.#undoAll();
+  }
+
   /**
    * Releases whatever the resources hold apart from processes, such as IP addresses. Returns null,
    * or why something could not be cleaned up.
@@ -316,32 +374,31 @@ class Keeper {
   async #undoAll(): Promise<string | null> {
     const why = await this.#undoBeside(new Set());
     // Kill any processes that the cleanup commands left running or could not stop.
-    const left = await this.#hunt.killAll({}, KILL_LIMIT_MS);
+    const left = await this.#hunt.killAll({ spared: this.#pause.spared }, KILL_LIMIT_MS);
     return why ?? (left.length > 0 ? describeLeft(left) : null);
   }
 
-  /** Cleans up after all resources except those in `living`. */
+  /** Cleans up after all resources except those in `living`, and those that are paused. */
   async #undoBeside(living: ReadonlySet<ResourceId>): Promise<string | null> {
     const ids = this.#held.ids();
     if (ids === null) return UNLISTED;
-    const failures = await Promise.all(
-      ids.filter((id) => !living.has(id)).map(async (id) => {
-        await this.#held.interrupt(id);
-        const why = await this.#held.undo(id, UNDO_LIMIT_MS);
-        if (why !== null) {
-          this.#tellLeft(why);
-          return why;
-        }
-        // Each line becomes an incident, and every orderly shutdown carries out the standing record.
-        if (!id.startsWith(STANDING_PREFIX)) this.#write(`undone: ${id}`);
-        // If the daemon is starting this resource right now, it may still create something after
-        // the cleanup, so keep the cleanup record and report a failure.
-        if (this.#pending.has(id)) return `"${id}" is being started`;
-        this.#held.remove(id);
-        return null;
-      }),
-    );
-    return failures.find((why) => why !== null) ?? null;
+    const paused = this.#pause.members;
+    const due = ids.filter((id) => !living.has(id) && !paused.has(id));
+    return await this.#held.undoInOrder(due, async (id) => {
+      await this.#held.interrupt(id);
+      const why = await this.#held.undo(id, UNDO_LIMIT_MS, paused);
+      if (why !== null) {
+        this.#tellLeft(why);
+        return why;
+      }
+      // Each line becomes an incident, and every orderly shutdown carries out the standing record.
+      if (!id.startsWith(STANDING_PREFIX)) this.#write(`undone: ${id}`);
+      // If the daemon is starting this resource right now, it may still create something after
+      // the cleanup, so keep the cleanup record and report a failure.
+      if (this.#pending.has(id)) return `"${id}" is being started`;
+      this.#held.remove(id);
+      return null;
+    });
   }
 
   /**
@@ -352,7 +409,9 @@ class Keeper {
     const daemon = this.#duty.daemon;
     if (this.#biting || daemon === null) return;
     this.#biting = true;
+    this.#pause.end();
     this.#hunt.strike();
+    this.#held.strikeUnits(new Set());
     await signalAll(await this.#hunt.find({ environments: false }), SIGKILL);
     const helpers = (await descendants(daemon)).filter(({ pid }) => pid !== Deno.pid);
     // The daemon may be dead already: a daemon that crashed or was killed sends no keepalive
@@ -375,6 +434,7 @@ class Keeper {
       // deno-lint-ignore no-await-in-loop -- one attempt after the other
       await pause(IDLE_MS);
     }
+    this.#pause.onAllGone();
     this.#ended.resolve(DONE);
   }
 
@@ -383,7 +443,7 @@ class Keeper {
       await pause(IDLE_MS);
       await this.#lookAtMount();
       const busy = this.#connection !== null || this.#duty.daemon !== null || this.#sweeping ||
-        this.#biting;
+        this.#biting || this.#pause.phase === "paused";
       this.#idle = busy ? 0 : this.#idle + 1;
       // Search for processes only when idle, because this reads the environment of every process on
       // the host.
@@ -419,9 +479,12 @@ class Keeper {
    * second.
    */
   #tellLeft(why: string): void {
-    if (this.#told.has(why)) return;
-    this.#told.add(why);
-    this.#write(`cannot end all resources: ${why}`);
+    this.#writeOnce(`cannot end all resources: ${why}`);
+  }
+
+  #writeOnce(text: string): void {
+    if (!this.#told.has(text)) this.#write(text);
+    this.#told.add(text);
   }
 
   #write(text: string): void {

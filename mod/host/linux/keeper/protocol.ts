@@ -7,6 +7,11 @@
  * | `hello` | protocol number; the answer has the keeper's pid, start time, and `told` or `fresh` |
  * | `guard` | end of the node's lease, time of sending (both in ms of CLOCK_BOOTTIME) |
  * | `kill-all` | none; answered when nothing is left |
+ * | `plan` | none: the file with the plan for a pause has changed |
+ * | `pause-all` | none; answered when nothing is left but what that plan has frozen |
+ * | `resume` | none: thaw what is paused |
+ * | `attend` | none: the daemon still watches over the pause |
+ * | `abandon` | minor number of a replicated disk whose blocked requests are to fail |
  * | `add` | resource: it is about to be started |
  * | `main` | resource, pid, start time: it was started |
  * | `made` | resource: what it holds besides processes, such as an address, exists now |
@@ -26,7 +31,11 @@ import type { ProcessName } from "../process/proc.ts";
  * Version of this protocol. A keeper outlives its daemon, so an upgraded daemon may encounter an
  * older keeper.
  */
-export const KEEPER_PROTOCOL = 2;
+export const KEEPER_PROTOCOL = 3;
+/** The version before the verbs of a pause, which both sides still speak. */
+export const FORMER_PROTOCOL = 2;
+/** The tag of the line that the keeper sends unasked, when a pause has begun or is ending. */
+export const NOTICE_TAG = 0;
 /**
  * Maximum length of a line, in both directions: a mount point of 4096 bytes is three times as long
  * when it is percent-encoded.
@@ -42,7 +51,8 @@ export const KEEPER_READY = "ready";
 export type KeeperRequest =
   | { readonly verb: "hello"; readonly protocol: number }
   | { readonly verb: "guard"; readonly until: Instant; readonly sentAt: Instant }
-  | { readonly verb: "kill-all" | "disarm" }
+  | { readonly verb: "kill-all" | "disarm" | "plan" | "pause-all" | "resume" | "attend" }
+  | { readonly verb: "abandon"; readonly minor: number }
   | { readonly verb: "add" | "made" | "gone"; readonly id: ResourceId }
   | { readonly verb: "main"; readonly id: ResourceId; readonly main: ProcessName }
   | {
@@ -69,6 +79,8 @@ export function printAsk(ask: KeeperRequest): string {
       return `main ${ask.id} ${ask.main.pid} ${ask.main.start}`;
     case "arm":
       return `arm ${ask.timeoutMs} ${ask.sentAt} ${ask.daemon.pid} ${ask.daemon.start}`;
+    case "abandon":
+      return `abandon ${ask.minor}`;
     case "pet":
       return `pet ${ask.sentAt}`;
     case "mount":
@@ -102,7 +114,15 @@ function parseWords(verb: string, words: readonly string[]): KeeperRequest | nul
     }
     case "kill-all":
     case "disarm":
+    case "plan":
+    case "pause-all":
+    case "resume":
+    case "attend":
       return { verb };
+    case "abandon": {
+      const minor = whole(first);
+      return minor === null ? null : { verb, minor };
+    }
     case "add":
     case "made":
     case "gone":

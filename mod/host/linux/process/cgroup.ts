@@ -11,6 +11,7 @@
  */
 import { isResourceId, type ResourceId } from "../../../base/id.ts";
 import { inMemory } from "../fs/lease_thread.ts";
+import { readableText } from "../fs/readable.ts";
 
 /**
  * Name of the directory that contains all of pentad's control groups, below the mount point of
@@ -19,6 +20,8 @@ import { inMemory } from "../fs/lease_thread.ts";
 const ROOT = "pentad";
 /** How many levels of subgroups are searched for a resource's processes. */
 const DEPTH_MAX = 8;
+/** The groups in which systemd and the container engines make theirs. */
+const PARENT_GROUP = /\.slice$|^(docker|libpod_parent)$/;
 
 /** The group of the programs that the daemon starts and does not track, such as health checks. */
 export const UNTRACKED = `/sys/fs/cgroup/${ROOT}/untracked`;
@@ -101,15 +104,10 @@ export class ControlGroups {
    * Sends SIGKILL to all processes of resource `id`, or of all resources, faster than they can
    * fork. Needs Linux 5.14.
    */
-  kill(id?: ResourceId): void {
+  kill(id?: ResourceId, spared?: ReadonlySet<ResourceId>): void {
     for (const each of id === undefined ? this.#ids() : [id]) {
-      try {
-        const path = `${this.#folder}/${each}/cgroup.kill`;
-        inMemory(path, () => Deno.writeTextFileSync(path, "1", { create: false }));
-      } catch {
-        // If the kernel lacks `cgroup.kill` or the group does not exist, the caller signals each
-        // process instead.
-      }
+      // If the kernel lacks `cgroup.kill`, the caller signals each process instead.
+      if (!spared?.has(each)) writeControl(`${this.#folder}/${each}`, "kill", "1");
     }
   }
 
@@ -134,6 +132,45 @@ export class ControlGroups {
   #ids(): ResourceId[] {
     return folders(this.#folder).filter(isResourceId);
   }
+}
+
+/** Writes a group's file `cgroup.NAME`; false if the group or the file does not exist. */
+export function writeControl(group: string, name: "kill" | "freeze", value: "0" | "1"): boolean {
+  try {
+    inMemory(
+      `${group}/cgroup.${name}`,
+      (path) => Deno.writeTextFileSync(path, value, { create: false }),
+    );
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Reads a group's file `cgroup.NAME`; empty if the group does not exist. */
+export function readControl(group: string, name: "events" | "freeze"): string {
+  return readableText(`${group}/cgroup.${name}`) ?? "";
+}
+
+/** Returns the processes or the threads of a group and of those below it. */
+export function listTasks(group: string, kind: "procs" | "threads"): number[] {
+  return tree(group).flatMap((folder) => readPids(`${folder}/cgroup.${kind}`));
+}
+
+/**
+ * Returns the groups of this host's units and containers that have a wanted name. It does not look
+ * inside them, because a container or a user's manager has units of the same names.
+ */
+export function findSystemGroups(isWanted: (name: string) => boolean): string[] {
+  const search = (folder: string): string[] =>
+    folders(folder).flatMap((name) => {
+      if (isWanted(name)) return [`${folder}/${name}`];
+      return PARENT_GROUP.test(name) ? search(`${folder}/${name}`) : [];
+    });
+
+  const [mount] = mounts();
+  const top = /^0::(.*)\/init\.scope$/m.exec(readableText("/proc/1/cgroup") ?? "")?.[1] ?? "";
+  return mount === undefined ? [] : search(`${mount}${top}`);
 }
 
 /**

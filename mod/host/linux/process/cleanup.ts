@@ -183,13 +183,11 @@ export class Holdings {
   async undoAll(living: ReadonlySet<ResourceId> = new Set()): Promise<string | null> {
     const ids = this.ids();
     if (ids === null) return UNLISTED;
-    const failures = await Promise.all(
-      ids.filter((id) => !living.has(id)).map(async (id) => {
-        const why = await this.#held.undo(id, UNDO_LIMIT_MS);
-        if (why === null) this.free(id);
-        return why;
-      }),
-    );
-    return failures.find((why) => why !== null) ?? null;
+    this.#held.strikeUnits(new Set());
+    return await this.#held.undoInOrder(ids.filter((id) => !living.has(id)), async (id) => {
+      const why = await this.#held.undo(id, UNDO_LIMIT_MS);
+      if (why === null) this.free(id);
+      return why;
+    });
   }
 }

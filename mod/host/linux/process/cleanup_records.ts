@@ -9,6 +9,10 @@ import { isResourceId, type ResourceId } from "../../../base/id.ts";
 import type { Held, Undo } from "../../process_port.ts";
 import { smallText } from "../fs/files.ts";
 import { runOperation } from "./agent_operation.ts";
+import { findSystemGroups, writeControl } from "./cgroup.ts";
+import { findKilledUnit, findRemovedMount, rankStep } from "./cleanup_steps.ts";
+import { unmountWithin } from "./mounts.ts";
+import { outputOf } from "../system/command.ts";
 import { kernelBoot } from "./proc.ts";
 import { ProcessHunt } from "./process_tracker.ts";
 import { runPaths } from "./run_directory.ts";
@@ -26,6 +30,8 @@ const KILL_MS = 2000;
  * stop waiting and use force, so it must be the actual limit.
  */
 export const LIMIT_VARIABLE = "OCF_RESKEY_CRM_meta_timeout";
+/** The environment variable that lists the paused resources, for a step that kills several. */
+export const PAUSED_VARIABLE = "PENTAD_PAUSED";
 
 /**
  * The error that is reported if the directory of cleanup records is unreadable, in which case no
@@ -125,15 +131,69 @@ export class HeldList {
    * Releases whatever resource `id` holds, allowing `limitMs` for each step. Returns null on
    * success, or the reason for a failure. The cleanup record is kept.
    */
-  async undo(id: ResourceId, limitMs: number): Promise<string | null> {
+  async undo(
+    id: ResourceId,
+    limitMs: number,
+    paused: Iterable<ResourceId> = [],
+  ): Promise<string | null> {
     const held = this.read(id);
     if (held === null) return null;
     if (held === "damaged") return `the cleanup record for "${id}" cannot be read`;
     for (const step of held.undo) {
-      const why = await this.#step(id, step, limitMs);
+      const why = await this.#step(id, step, limitMs, [...paused].join(" "));
       if (why !== null) return `"${id}" is not cleaned up: ${why}`;
     }
     return null;
+  }
+
+  /**
+   * Calls `undo` for each resource, in the order of an emergency stop, and returns the first failure.
+   * A failure does not hold back the later ones, which may belong to another service.
+   */
+  async undoInOrder(
+    ids: readonly ResourceId[],
+    undo: (id: ResourceId) => Promise<string | null>,
+  ): Promise<string | null> {
+    const stages = Map.groupBy(ids, (id) => this.#listSteps(id).map(rankStep)[0] ?? 0);
+    const failures: (string | null)[] = [];
+    for (const [, stage] of [...stages].sort(([a], [b]) => a - b)) {
+      failures.push(...await Promise.all(stage.map(undo)));
+    }
+    return failures.find((why) => why !== null) ?? null;
+  }
+
+  /** Returns the systemd units that a resource's cleanup kills. */
+  listUnits(id: ResourceId): readonly string[] {
+    return this.#listSteps(id).flatMap((step) => findKilledUnit(step) ?? []);
+  }
+
+  /** Kills the control groups of the resources' units at once. Their cleanup confirms that later. */
+  strikeUnits(spared: ReadonlySet<ResourceId>): void {
+    const ids = (this.ids() ?? []).filter((id) => !spared.has(id));
+    const units = ids.flatMap((id) => this.listUnits(id));
+    const isUnit = (name: string) =>
+      units.includes(name) || units.includes(name.replace(/\.service$/, ""));
+    const groups = units.length === 0 ? [] : findSystemGroups(isUnit);
+    if (groups.length === 0) return;
+
+    for (const group of groups) writeControl(group, "kill", "1");
+    // A queued stop keeps systemd from restarting them.
+    outputOf(["systemctl", "stop", "--no-block", "--", ...units]).catch(() => {});
+  }
+
+  /** Removes the resources' addresses, and keeps their records. Returns the first failure. */
+  removeAddresses(ids: ReadonlySet<ResourceId>): string | null {
+    const damaged = [...ids].find((id) => this.read(id) === "damaged");
+    if (damaged !== undefined) return `the cleanup record for "${damaged}" cannot be read`;
+
+    const steps = [...ids].flatMap((id) => this.#listSteps(id));
+    return steps.map((step) => step.undo === "address" ? this.#addresses.remove(step) : null)
+      .find((why) => why !== null) ?? null;
+  }
+
+  #listSteps(id: ResourceId): readonly Undo[] {
+    const held = this.read(id);
+    return held === null || held === "damaged" ? [] : held.undo;
   }
 
   /**
@@ -145,12 +205,22 @@ export class HeldList {
     await this.#hunt.killAll({ id }, KILL_MS);
   }
 
-  async #step(id: ResourceId, step: Undo, limitMs: number): Promise<string | null> {
+  async #step(id: ResourceId, step: Undo, limitMs: number, paused: string): Promise<string | null> {
     if (step.undo === "address") return this.#addresses.remove(step);
     const { command, timeoutMs } = step;
     const limit = Math.min(timeoutMs, limitMs);
+
+    const mount = findRemovedMount(step);
+    const outcome = mount === null ? "declined" : await unmountWithin(mount, limit);
+    if (outcome === "done") return null;
+    if (outcome === "late") return `the kernel did not unmount ${mount?.target} in ${limit} ms`;
+
     const told = LIMIT_VARIABLE in step.environment ? { [LIMIT_VARIABLE]: String(limit) } : {};
-    const environment = { ...step.environment, ...told };
+    const environment = {
+      ...step.environment,
+      ...told,
+      ...(paused && { [PAUSED_VARIABLE]: paused }),
+    };
     const { status, failure, output } = await runOperation(
       { id, command, environment, timeoutMs: limit, role: "undo", output: "all" },
       { token: this.#token, logs: this.#logs, hunt: this.#hunt },

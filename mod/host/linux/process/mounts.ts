@@ -10,10 +10,15 @@ import type { MountOutcome, MountPort, MountSpec } from "../../process_port.ts";
 import { offThread } from "../fs/off_thread.ts";
 import { isRedirectable } from "../fs/resolver.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
-import type { Holdings } from "./cleanup.ts";
+import type { MountCreator } from "./mount_guard.ts";
 
 /** If other disks that hang have taken all threads, a program must do the work. */
 const THREAD_WAIT_MS: Millis = 1000;
+
+/** Makes a resource's mount under the lease. */
+interface Holdings {
+  create(id: MountSpec["id"], ...calls: Parameters<MountCreator>): Promise<boolean>;
+}
 
 export class LinuxMounts implements MountPort {
   readonly #holdings: Holdings;
@@ -45,12 +50,19 @@ export class LinuxMounts implements MountPort {
   }
 
   unmount(spec: MountSpec, limitMs: Millis, done: (outcome: MountOutcome) => void): void {
-    offThreadWithin(spec.target, limitMs, () => unmountOnly(spec)).then(done);
+    unmountWithin(spec, limitMs).then(done);
   }
 }
 
+type MountPoint = Pick<MountSpec, "type" | "target">;
+
+/** Unmounts by system call, and declines whatever is not an ordinary case. */
+export function unmountWithin(point: MountPoint, limitMs: Millis): Promise<MountOutcome> {
+  return offThreadWithin(point.target, limitMs, () => unmountOnly(point));
+}
+
 /** Unmounts the target, unless more than that one mount would have to go. */
-async function unmountOnly({ type, target }: MountSpec): Promise<boolean> {
+async function unmountOnly({ type, target }: MountPoint): Promise<boolean> {
   if (await isRedirectable(target)) return false;
   const mounts = readMounts();
   const own = mountAt(mounts, target);

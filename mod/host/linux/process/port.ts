@@ -29,6 +29,7 @@ import { UNREAD } from "./proc_file.ts";
 import { describeLeft, KILL_LIMIT_MS, livingOf, pause } from "./process_tracker.ts";
 import { ProcessHunt, signalAll } from "./process_tracker.ts";
 import { LINUX_EXT4 } from "../disk/ext4.ts";
+import { LinuxPause } from "../pause/port.ts";
 import { LinuxMounts } from "./mounts.ts";
 import { lastLine } from "./output.ts";
 import { runPaths } from "./run_directory.ts";
@@ -45,6 +46,8 @@ const ADOPTED_LOOK_MS: Millis = 250;
 const STOP_LOOK_MS: Millis = 20;
 /** Time limit for the keeper to kill all resources, clean up and reply. */
 const KEEPER_KILL_MS: Millis = KILL_LIMIT_MS + UNDO_LIMIT_MS + 2000;
+/** A keeper that is silent for this share of a lease is not trusted to freeze anything. */
+const HUNG_KEEPER_SHARE = 0.25;
 
 interface Entry {
   readonly main: ProcessName;
@@ -62,6 +65,7 @@ export class LinuxProcessPort implements ProcessPort {
   readonly places: AgentPlaces;
   readonly ext4 = LINUX_EXT4;
   readonly mounts: LinuxMounts;
+  readonly pause: LinuxPause;
   readonly #keeper: Keeper;
   readonly #hunt: ProcessHunt;
   /** Trackers for the processes that monitor resources or clean up after them. */
@@ -109,6 +113,7 @@ export class LinuxProcessPort implements ProcessPort {
       lease: this.#lease,
     }));
     this.mounts = new LinuxMounts(this.#holdings);
+    this.pause = new LinuxPause(keeper, (done) => void this.#killAll(true).then(done));
     this.places = agentPlaces(this.#paths.standIns, options.ocf);
     inMemory(this.#paths.logs, (logs) => Deno.mkdirSync(logs, { recursive: true, mode: 0o700 }));
     this.#adopted = this.#adopt();
@@ -206,7 +211,7 @@ export class LinuxProcessPort implements ProcessPort {
   }
 
   killAll(done: (failure: string | null) => void): void {
-    this.#killAll().then(done);
+    this.#killAll(false).then(done);
   }
 
   list(done: (running: readonly ResourceId[], hasPmxcfs: boolean) => void): void {
@@ -247,6 +252,7 @@ export class LinuxProcessPort implements ProcessPort {
   guardUntil(until: Instant): void {
     this.#lease = until;
     this.#keeper.tell({ verb: "guard", until, sentAt: boottime() });
+    if (this.#killing === 0) void this.#keeper.replaceIfOutdated();
   }
 
   /**
@@ -289,7 +295,8 @@ export class LinuxProcessPort implements ProcessPort {
     // Send the keeper each resource's main process, even if it may have exited. The keeper compares
     // start times, so a reused pid cannot make it kill the wrong process.
     const mains = [...this.#entries].map(([id, { main }]) => ({ verb: "main" as const, id, main }));
-    return [...lease, ...mains, ...this.#holdings.replay()];
+    const plan = this.pause.isPlanned && this.#keeper.canPause ? [{ verb: "plan" } as const] : [];
+    return [...lease, ...plan, ...mains, ...this.#holdings.replay()];
   }
 
   async #adopt(): Promise<void> {
@@ -443,13 +450,33 @@ export class LinuxProcessPort implements ProcessPort {
     return { state: await isAlive(entry.main) === false ? "stopped" : "running" };
   }
 
-  async #killAll(): Promise<string | null> {
+  async #killAll(mayPause: boolean): Promise<string | null> {
     this.#kills++;
     this.#killing++;
     this.#holdings.callOff();
-    const failure = await this.#sweep();
+    const failure = await (mayPause ? this.#pauseOrSweep() : this.#sweep());
     this.#killing--;
     return failure;
+  }
+
+  /** Has the keeper carry out its plan. If it has none or may be hung, everything is killed. */
+  async #pauseOrSweep(): Promise<string | null> {
+    const patienceMs = this.#keeper.canPause ? this.pause.read()?.plan.patienceMs : undefined;
+    if (patienceMs === undefined) return await this.#sweep();
+
+    const planned = this.pause.members;
+    for (const [id, entry] of this.#entries) entry.quiet ||= !planned.has(id);
+    const answer = this.#keeper.ask({ verb: "attend" }, patienceMs * HUNG_KEEPER_SHARE);
+    const result = this.#keeper.ask({ verb: "pause-all" }, KEEPER_KILL_MS);
+    if (await answer !== null) return await this.#sweep();
+    const why = await result;
+    if (why !== null) return why;
+
+    const paused = this.pause.members;
+    // A record that has been lost does not show that nothing is frozen.
+    if (paused.size === 0 && this.#holdings.ids()?.length !== 0) return await this.#sweep();
+    for (const [id, entry] of [...this.#entries]) if (!paused.has(id)) this.#forget(id, entry);
+    return null;
   }
 
   /**
@@ -458,6 +485,7 @@ export class LinuxProcessPort implements ProcessPort {
    */
   async #sweep(): Promise<string | null> {
     await this.#adopted;
+    if (this.pause.isPlanned) this.pause.plan(null, {});
     const entries = [...this.#entries];
     for (const [, entry] of entries) entry.quiet = true;
     const keeper = this.#keeper.process === null

@@ -93,6 +93,8 @@ export interface HuntScope {
   readonly environments: boolean;
   /** If set, only processes of this resource are returned. */
   readonly id?: ResourceId;
+  /** The processes of these resources are left out. */
+  readonly spared?: ReadonlySet<ResourceId>;
 }
 
 /** The result of one scan of /proc. */
@@ -175,11 +177,10 @@ export class ProcessHunt {
     }
   }
 
-  async #look({ environments, id }: HuntScope): Promise<Look> {
+  async #look({ environments, id, spared }: HuntScope): Promise<Look> {
     const look = await this.#looks[environments ? "deep" : "quick"].next();
-    return id === undefined
-      ? look
-      : { ...look, found: look.found.filter((each) => each.id === id) };
+    const found = look.found.filter((each) => each.id === (id ?? each.id) && !spared?.has(each.id));
+    return { ...look, found };
   }
 
   async #read(environments: boolean): Promise<Look> {
@@ -268,10 +269,10 @@ export class ProcessHunt {
    * Kills all processes in our control groups at once, without a scan of /proc, which may block.
    * Returns the processes that were in the groups.
    */
-  strike(): { readonly pid: number; readonly id: ResourceId }[] {
+  strike(spared?: ReadonlySet<ResourceId>): { readonly pid: number; readonly id: ResourceId }[] {
     const members = [...this.groups?.members() ?? []].map(([pid, id]) => ({ pid, id }));
-    this.groups?.kill();
-    return members;
+    this.groups?.kill(undefined, spared);
+    return members.filter(({ id }) => !spared?.has(id));
   }
 
   /**
@@ -279,11 +280,11 @@ export class ProcessHunt {
    * resources. Returns the processes that still exist after `limitMs`.
    */
   async killAll(
-    scope: { readonly id?: ResourceId },
+    scope: Omit<HuntScope, "environments">,
     limitMs: Millis,
   ): Promise<readonly OwnProcess[]> {
     const end = performance.now() + limitMs;
-    this.groups?.kill(scope.id);
+    this.groups?.kill(scope.id, scope.spared);
     await signalAll(await this.find({ ...scope, environments: false }), SIGKILL);
     let looks = 0;
     for (let empty = 0; empty < EMPTY_LOOKS;) {

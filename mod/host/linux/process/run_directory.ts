@@ -21,6 +21,9 @@ export interface RunPaths {
   readonly keeperLog: string;
   /** The process that keeps the watchdog device open; see `watchdog/holder.ts`. */
   readonly holderPid: string;
+  /** The daemon's plan for a pause, and the keeper's record of it; see `pause/pause_files.ts`. */
+  readonly pausePlan: string;
+  readonly pause: string;
   readonly records: string;
   readonly logs: string;
   /** Directory with the stages of resources; see `stage_records.ts`. */
@@ -44,6 +47,8 @@ export function runPaths(folder: string): RunPaths {
     keeperPid: `${folder}/keeper.pid`,
     keeperLog: `${folder}/keeper.log`,
     holderPid: `${folder}/holder.pid`,
+    pausePlan: `${folder}/pause-plan.json`,
+    pause: `${folder}/pause.json`,
     records: `${folder}/resources.json`,
     logs: `${folder}/logs`,
     stages: `${folder}/stages`,

@@ -1,0 +1,54 @@
+/**
+ * The two files of a pause in the run directory. The daemon writes its plan into one. The keeper
+ * writes the other before it freezes anything, so that a later keeper finds every frozen group.
+ *
+ * @module
+ */
+import type { ResourceId } from "../../../base/id.ts";
+import type { FreezeTarget, PauseRecord } from "../../ports.ts";
+import { smallText } from "../fs/files.ts";
+import { inMemory } from "../fs/lease_thread.ts";
+import { kernelBoot } from "../process/proc.ts";
+
+const FORMAT = 1;
+const BYTES_MAX = 4 * 1024 * 1024;
+
+/** The content of either file. */
+export interface StoredPause extends PauseRecord {
+  readonly targets: Readonly<Record<ResourceId, FreezeTarget>>;
+  /** The directories of the control groups that may be frozen. */
+  readonly groups: readonly string[];
+}
+
+/** Returns null if the file is missing, damaged, or from an earlier boot. */
+export function readPause(path: string): StoredPause | null {
+  try {
+    const { format, boot, pause } = JSON.parse(inMemory(path, () => smallText(path, BYTES_MAX)));
+    const isWhole = Array.isArray(pause.groups) && Array.isArray(pause.plan.services);
+    return format === FORMAT && boot === kernelBoot() && isWhole ? pause : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Replaces or removes the file. Returns false if there is none now: an outdated one never stays. */
+export function writePause(path: string, pause: StoredPause | null): boolean {
+  const isWritten = pause !== null && succeeds(() =>
+    inMemory(path, () => {
+      const text = JSON.stringify({ format: FORMAT, boot: kernelBoot(), pause });
+      Deno.writeTextFileSync(`${path}.new`, text, { mode: 0o600 });
+      Deno.renameSync(`${path}.new`, path);
+    })
+  );
+  if (!isWritten) succeeds(() => inMemory(path, Deno.removeSync));
+  return isWritten;
+}
+
+function succeeds(call: () => void): boolean {
+  try {
+    call();
+    return true;
+  } catch {
+    return false;
+  }
+}

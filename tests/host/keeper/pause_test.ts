@@ -1,0 +1,168 @@
+/** The real keeper pauses real processes with the kernel's freezer. */
+import assert from "node:assert/strict";
+import { resourceId } from "../../../mod/base/id.ts";
+import { after } from "../../../mod/base/time.ts";
+import { changeOf } from "../../../mod/ha/agents/disk/drbd.ts";
+import { SYSTEMCTL } from "../../../mod/ha/agents/systemd/unit.ts";
+import { FORMER_PROTOCOL } from "../../../mod/host/linux/keeper/protocol.ts";
+import { isBehindHost } from "../../../mod/host/linux/pause/containers.ts";
+import { isStillFrozen, thawGroup } from "../../../mod/host/linux/pause/freezer.ts";
+import { whyUnitCannotPause } from "../../../mod/host/linux/pause/units.ts";
+import { ControlGroups, readControl } from "../../../mod/host/linux/process/cgroup.ts";
+import { findKilledUnit, rankStep } from "../../../mod/host/linux/process/cleanup_steps.ts";
+import type { ProcessName } from "../../../mod/host/linux/process/proc.ts";
+import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
+import type { Undo } from "../../../mod/host/ports.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+import { isAlive, kill } from "../../support/processes.ts";
+import { isSkipped, ROOT_MISSING } from "../../support/skip.ts";
+import { LinuxProcessWorld, nameOf } from "../process_world.ts";
+
+const KEPT = resourceId("exec:kept");
+const LONG_MS = 600_000;
+const hasGroups = Deno.readTextFileSync("/proc/mounts").includes(" cgroup2 rw");
+const ignore = isSkipped("the freezer", ROOT_MISSING ?? (hasGroups ? null : "no cgroup2"));
+
+class PausingWorld extends LinuxProcessWorld {
+  get group(): string {
+    return ControlGroups.of(this.token, "resource")?.make(KEPT) ?? "";
+  }
+
+  renew(): void {
+    this.port().guardUntil(after(this.now(), LONG_MS));
+  }
+
+  async start(id = KEPT): Promise<ProcessName> {
+    this.renew();
+    const spec = { id, command: this.lasting, environment: {}, directory: null };
+    assert.equal(await new Promise((done) => this.port().start(spec, done)), null);
+    const main = nameOf(this.port().mainPid(id) ?? 0);
+    await until("it runs", 60, () => Deno.readTextFileSync(`/proc/${main.pid}/comm`) === "sleep\n");
+    return main;
+  }
+
+  async plan({ version = 1, patienceMs = LONG_MS, members = [KEPT] } = {}): Promise<void> {
+    const plan = { services: [{ members, disks: [] }], version, isSoleOwner: false, patienceMs };
+    this.port().pause.plan(
+      plan,
+      Object.fromEntries(members.map((id) => [id, { by: "processes" }])),
+    );
+    await this.keeper().ask({ verb: "attend" }, LONG_MS);
+  }
+
+  async lapse(): Promise<void> {
+    this.port().guardUntil(this.now());
+    assert.equal(await new Promise((done) => this.port().pause.begin(done)), null);
+  }
+
+  resume(): Promise<string | null> {
+    return this.keeper().ask({ verb: "resume" }, LONG_MS);
+  }
+}
+
+function test(name: string, body: (world: PausingWorld, main: ProcessName) => Promise<void>): void {
+  Deno.test(name, { ignore, sanitizeOps: false, sanitizeResources: false }, async () => {
+    const world = new PausingWorld();
+    try {
+      await body(world, await world.start());
+    } finally {
+      await world.close();
+    }
+  });
+}
+
+test(
+  "the keeper freezes the planned, kills the rest, and thaws only under a lease",
+  async (world, main) => {
+    const other = await world.start(resourceId("exec:other"));
+    await world.plan();
+    await world.lapse();
+    assert.deepEqual([isAlive(main), isAlive(other)], [true, false]);
+    assert.notEqual(await world.resume(), null);
+    assert.match(readControl(world.group, "events"), /frozen 1/);
+
+    await world.crash();
+    await new Promise((done) => world.port().list(done));
+    await world.lapse();
+    world.renew();
+    await world.plan({ version: 2 });
+    assert.equal(world.port().pause.read()?.plan.version, 1, "a new plan would hide a takeover");
+    await until("it resumes", 60, async () => await world.resume() === null);
+    assert.deepEqual([isAlive(main), isStillFrozen(world.group)], [true, false]);
+  },
+);
+
+const ENDINGS: Record<string, (world: PausingWorld) => unknown> = {
+  "another program thaws it": (world) => thawGroup(world.group),
+  "its keeper dies": (world) => kill(nameOf(world.keeper().process?.pid ?? 0)),
+  "an older daemon connects": (world) =>
+    world.keeper().tell({ verb: "hello", protocol: FORMER_PROTOCOL }),
+};
+
+for (const [what, happen] of Object.entries(ENDINGS)) {
+  test(`a paused service is killed if ${what}`, async (world, main) => {
+    await world.plan();
+    await world.lapse();
+    happen(world);
+    await until("it is gone", 60, () => world.port().pause.read() === null);
+    assert.deepEqual([isAlive(main), isStillFrozen(world.group)], [false, false]);
+  });
+}
+
+test("a paused service is killed if no daemon attends to it", async (world, main) => {
+  await world.plan({ patienceMs: 100 });
+  world.port().guardUntil(world.now());
+  await until("it is gone", 60, () => !isAlive(main));
+});
+
+test("a service is killed if one of its members cannot be frozen", async (world, main) => {
+  await world.plan({ members: [KEPT, resourceId("exec:absent")] });
+  await world.lapse();
+  assert.deepEqual([isAlive(main), world.port().pause.read()], [false, null]);
+});
+
+Deno.test("a unit pauses only if freezing it stops its work", () => {
+  const stop = (command: string) => `ExecStop={ path=/bin/x ; argv[]=${command} ; pid=0 }`;
+  const canPause = (text: string, hasProcesses = true) =>
+    whyUnitCannotPause(text, hasProcesses) === null;
+  assert.ok(
+    canPause(`WatchdogUSec=0\nRuntimeMaxUSec=infinity\n${stop("start-stop-daemon --stop")}`),
+  );
+  assert.ok(canPause("ConsistsOf=openvpn@a.service", false));
+  assert.ok(!canPause("WatchdogUSec=30s"));
+  assert.ok(!canPause(stop("/usr/bin/docker stop web")));
+  assert.ok(!canPause(`ConsistsOf=a.service\n${stop("wg-quick down wg0")}`, false));
+});
+
+Deno.test("a container pauses only on a private bridge", () => {
+  const route = (link: string, subnet: string) =>
+    `${link}\t${subnet}\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\n`;
+  const host = route("docker0", "000011AC") + route("br0", "0000A8C0");
+  const routes = route("eth0", "000011AC");
+  assert.ok(isBehindHost({ routes, ipv6: "01 01 80 10 80 lo\nfe80 02 40 20 80 eth0\n" }, host));
+  assert.ok(!isBehindHost({ routes: routes + route("eth1", "0000A8C0"), ipv6: "" }, host));
+  assert.ok(!isBehindHost({ routes, ipv6: "2001 03 40 00 80 eth1\n" }, host));
+});
+
+Deno.test("an emergency stop kills, then unmounts from the inside, then demotes", () => {
+  const run = (command: readonly string[], environment = {}): Undo => ({
+    undo: "command",
+    command,
+    environment,
+    timeoutMs: 1,
+  });
+  const unmount = (device: string, directory: string) =>
+    run(["/ocf/heartbeat/Filesystem", "stop"], {
+      OCF_RESKEY_device: device,
+      OCF_RESKEY_directory: directory,
+    });
+  const steps = [
+    run(SYSTEMCTL.end("nginx.service", true)),
+    unmount(`${MOUNTS_FOLDER}/web/b`, "/srv/www/logs"),
+    unmount(`${MOUNTS_FOLDER}/web/a`, "/srv/www"),
+    unmount("/dev/drbd200", `${MOUNTS_FOLDER}/web`),
+    run(changeOf("secondary", "web")),
+  ];
+  assert.deepEqual(steps.toReversed().sort((a, b) => rankStep(a) - rankStep(b)), steps);
+  assert.deepEqual(steps.flatMap((step) => findKilledUnit(step) ?? []), ["nginx.service"]);
+});
