@@ -335,8 +335,8 @@ export type HaFact =
   }
   /** All processes of all resources on this node have exited. */
   | { readonly fact: "ha.empty"; readonly boot: BootId }
-  /** No resource was running on this node when this daemon started. */
-  | { readonly fact: "ha.clear" }
+  /** No resource was running on this node when this daemon started, or all that are left have paused. */
+  | { readonly fact: "ha.clear"; readonly hasPaused?: true }
   /** From `until` on, the mount must show no quorum: nothing would kill a guest that starts. */
   | { readonly fact: "ha.writable"; readonly until: Instant }
   /** This daemon may exit: its restart has been announced, or cannot be. */

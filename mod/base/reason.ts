@@ -111,6 +111,10 @@ export const REASONS = {
     "no majority has received this node's heartbeats for {ms} ms; any resources on it are being killed",
   "ha.guard-storage-lost":
     "this node is no longer registered on the shared disk; any resources on it are being killed",
+  "ha.paused": "{ids} will resume when this node is back in contact, unless another has taken over",
+  "ha.resumed": "no other node has taken over {ids}",
+  "ha.resume-failed": "the paused resources could not resume yet: {why}",
+  "ha.pause-ended": "the paused resources cannot resume: {why}",
   "ha.guard-stuck":
     "some killed resources have not exited yet; until they have, this node must not run anything",
   "ha.placed": "{id} → {node}, which has the highest score: {candidates}",

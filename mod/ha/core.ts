@@ -3,7 +3,7 @@
  * resources at all. Read `DESIGN.md` in this directory first.
  *
  * Each step starts by checking this node's lease (`guard` in facts and codes): if it has lapsed,
- * all resources are killed before anything else happens. Each step ends with the watchdog
+ * all resources are killed or paused before anything else happens. Each step ends with the watchdog
  * keepalive, so a step that hangs or fails sends none.
  *
  * @module
@@ -26,7 +26,7 @@ import { ResourceBoard } from "./manager/resource_view.ts";
 import type { Gate } from "./manager/eligibility.ts";
 import { once } from "./manager/plan_input.ts";
 import { isOfConcern, isStillHealthy } from "./fact_filter.ts";
-import { HaContext, isTold } from "./context.ts";
+import { HaContext } from "./context.ts";
 import type { Words } from "./manager/death.ts";
 import { Departure } from "./node/shutdown.ts";
 import { Restart, RESTART_TAG } from "./node/restart.ts";
@@ -43,6 +43,7 @@ import { Guard } from "./node/lease.ts";
 import { Predecessor } from "./node/predecessor.ts";
 import { StatusReports } from "./node/reports.ts";
 import { StandingRecord } from "./ownership/standing_record.ts";
+import { EmergencyStop } from "./pause/emergency_stop.ts";
 import { despiteCarrier } from "./readiness/carrier.ts";
 import { ClusterReadiness } from "./readiness/readiness.ts";
 import { currentSizes } from "./load/current_sizes.ts";
@@ -145,7 +146,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #agentAt: Instant = NEVER;
   #view: HaView | null = null;
   #sampling = false;
-  #killTag: number | null = null;
+  readonly #stop: EmergencyStop;
   /**
    * Number of the last lease tenure (an uninterrupted period of holding the lease) in which a Raft
    * read barrier confirmed that this node had applied all of the manager's decisions. It is 0 if
@@ -206,6 +207,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       soleOwner: this.#soleOwner,
       health,
     });
+    this.#stop = this.#makeStop(hasSharedDisks);
     const surveyed = { files: this.#files, health, hasSharedDisks };
     this.#readiness = new ClusterReadiness(this.#context, surveyed);
     this.#expiring = new ExpiringAddresses(this.#context, this.#files, health);
@@ -239,6 +241,25 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     });
   }
 
+  #makeStop(hasSharedDisks: boolean): EmergencyStop {
+    return new EmergencyStop(this.#context, {
+      files: this.#files,
+      lease: this.#lease,
+      arming: this.#arming,
+      agent: this.#agent,
+      standing: this.#standing,
+      reports: this.#reports,
+      departure: this.#departure,
+      hasSharedDisks,
+      isSoleOwner: () => this.isSoleOwner,
+      isCurrent: () => this.#isCurrent,
+      onLapse: () => {
+        this.#barrierTag = null;
+        this.#manager.onLapse();
+      },
+    });
+  }
+
   #makeClerk({ self, boot, wall }: HaOptions): Clerk {
     let ids = 0;
     return {
@@ -260,10 +281,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#context.now = now;
     this.#view = null;
     this.#known = null;
-    if (this.#lease.check(now) === "lapsed") {
-      const ms = Math.round(now - this.#lease.provenAt);
-      this.#onLapse(reason("ha.guard-lapsed", { ms }));
-    }
+    this.#stop.checkLease();
     const awaits = (tag: string) => tag === RESTART_TAG || this.#manager.awaits(tag);
     const known = { position: this.#position, awaits };
     const idle = event.kind === "fact" && !isOfConcern(event.fact, known);
@@ -288,7 +306,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     // logs its decisions only when the transaction's outcome arrives, just afterwards, and the log
     // must show that a node is dead before it shows that the node is being powered on again.
     if (event.kind !== "fact" || event.fact.fact !== "config.applied") this.#fencing.tend();
-    this.#standing.tend({ isCurrent: this.#isCurrent, isRound });
+    this.#standing.tend({ isCurrent: this.#isCurrent && !this.#stop.pause.isActive, isRound });
     this.#arming.pet(this.#lease.held, this.#lease.until);
     return this.#context.take();
   }
@@ -367,6 +385,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (this.#isReviewDue) return;
     this.#reviewedAt = now;
     this.#reviewAt = after(now, restMs);
+    this.#stop.tend(this.#isGuarded);
     if (this.#duty.tend(this.#isCurrent && !this.#departure.draining)) this.#onHeld();
     this.#departure.tend(this.#agent.ready && this.#agent.empty, this.#agent.sends);
     this.#drainIfAsked();
@@ -381,6 +400,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (this.#restarts.forgive(() => this.#evidence())) this.#rest.onChange(now);
     this.#restarts.tend(this.#files.definitions);
     this.#agent.tend(this.#permit());
+    this.#stop.pause.updatePlan();
     this.#checks.followStarts(this.#agent);
     this.#readiness.followAddresses(this.#recent);
     this.#agentAt = this.#agent.deadline();
@@ -454,6 +474,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       files: this.#files,
       guard: this.#lease,
       duty: this.#duty,
+      paused: this.#stop.pause.isResumable ? this.#stop.pause.members : [],
       listsGuests: this.#standing.listsGuests,
       arming: this.#arming,
       board: this.#board,
@@ -471,6 +492,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   /** True if the other node of a pair takes nothing over, however long this one is silent. */
   get isSoleOwner(): boolean {
     return this.#soleOwner.excludesTakeover;
+  }
+
+  /** Says what is paused on this node. */
+  get pause(): Pick<EmergencyStop["pause"], "members" | "isAbandoning"> {
+    return this.#stop.pause;
   }
 
   /** Returns the definition of a resource that is in force. */
@@ -557,11 +583,15 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         if (event.sizes !== undefined) this.#usages.onSample(event.sizes);
         return this.#reports.tellVitals(event);
       case "done":
-        if (event.tag === this.#killTag) return this.#onKilled(event.failure);
+        if (this.#stop.awaits(event.tag)) return this.#stop.onKilled(event.failure);
         return this.#fence(this.#agent.onDone(event, definitions));
       case "monitored": {
         const health = despiteCarrier(event.health, () => this.#readiness.allReport());
-        return this.#agent.onMonitored(event.tag, health, definitions);
+        return this.#agent.onMonitored(
+          event.tag,
+          this.#stop.pause.excuse(event.tag, health),
+          definitions,
+        );
       }
       case "listed":
         return this.#onListed(event);
@@ -591,6 +621,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         return this.#readiness.onInspected(event);
       case "fence-device":
         return this.#fencing.onEnd(event.tag, event.result);
+      default:
+        return this.#stop.onEvent(event);
     }
   }
 
@@ -605,6 +637,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#standing.onListed(event);
     this.#board.uptimes.onListed(event.ages);
     this.#agent.onListed(event);
+    if (event.pause !== undefined) this.#stop.onRecord(event.pause);
   }
 
   /** True if nothing runs here that must end with the lease. */
@@ -662,6 +695,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         this.#files.apply(fact, this.#context.now);
         this.#expiring.onApplied(fact.whole);
         if (idle) return;
+        this.#stop.pause.onApplied(fact.whole);
         this.#readiness.onApplied(fact);
         this.#reports.onApplied();
         this.#shortenWatchdog();
@@ -703,10 +737,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         if (fact.held) this.#predecessor.onWitness(fact.idleMs ?? 0);
         return;
       case "storage.lost":
-        if (this.#lease.lapse(this.#context.now) === "lapsed") {
-          this.#onLapse(reason("ha.guard-storage-lost"));
-        } else this.#killAll();
-        return;
+        return this.#stop.pauseOrKill(reason("ha.guard-storage-lost"));
       case "storage.fenced":
         this.#ejected.add(fact.node, fact.disks);
         return this.#ejected.keepFenced(this.#files.status);
@@ -845,21 +876,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   /** Lets the watchdog run only while a resource runs on this node, or is about to. */
   #followNeed(): void {
     if (!this.#lease.held || !this.#agent.ready || this.#departure.draining) return;
+    // Paused services that must end after all may take longer to die than the watchdog allows.
+    if (this.#stop.pause.isActive && !this.#stop.pause.isCleared) return;
     const mayStart = () =>
       !this.#restart.isPending && isAssignedAny(this.#files.status, this.#context.self);
     this.#arming.follow(!this.#agent.empty || mayStart() || this.#standing.needsWatchdog);
-  }
-
-  #onLapse(because: Reason): void {
-    this.#context.say("lease expired", because);
-    // Kill all resources first, and only then publish that the lease has lapsed.
-    this.#killAll();
-    if (this.#isEmpty) this.#arming.close();
-    const { until } = this.#lease;
-    this.#context.tell({ fact: "ha.guard", state: "lapsed", until, because });
-    this.#barrierTag = null;
-    this.#manager.onLapse();
-    this.#reports.tellVitals();
   }
 
   /**
@@ -869,33 +890,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
    */
   #fence(because: Reason | null): void {
     if (because === null || !this.#arming.isRunning || this.#files.mode === "disarmed") return;
-    if (this.#lease.lapse(this.#context.now) === "lapsed") this.#onLapse(because);
-  }
-
-  #killAll(): void {
-    if (this.#killTag !== null) return;
-    this.#standing.onKill();
-    this.#killTag = this.#context.tag();
-    this.#context.do({ kind: "kill-all", tag: this.#killTag });
-  }
-
-  #onKilled(failure: string | null): void {
-    this.#killTag = null;
-    if (failure !== null) {
-      // Killing the resources failed, and is retried periodically. Until it succeeds, the watchdog
-      // gets no keepalive, and this node must not run any resources.
-      if (!isTold(this.#lease.failed(failure))) return;
-      return this.#context.say(
-        `some killed resources are still running: ${failure}`,
-        reason("ha.guard-stuck"),
-      );
-    }
-    this.#agent.onKilled();
-    this.#standing.onKilled();
-    this.#lease.clean();
-    if (!this.#lease.held) this.#arming.close();
-    this.#context.tell({ fact: "ha.empty", boot: this.#context.boot });
-    this.#reports.tellVitals();
+    this.#stop.kill(because);
   }
 
   get #needsBarrier(): boolean {
@@ -924,20 +919,28 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     return this.#agent.ready && !this.#files.damaged && this.#barrierTenure === this.#lease.tenure;
   }
 
+  /**
+   * A node without a watchdog runs nothing until the manager has recorded that fact. Otherwise the
+   * manager would take a long silence as proof that the node's resources have stopped.
+   */
+  get #isGuarded(): boolean {
+    const self = this.#files.status.nodes.get(this.#context.self);
+    const isExempt = self?.armed === false || this.#soleOwner.hasRight;
+    return this.#arming.isRunning || (this.#arming.isMissing && isExempt);
+  }
+
   #permit() {
     const { status, definitions, mode, out, outDamaged } = this.#files;
     const self = status.nodes.get(this.#context.self);
     const hold = mode === "disarmed";
-    const fresh = this.#isFresh && !hold;
-    // A node without a watchdog starts nothing until the manager has recorded that fact. Otherwise
-    // the manager would take a long silence as proof that the node's resources have stopped.
-    const isExempt = self?.armed === false || this.#soleOwner.hasRight;
-    const armed = this.#arming.isRunning || (this.#arming.isMissing && isExempt);
+    const isPaused = this.#stop.pause.isActive;
+    const fresh = this.#isFresh && !hold && !isPaused;
     // A node that was removed by force may still run any resource, so nothing starts here until its
     // death is confirmed.
     const unique = out.size === 0 && !outDamaged;
-    const may = armed && unique && self?.state === "online" && !this.#departure.draining &&
-      !this.#holdsStarts && !this.#restart.isPending;
+    const may = this.#isGuarded && unique && self?.state === "online" &&
+      !this.#departure.draining &&
+      !this.#holdsStarts && !this.#restart.isPending && !isPaused;
     const known = this.#agent.ready && !this.#files.damaged;
     return {
       start: fresh && may && this.#predecessor.hasEnded(this.#heardByMajority),
@@ -965,7 +968,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       this.#sampling = true;
       this.#context.do({ kind: "sample" });
     }
-    if (this.#lease.dirty || this.#standing.isClosing) this.#killAll();
+    this.#stop.round(this.#quorate);
     const asked = this.#barrierTag !== null || this.#barrierTenure === this.#lease.tenure;
     if (this.#needsBarrier && !asked) this.#askBarrier();
     this.#handOver();
@@ -998,7 +1001,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (this.#agent.runsHooks) return;
     if (this.#quorate && !this.#departure.isSettled(this.#knowledge.present)) return;
     // The shutdown marker also vouches for the guests that pentad has not started.
-    if (this.#standing.close()) this.#killAll();
+    if (this.#standing.close()) this.#stop.stopAll();
     if (this.#standing.isClosing) return;
     this.#reports.leaving = true;
     this.#manager.resign();

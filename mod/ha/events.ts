@@ -9,6 +9,7 @@ import type {
   FenceCall,
   HostSample,
   OperationResult,
+  PauseRecord,
   ProbeCall,
   ProbeOutcome,
   ProcessHealth,
@@ -23,10 +24,12 @@ import type {
   MigrationTarget,
   TransferOrder,
 } from "./agents/migration.ts";
+import type { PauseEffect, PauseEvent } from "./pause/pause_driver.ts";
 import type { Finding, Subject } from "./readiness/inspection.ts";
 
 export type HaEvent =
   | CommonEvent
+  | PauseEvent
   /** A decrypted frame from another node's HA core, received over the peer channel. */
   | { readonly kind: "frame"; readonly from: NodeId; readonly bytes: Uint8Array }
   | ({ readonly kind: "sampled" } & HostSample)
@@ -64,6 +67,8 @@ export type HaEvent =
     readonly transfersGuests?: true;
     /** Set if this host keeps a standing record; `inherited` if an earlier daemon's lists guests. */
     readonly standing?: "empty" | "inherited";
+    /** What the keeper has paused for an earlier daemon, or plans to. */
+    readonly pause?: PauseRecord;
   }
   | { readonly kind: "guests-recorded"; readonly tag: number; readonly failure: string | null }
   /** A resource's main process has exited unexpectedly. */
@@ -99,6 +104,7 @@ export type HaEvent =
 
 export type HaEffect =
   | CommonEffect
+  | PauseEffect
   | { readonly kind: "frame"; readonly to: NodeId; readonly bytes: Uint8Array }
   | { readonly kind: "sample" }
   /** Prepares for a start that may follow, until `unprepare`. Neither has a result. */

@@ -46,6 +46,8 @@ export interface HaView {
      * gets no new lease until they are gone.
      */
     readonly left: string | null;
+    /** The resources that are paused on this node, and may yet resume. */
+    readonly paused: readonly ResourceId[];
   };
   readonly armed: boolean;
   /** True if this node's standing record lists guests, which may run in any state. */
@@ -122,6 +124,7 @@ export function viewOf(parts: {
   readonly files: HaFiles;
   readonly guard: Guard;
   readonly duty: Duty;
+  readonly paused: readonly ResourceId[];
   readonly listsGuests: boolean;
   readonly arming: Arming;
   readonly board: ResourceBoard;
@@ -136,7 +139,7 @@ export function viewOf(parts: {
   return {
     dc: lock?.holder ?? null,
     epoch: lock?.epoch ?? 0,
-    guard: { held, suspended: suspended || duty.waits, until, left },
+    guard: { held, suspended: suspended || duty.waits, until, left, paused: parts.paused },
     armed: arming.armed,
     listsGuests: parts.listsGuests,
     mode,

@@ -502,6 +502,10 @@ export class NodeRuntime {
       this.#aim();
     }
     if (fact.fact === "join.keys") this.#drivers?.setKeys(fact.keys);
+    // Paused services wait for a read barrier, which needs a connection to the peer.
+    if (fact.fact === "heartbeat.member" && fact.health.state !== "down") {
+      if (this.#core?.ha.pause.members.length) this.#drivers?.peer.nudge(fact.health.node);
+    }
     this.#options.onFact?.(fact);
     if (fact.fact === "ha.restartable") this.#endAnnouncement();
     if (fact.fact === "heartbeat.rewound") this.#endRewound(formatReason(fact.because));

@@ -10,7 +10,7 @@ import { readResources, readRules, RESOURCES_FILE, RuleBook } from "../ha/mod.ts
 import type { Fact } from "../streams.ts";
 import type { Checks } from "./checks.ts";
 import type { SimCluster, SimNode } from "./cluster.ts";
-import { PAUSED_HOW, STOPPED_HOW } from "./plant.ts";
+import { FROZEN_HOW, PAUSED_HOW, STOPPED_HOW } from "./plant.ts";
 
 /** How long the other nodes may take to learn that a resource has stopped. */
 const NEWS_MS: Millis = 300;
@@ -53,6 +53,7 @@ export class OrderChecks {
         // A live migration does not count as a start, so the virtual machine may arrive before the
         // resources that it depends on.
         if (this.#ended.get(id)?.how === PAUSED_HOW) return;
+        if (this.#endedOn.get(`${id} ${host}`)?.how === FROZEN_HOW) return;
         this.#onStart(id, host);
         return this.#onStartBefore(id, host);
       }

@@ -32,6 +32,8 @@ type Note = (proc: Proc, runs: boolean, how?: string) => void;
 
 /** The exit reason of a virtual machine that is paused because it continues on another host. */
 export const PAUSED_HOW = "paused";
+/** The exit reason of a resource that the keeper has frozen. If it is then killed, it exits again. */
+export const FROZEN_HOW = "frozen";
 /** The exit reasons of a process that its node stopped on purpose. */
 export const STOPPED_HOW: ReadonlySet<string | null> = new Set(["SIGTERM", "undone"]);
 
@@ -43,6 +45,8 @@ export class SimPlant {
   readonly #listeners: OnChange[] = [];
   /** How many times each resource was started or resumed, on any host. */
   readonly #ages = new Map<ResourceId, number>();
+  /** That count for each paused resource, as of its freeze. */
+  readonly #frozenAges = new WeakMap<Proc, number | undefined>();
   /** Virtual machines that are waiting for an incoming live migration, by port. */
   readonly #awaited = new Map<number, { readonly proc: Proc; readonly processes: HostProcesses }>();
   /** Whether live migrations fail at random. Set to false once all injected faults are repaired. */
@@ -135,7 +139,10 @@ export class SimPlant {
     { runs, how }: { readonly runs: boolean; readonly how: string | null },
   ): void {
     const { id, migration } = proc;
+    if (how === FROZEN_HOW) this.#frozenAges.set(proc, this.#ages.get(id));
     if (runs) {
+      const hasRunSince = this.#frozenAges.get(proc) !== this.#ages.get(id);
+      if (this.#frozenAges.delete(proc) && hasRunSince) this.onPast?.(id, host);
       if (migration.waits && migration.age !== (this.#ages.get(id) ?? 0)) this.onPast?.(id, host);
       this.outlive(id);
     }
@@ -265,15 +272,16 @@ export class HostProcesses {
   }
 
   /**
-   * Sends SIGKILL to all processes. `done` gets null when all are gone, or the reason why some are
+   * Sends SIGKILL to all processes but the `spared`. `done` gets null when all are gone, or the reason why some are
    * not; it is always called asynchronously.
    */
-  killAll(done: (failure: string | null) => void): void {
-    let left = this.#procs.size + 1;
+  killAll(done: (failure: string | null) => void, spared: readonly ResourceId[] = []): void {
+    const doomed = this.all().filter(({ id }) => !spared.includes(id));
+    let left = doomed.length + 1;
     const one = () => {
       if (--left === 0) done(null);
     };
-    if (this.all().some(({ jammed }) => jammed)) {
+    if (doomed.some(({ jammed }) => jammed)) {
       this.world.after(KILL_LIMIT_MS, () => {
         if (left <= 0) return;
         done(`${left} processes did not exit`);
@@ -281,7 +289,7 @@ export class HostProcesses {
       });
     }
     this.world.after(draw(this.#prng, this.world.options.processListMs), one);
-    for (const proc of this.#procs.values()) {
+    for (const proc of doomed) {
       proc.onGone.push(one);
       this.kill(proc);
     }
@@ -315,9 +323,22 @@ export class HostProcesses {
   halt(proc: Proc, halted: boolean, how = PAUSED_HOW): void {
     if (this.#procs.get(proc.id) !== proc || proc.halted === halted) return;
     proc.halted = halted;
+    // No process is needed for an address to answer.
+    if (!halted && proc.id.startsWith("ip:")) proc.isPaused = false;
     if (halted) this.#note(proc, false, how);
     else this.#note(proc, true);
     if (!halted) proc.migration.waits = false;
+  }
+
+  /** Freezes or thaws a resource. An address is removed instead, and only the daemon adds it again. */
+  freeze(id: ResourceId, isPaused: boolean): void {
+    const proc = this.#procs.get(id);
+    if (proc === undefined || (proc.isPaused ?? false) === isPaused) return;
+    proc.isPaused = isPaused;
+    if (proc.halted) return;
+    if (!isPaused) return this.#note(proc, true);
+    proc.halted = id.startsWith("ip:");
+    this.#note(proc, false, FROZEN_HOW);
   }
 
   #begin(id: ResourceId, incarnation: number, note: string | null): Proc {

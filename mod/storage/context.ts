@@ -45,6 +45,8 @@ export class StorageContext implements CallSink {
    * is no other voter.
    */
   calm = true;
+  /** What became of the resources when the lease ended; null under a lease, and before the first. */
+  lapse: "killed" | "paused" | null = null;
   /** When this node last held the witness vote. */
   votedAt: Instant = EPOCH;
   /** The content of the next pulse. */

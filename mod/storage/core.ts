@@ -246,6 +246,7 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
       case "heartbeat.proof":
         return this.#context.standing.onProof(fact.provenAt);
       case "ha.clear":
+        if (fact.hasPaused) this.#context.lapse = "paused";
         return this.#context.standing.onEmpty(this.#context.now());
       case "ha.sole-owner":
         return this.#context.standing.onSoleOwner(fact.hasRight, this.#context.now());
@@ -268,6 +269,7 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
 
   #lease(held: boolean, until: Instant): void {
     this.#guardUntil = held ? until : EPOCH;
+    this.#context.lapse = held ? null : "killed";
     if (held) {
       this.#lapsed = false;
       this.#leaseHeld = true;

@@ -14,3 +14,8 @@ export function findPackageUnit(
   if (version !== undefined) return `postgresql@${version}-${cluster}`;
   return folder === "/etc/mysql" ? "mariadb" : folder === "/etc/redis" ? "redis-server" : null;
 }
+
+/** Returns the unit in which pentad runs the server of a database. */
+export function nameServerUnit(database: string): string {
+  return `pentad-database-${database}.service`;
+}

@@ -44,3 +44,5 @@ export const FS_ERRORS = "its file system has errors, and may refuse writes";
 export const FS_CHECKING = "e2fsck is checking";
 /** Prefix of a report that a check has given up; the device follows. */
 export const FS_UNREPAIRED = "e2fsck needs your consent to repair";
+/** Reports that a resource is frozen, because its node's lease has ended. */
+export const PAUSED = "it is paused until its node knows that nobody has taken over";

@@ -109,6 +109,11 @@ export class PeerDriver {
     this.#events.onSend?.(to, stream, { bytes, dropped });
   }
 
+  /** Dials a member at once, if this node is waiting to try again. */
+  nudge(node: NodeId): void {
+    this.#dialers.get(node)?.nudge();
+  }
+
   /** Answers a joining host. */
   answerJoin(session: number, bytes: Uint8Array): void {
     if (!this.#acceptor.answerJoin(session, bytes)) this.#count("dropped-unconnected");

@@ -228,6 +228,9 @@ export class ReplicatedDisks {
    */
   async #settle(name: string): Promise<void> {
     if (this.#isClosed || this.#isSealed) return;
+    if (this.#parts.runtime.node.ha.pause.isAbandoning(name)) {
+      return void this.#unfinished.add(name);
+    }
     const { self } = this.#records;
     const { disk, version } = this.#records.read(name);
     if (disk?.nodes.includes(self) !== true) {

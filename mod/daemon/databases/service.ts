@@ -288,6 +288,8 @@ export class ReplicatedDatabases {
   #work(name: string): void {
     const kept = this.#kept.get(name);
     if (kept === undefined) return;
+    // A frozen server answers nothing, which is no fault of its instance.
+    if (this.#parts.runtime.node.ha.pause.members.some((id) => id === `ocf:${name}`)) return;
     const local = this.#local(name, kept);
     kept.keeper.work(local).catch((error) => this.#faults.report(error));
     if (local !== null) kept.inspector.tend(local).catch((error) => this.#faults.report(error));

@@ -49,8 +49,8 @@ export const HA: Explanations = {
     "bring the node back; or switch it off, and run pentad node confirm-dead NODE",
   ],
   "ha.guard-lapsed": [
-    "this node killed its resources when its lease expired, because other nodes may start " +
-    "them elsewhere",
+    "this node killed or paused its resources when its lease expired, because other nodes may " +
+    "start them elsewhere",
     "this node lost its network connection, the other nodes were down, or the host was stalled",
     "check this node's links and load with pentad heartbeat show and pentad explain",
   ],
@@ -61,9 +61,29 @@ export const HA: Explanations = {
     "check this node's links and load with pentad heartbeat show and pentad events",
   ],
   "ha.guard-storage-lost": [
-    "another node may now be running this node's resources, so all of them were killed here",
+    "another node may now be running this node's resources, so they were killed or paused here",
     "this node lost the tie-break, or its registration was removed",
     "see pentad explain storage.registration-lost",
+  ],
+  "ha.paused": [
+    "services on replicated data are frozen and have no address, but keep their memory",
+    "this node's lease ended, and it cannot tell whether the other node has taken over",
+    "repair the network; the services then resume or end by themselves",
+  ],
+  "ha.resumed": [
+    "paused services run again, with their memory and their connections",
+    "this node has a new lease, and nobody took them over in the meantime",
+    "find out why the lease ended with pentad explain",
+  ],
+  "ha.resume-failed": [
+    "paused services stay paused, and this node tries again with its next lease",
+    "the lease ended again, or the keeper was busy",
+    "if this repeats, check this node's links and load with pentad heartbeat show",
+  ],
+  "ha.pause-ended": [
+    "paused services were killed, and start again wherever the manager places them",
+    "another node took over or was free to, this node shut down, or something thawed them",
+    "see where they run with pentad status",
   ],
   "ha.guard-stuck": [
     "a killed resource has not exited, so nothing can be started yet",

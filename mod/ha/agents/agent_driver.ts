@@ -121,8 +121,10 @@ export interface KindDriver<Of extends Action = Action> {
   release?(spec: StopSpec<Of>, done: Done): void;
   /** Present for a kind that the kernel takes away when the lease has ended. */
   readonly expiry?: ExpiryDriver;
-  /** Called just before all resources of this node are killed. */
-  onKilled?(): void;
+  /** Called just before all resources of this node are killed, or paused if they are `spared`. */
+  onKilled?(spared: readonly ResourceId[]): void;
+  /** Called under a new lease, just before a paused resource is thawed. */
+  onResume?(id: ResourceId): void;
   /** Registers who is told when the driver sees, between two checks, that a resource is gone. */
   onLost?(listener: (id: ResourceId, why: string) => void): void;
   /**

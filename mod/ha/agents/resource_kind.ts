@@ -1,5 +1,7 @@
 /** What pentad needs to know about a kind of resource. @module */
+import type { ResourceId } from "../../base/id.ts";
 import type { Millis } from "../../base/time.ts";
+import type { FreezeTarget } from "../../host/ports.ts";
 import type { Inspection } from "../readiness/inspection.ts";
 import type { Action, OcfAction } from "./action.ts";
 import type { DriverPorts, KindDriver } from "./agent_driver.ts";
@@ -72,6 +74,8 @@ export interface ResourceKind<Of extends Action = Action> {
   provides?(action: Of): readonly string[] | "unknown";
   /** The names of the replicated disks that it writes to. */
   disks?(action: Of): readonly string[];
+  /** What must be frozen to pause it. Without a target, its whole service is killed instead. */
+  freezeTarget?(action: Of, id: ResourceId): FreezeTarget | null;
   /** Creates this node's driver. Only `node/action_driver.ts` calls this, never a core. */
   driver(ports: DriverPorts): KindDriver<Of>;
 

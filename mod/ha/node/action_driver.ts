@@ -7,7 +7,6 @@
 import { JOB_PREFIX, type ResourceId } from "../../base/id.ts";
 import { type Millis, NEVER } from "../../base/time.ts";
 import type { LoadPort, ProcessHealth } from "../../host/ports.ts";
-import { unreachable } from "../../base/assert.ts";
 import type { Action } from "../agents/action.ts";
 import type { ExecDriver } from "../agents/exec/exec_driver.ts";
 import {
@@ -30,6 +29,7 @@ import type { HaEffect, HaEvent } from "../events.ts";
 import { isGuest, kindOf, KINDS } from "../kinds.ts";
 import { JobRuns } from "../ownership/job_runs.ts";
 import { StandingDriver } from "../ownership/standing_driver.ts";
+import { PauseDriver, type PauseEffect } from "../pause/pause_driver.ts";
 import type { HostInspector, InspectionPorts } from "../readiness/inspection.ts";
 import { InspectorDriver } from "../readiness/inspector_driver.ts";
 
@@ -38,7 +38,7 @@ type Kind =
   | ("hook" | "record-stage" | "record-guests" | "reload")
   | ("inspect" | "reinspect" | "reach" | "prepare" | "unprepare" | "prepare-stop")
   | ("receive" | "hand-over" | "transfer" | "call-off" | "resume");
-export type ActionEffect = Extract<HaEffect, { readonly kind: Kind }>;
+export type ActionEffect = Extract<HaEffect, { readonly kind: Kind }> | PauseEffect;
 type Stop = Extract<HaEffect, { readonly kind: "stop" }>;
 /**
  * Called when an action has finished. After a `receive` action, which creates the target of a live
@@ -84,6 +84,7 @@ export class ActionDriver {
   /** Also stops resources of which nothing was recorded, because they have only processes. */
   readonly #exec: ExecDriver;
   readonly #jobs: JobRuns;
+  readonly #pause: PauseDriver;
   readonly #inspector: InspectorDriver;
   readonly #standing: StandingDriver | undefined;
   /** True if the host has its own driver for guests, which does not depend on pmxcfs. */
@@ -109,6 +110,12 @@ export class ActionDriver {
     this.#standing = standingStep && new StandingDriver(ports.process, standingStep);
     this.#exec = this.#drivers.get("exec") as ExecDriver;
     this.#jobs = new JobRuns(ports.process);
+    this.#pause = new PauseDriver({
+      processes: ports.process,
+      drivers: this.#drivers,
+      feed,
+      callOff: (spared) => this.#callOff(spared),
+    });
     this.#inspector = new InspectorDriver(ports, feed, ports.inspector);
     ports.process.onExit((id, how) => {
       const isSuspicion = this.#drivers.get(kindOf(id)?.name ?? "")?.onSuspected !== undefined;
@@ -189,15 +196,19 @@ export class ActionDriver {
       case "guard-until":
         return this.#guard(effect);
       default:
-        return unreachable(effect);
+        return this.#pause.perform(effect);
     }
   }
 
   /** Kills all resources on this node, and cancels starts in progress. */
   killAll(done: (failure: string | null) => void): void {
-    this.#kills++;
-    for (const driver of this.#drivers.values()) driver.onKilled?.();
+    this.#callOff([]);
     this.#ports.process.killAll(done);
+  }
+
+  #callOff(spared: readonly ResourceId[]): void {
+    this.#kills++;
+    for (const driver of this.#drivers.values()) driver.onKilled?.(spared);
   }
 
   #monitor(effect: Extract<HaEffect, { readonly kind: "monitor" }>): void {
@@ -351,10 +362,12 @@ export class ActionDriver {
     const stages = this.#ports.process.stages();
     const sums = this.#sumsOf(running);
     const ages = this.#ports.process.readAges?.(running);
+    const pause = this.#pause.read();
     const event = {
       kind: "listed",
       running,
       sums,
+      ...(pause && { pause }),
       ...(ages && { ages }),
       ...(standing && { standing }),
       ...(stages.size > 0 && { stages }),

@@ -8,8 +8,8 @@
 import type { OwnNetwork } from "../../base/cluster/own_network.ts";
 import { clipText } from "../../base/codec/bytes.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
-import { formatReason, type Reason, reason } from "../../base/reason.ts";
-import { LATE_CHECK, OUTDATED, UNCHECKED, UNREADY } from "../../base/problem/running_faults.ts";
+import { type Reason, reason } from "../../base/reason.ts";
+import { OUTDATED, PAUSED, UNCHECKED } from "../../base/problem/running_faults.ts";
 import { pausing } from "../../base/slices.ts";
 import { after, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import { addressesExpire } from "../../base/timing.ts";
@@ -32,6 +32,8 @@ import { type Machines, vmidOf } from "../files/vm_definitions.ts";
 import { Migrations } from "./migrations.ts";
 import { hasLeft, isSending, Transfers } from "./transfers.ts";
 import { type ActionRequest, RequestedActions, RESTARTED } from "./requested_actions.ts";
+import { isPaused, PausedResources } from "../pause/paused_resources.ts";
+import { remarkOn } from "./remark.ts";
 import { RequestedStops } from "./requested_stops.ts";
 import { Preparations } from "./preparations.ts";
 import { MonitorTimes } from "./monitor_times.ts";
@@ -135,6 +137,7 @@ export class Agent {
   readonly #context: HaContext;
   readonly #locals = new Map<ResourceId, Local>();
   readonly monitors = new MonitorTimes(this.#locals);
+  readonly paused = new PausedResources(this.#locals);
   readonly requested: RequestedActions;
   readonly #migrations: Migrations;
   /** Null unless this host's driver moves the definitions of guests itself. */
@@ -193,7 +196,7 @@ export class Agent {
 
   /** IDs of resources that use this node's capacity. */
   busy(): ResourceId[] {
-    const all = [...this.#locals.values()];
+    const all = [...this.#locals.values()].filter((local) => !isPaused(local));
     return all.filter((local) => !isDown(local) && !isGuestRoom(local)).map(({ id }) => id);
   }
 
@@ -230,7 +233,7 @@ export class Agent {
   }
 
   #remarkOn(local: Local): string {
-    const remark = remarkOn(local);
+    const remark = isPaused(local) ? PAUSED : remarkOn(local);
     const isUp = local.state === "running" || local.state === "starting";
     if (!this.#pinsGuests || !isUp || vmidOf(local.id) === null) return remark;
     // The manager reads this text, so it comes first: the end of a long remark is cut off.
@@ -250,6 +253,7 @@ export class Agent {
   serves(id: ResourceId, isCurrent: boolean): boolean {
     const local = this.#locals.get(id);
     if (local === undefined || local.held !== null || local.isLeftDown) return false;
+    if (isPaused(local)) return false;
     // Nothing monitors it then, and its data may be half restored.
     if (this.#services?.get(id)?.unmanaged !== undefined) return false;
     if (local.state === "moving") return true;
@@ -425,7 +429,7 @@ export class Agent {
   /** Identifies the start of a resource whose processes run here, ready or not; otherwise null. */
   startOf(id: ResourceId): number | null {
     const local = this.#locals.get(id);
-    return local?.state === "running" ? local.started : null;
+    return local?.state === "running" && !isPaused(local) ? local.started : null;
   }
 
   /** Monitors a resource at once, because the result of one of its own checks has changed. */
@@ -563,10 +567,12 @@ export class Agent {
     this.#onFailure(local, { why }, definitions.resources.get(id));
   }
 
-  /** Called when all resources on this node have been killed and have exited. */
+  /** Called when all resources on this node have been killed and have exited, or are paused. */
   onKilled(): void {
-    for (const local of this.#locals.values()) this.#onDown(local, KILLED);
-    this.#locals.clear();
+    for (const local of this.#locals.values().filter((each) => !isPaused(each))) {
+      this.#onDown(local, KILLED);
+      this.#locals.delete(local.id);
+    }
     this.#strays.onKilled();
   }
 
@@ -958,19 +964,6 @@ export class Agent {
     const node = this.#context.name(this.#context.self);
     this.#context.say(`${spoken(id)} failed`, reason("ha.monitor-failed", { id, node, why }));
   }
-}
-
-/** The status note shown to users for a resource on this node; empty if there is none. */
-function remarkOn({ held, state, why, isOutdated, isUp, unready, trial }: Local): string {
-  if (held !== null) return formatReason(held);
-  if (state === "starting" && unready !== "") return unready;
-  if (state === "running" && trial !== null) {
-    if (!isUp) return unready || UNREADY;
-    if (trial.isLate && why === "" && !isOutdated) return LATE_CHECK;
-  }
-  if (state === "running" && !isUp && why === "" && unready !== "") return unready;
-  if (!isOutdated || state !== "running" || why.includes(OUTDATED)) return why;
-  return why === "" ? OUTDATED : `${OUTDATED}; ${why}`;
 }
 
 function restartsAtOnce(resource: Resource | undefined): boolean {

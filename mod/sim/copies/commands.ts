@@ -42,6 +42,7 @@ export function copyPrograms(
       return place.helpers.start({ event: PROMOTION, about: DISK }, done);
     }],
     ["drbdadm", drbdadm],
+    ["drbdsetup", (_args, done) => later(world, () => done(0, place?.lines))],
     // The script through which drivers read or change the role: `sh -c SCRIPT sh VERB DISK`.
     ["sh", ([, , , verb = ""], done) => {
       if (verb === "role") return drbdadm([verb], done);

@@ -11,6 +11,7 @@ import type { DrbdVerb } from "../../storage/mod.ts";
 import type { Checks } from "../checks.ts";
 import type { SimCluster } from "../cluster.ts";
 import { draw, type Range } from "../options.ts";
+import { FROZEN_HOW } from "../plant.ts";
 import { type DrbdHost, DrbdPair } from "./drbd.ts";
 import { HelperProcesses } from "./helpers.ts";
 
@@ -104,9 +105,12 @@ export class SimReplicatedDisk {
         onState: nothing,
       };
     });
-    site.plant.onChange((id, at, runs) => this.#onResource(id, { at, runs }, checks));
+    site.plant.onChange((id, at, runs, how) => {
+      if (how !== FROZEN_HOW) this.#onResource(id, { at, runs }, checks);
+    });
     for (const place of this.places) {
       const { drbd } = place;
+      cluster.node(place.at).host.keeper.onAbandon = () => this.#abandon(place);
       this.#repeat(() => this.#scale(WRITE_MS), () => this.#write(place));
       this.#repeat(() => NOTICE_MS, () => this.pair.notice(drbd));
       this.#repeat(() => this.#copyDelay(drbd), () => this.#synchronize(drbd));
@@ -145,6 +149,13 @@ export class SimReplicatedDisk {
     this.settle();
   }
 
+  /** Simulates a forced detach, which leaves the copy as a power cut does, and the next attachment. */
+  #abandon({ at, drbd }: Place): void {
+    this.powerOff(at);
+    this.pair.powerOn(drbd);
+    this.settle();
+  }
+
   /** Simulates `drbdadm VERB` on the host with index `at`. */
   command(at: number, verb: DrbdVerb): void {
     const place = this.places[at];
@@ -161,14 +172,14 @@ export class SimReplicatedDisk {
    */
   release(at: number): void {
     const place = this.places[at];
-    const isGiven = this.#cluster.site.plant.running().get(DISK_ID)?.has(at) === true;
+    const isGiven = this.#cluster.node(at).host.processes.get(DISK_ID) !== null;
     if (place !== undefined && !isGiven) this.pair.demote(place.drbd);
   }
 
   /** True while a program has the device open. */
   isOpen(at: number): boolean {
     return this.places[at]?.isByHand === true ||
-      this.#cluster.site.plant.running().get(PROGRAM_ID)?.has(at) === true;
+      this.#cluster.node(at).host.processes.get(PROGRAM_ID) !== null;
   }
 
   /** Passes DRBD's new queries and state changes on to the daemon of each host. */
@@ -199,7 +210,8 @@ export class SimReplicatedDisk {
 
   #write({ drbd, at, isByHand }: Place): void {
     const { processes } = this.#cluster.node(at).host;
-    const runs = this.isOpen(at) && processes.get(PROGRAM_ID)?.jammed === false;
+    const program = processes.get(PROGRAM_ID);
+    const runs = program?.jammed === false && !program.isPaused;
     if (!runs && !isByHand) return;
     const before = this.pair.acknowledged;
     this.pair.write(drbd);

@@ -116,7 +116,7 @@ export class DatabaseDaemon {
   *#work(): Work {
     const { questions, server, isAlive } = this.#parts;
     this.store.tendSoon();
-    if (this.read() === null) return;
+    if (this.read() === null || server.isFrozen) return;
     for (const question of [...questions]) {
       const mustWait = awaitsRelease(this.read()?.database ?? null, { self: this.#self, isAlive });
       if (question.event === "claim" && mustWait) continue;

@@ -1,4 +1,5 @@
 /** Connects a database's servers to their hosts: the programs, and each daemon that starts. @module */
+import { FROZEN_HOW } from "../plant.ts";
 import {
   DATABASE_COMMAND,
   databaseResource,
@@ -54,6 +55,8 @@ export class DatabaseInstances {
     for (const place of this.#places) this.#install(place);
     this.#cluster.site.plant.onChange((id, host, runs, how) => {
       const server = this.#places[host]?.server;
+      if (id === ID && server !== undefined) server.isFrozen = how === FROZEN_HOW;
+      if (how === FROZEN_HOW) return;
       if (id === ID && !runs && (how !== "undone" || server?.role === "writer")) server?.stop();
     });
   }

@@ -54,6 +54,8 @@ export class Server {
   /** Index of the host. */
   readonly at: number;
   role: "writer" | "follower" | "down" = "down";
+  /** True while its resource is paused. */
+  isFrozen = false;
   data: Data;
   /** The nodes at which a follower looks for a writer by itself. */
   sources: readonly string[] = [];
@@ -181,13 +183,14 @@ export class SimServers {
 
   #canSend(from: Server, to: Server): boolean {
     const { network } = this.#cluster.site;
+    if (from.isFrozen || to.isFrozen) return false;
     return !this.muted.has(from.at) && !network.path(from.at, to.at, 0).cut;
   }
 
   #repeat(): void {
     const { world } = this.#cluster;
     world.after(draw(this.#prng, WRITE_MS) * world.options.pollScale, () => {
-      const { writers } = this;
+      const writers = this.writers.filter(({ isFrozen }) => !isFrozen);
       for (const writer of writers) writer.data = { ...writer.data, index: writer.data.index + 1 };
       for (const server of this.all) if (server.role === "follower") this.#replicate(server);
       for (const writer of writers) this.#confirm(writer);

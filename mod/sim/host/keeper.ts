@@ -5,6 +5,8 @@
  *
  * @module
  */
+import type { ResourceId } from "../../base/id.ts";
+import type { PausePlan, PauseRecord } from "../../host/ports.ts";
 import type { Prng } from "../../base/prng.ts";
 import { type Instant, type Millis, NEVER } from "../../base/time.ts";
 import type { HostClock } from "./clock.ts";
@@ -19,6 +21,14 @@ export class HostKeeper {
   readonly #processes: HostProcesses;
   readonly #prng: Prng;
   readonly #due = new Happening(() => this.#lapse());
+  readonly #unattended = new Happening(() => this.#giveUpPause());
+  #pause: PauseRecord | null = null;
+  /** If set, nothing can be frozen, and no pause is ever confirmed. */
+  isFreezerStuck = false;
+  /** Tells the current daemon that a pause has begun or ended. */
+  onPauseChange: () => void = () => {};
+  /** Called when the daemon fails the blocked requests of a replicated disk. */
+  onAbandon: (minor: number) => void = () => {};
   #lease: Instant | null = null;
   /** True once the keeper has started to kill the resources because the lease has ended. */
   #lapsed = false;
@@ -81,12 +91,76 @@ export class HostKeeper {
 
   /** Kills all resources. `done` gets null when all are gone, or the reason why some are not. */
   killAll(done: (failure: string | null) => void): void {
+    this.#endPause();
+    this.pauseAll(done);
+  }
+
+  /** Freezes the planned services, and kills all other resources. */
+  pauseAll(done: (failure: string | null) => void): void {
     this.#wanted++;
     this.#sweep();
     const power = this.#power;
-    this.#processes.killAll((failure) => {
+    this.#stopAll((failure) => {
       if (power === this.#power) done(failure);
     });
+  }
+
+  get pause(): PauseRecord | null {
+    return this.#pause;
+  }
+
+  plan(plan: PausePlan | null): void {
+    if (!this.held || (this.#pause?.phase ?? "planned") !== "planned") return;
+    this.#pause = plan && { phase: "planned", plan };
+  }
+
+  resume(done: (failure: string | null) => void): void {
+    const pause = this.#pause;
+    const isAllowed = this.held && pause?.phase === "paused";
+    if (isAllowed) {
+      for (const id of this.#listPaused()) this.#processes.freeze(id, false);
+      this.#pause = { ...pause, phase: "planned" };
+    }
+    this.#world.after(0, () => done(isAllowed ? null : "the keeper has refused"));
+  }
+
+  attend(): void {
+    if (this.#pause?.phase !== "paused") return;
+    this.#world.move(this.#unattended, this.#world.now + this.#pause.plan.patienceMs);
+  }
+
+  #giveUpPause(): void {
+    if (this.#pause?.phase !== "paused") return;
+    this.killAll(() => {});
+    this.onPauseChange();
+  }
+
+  #endPause(): void {
+    if (this.#pause?.phase === "planned") this.#pause = null;
+    this.#pause &&= { ...this.#pause, phase: "ending" };
+  }
+
+  #listPaused(): readonly ResourceId[] {
+    if (this.#pause?.phase !== "paused") return [];
+    return this.#pause.plan.services.flatMap(({ members }) => members);
+  }
+
+  #stopAll(done: (failure: string | null) => void): void {
+    if (this.#pause?.phase === "planned") {
+      this.#pause = { ...this.#pause, phase: "paused" };
+      this.attend();
+      this.#world.after(0, () => this.onPauseChange());
+    }
+
+    const pause = this.#pause;
+    const spared = this.#listPaused();
+    const isStuck = this.isFreezerStuck && spared.length > 0;
+    for (const id of isStuck ? [] : spared) this.#processes.freeze(id, true);
+    this.#processes.killAll((failure) => {
+      const isOver = pause?.phase === "ending" && this.#pause?.phase === "ending";
+      if (failure === null && isOver) this.#pause = null;
+      done(isStuck ? "some processes are not frozen" : failure);
+    }, spared);
   }
 
   /** Makes the keeper hang for `ms`, like everything on its host except the resources. */
@@ -98,6 +172,7 @@ export class HostKeeper {
     this.#hungUntil = 0;
     this.#world.cancel(this.#due);
     this.#lease = null;
+    this.#pause = null;
     this.#lapsed = false;
     this.#killed = this.#wanted;
     this.#sweeping = false;
@@ -118,7 +193,7 @@ export class HostKeeper {
     this.#sweeping = true;
     const wanted = this.#wanted;
     const power = this.#power;
-    this.#processes.killAll((failure) => {
+    this.#stopAll((failure) => {
       if (power !== this.#power) return;
       this.#sweeping = false;
       if (failure === null) this.#killed = wanted;

@@ -40,6 +40,8 @@ export interface Proc {
    * for its memory, or has already sent it to another host.
    */
   halted: boolean;
+  /** True while the keeper has frozen the processes, because the lease has ended. */
+  isPaused?: boolean;
   readonly migration: ProcMigration;
 }
 

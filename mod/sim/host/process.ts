@@ -16,6 +16,7 @@ import type { HostKeeper } from "./keeper.ts";
 import type { Incarnation } from "./incarnation.ts";
 import { draw, type Range } from "../options.ts";
 import type { HostProcesses, Program } from "../plant.ts";
+import { SimPause } from "./pause_port.ts";
 import { isDeafCommand, isFailingCommand, parseNeeded, type Proc, readyAfterMs } from "./proc.ts";
 import type { World } from "../world.ts";
 
@@ -33,6 +34,7 @@ export interface ProcessParts {
 /** Lets one daemon process start, stop and monitor resources on its host. */
 export class SimProcesses implements ProcessPort {
   readonly places = { ocf: "/usr/lib/ocf", path: "/usr/bin" };
+  readonly pause: SimPause;
   readonly #world: World;
   readonly #parts: ProcessParts;
   readonly #lanes = new Map<ResourceId, (() => void)[]>();
@@ -54,6 +56,7 @@ export class SimProcesses implements ProcessPort {
   constructor(world: World, parts: ProcessParts) {
     this.#world = world;
     this.#parts = parts;
+    this.pause = new SimPause(parts, (done) => this.#stopAll("pauseAll", done));
     for (const proc of parts.processes.all()) proc.quiet = false;
     parts.processes.listen((proc, how) => this.#onGone(proc, how));
   }
@@ -187,17 +190,21 @@ export class SimProcesses implements ProcessPort {
   }
 
   killAll(done: Done): void {
+    this.#stopAll("killAll", done);
+  }
+
+  #stopAll(how: "killAll" | "pauseAll", done: Done): void {
     const { incarnation, keeper, processes } = this.#parts;
     if (!incarnation.act()) return;
     this.#kills++;
     this.#killing++;
-    for (const proc of processes.all()) proc.quiet = true;
-    keeper.killAll((failure) =>
+    keeper[how]((failure) =>
       incarnation.deliver(() => {
         this.#killing--;
         done(failure);
       })
     );
+    for (const proc of processes.all()) proc.quiet ||= proc.killed;
   }
 
   list(done: (running: readonly ResourceId[], hasPmxcfs: boolean) => void): void {

@@ -416,5 +416,7 @@ export const REOPEN_BEATS = 5;
 
 /** Returns when to reopen a disk that failed at `since`. */
 export function reopenAt(context: StorageContext, since = context.now()): Instant {
-  return after(since, REOPEN_BEATS * context.timing.beatMs);
+  // Paused services may be waiting for the witness.
+  const beats = context.lapse === "paused" ? 1 : REOPEN_BEATS;
+  return after(since, beats * context.timing.beatMs);
 }

@@ -19,6 +19,9 @@ import type { Procedure, Procedures } from "../procedure.ts";
 import { race, type RaceEnd, shortText } from "./race.ts";
 import type { Seat, SwapPlace } from "./register.ts";
 
+/** Two nodes that can reach each other again notice that within this many heartbeats. */
+const REUNION_BEATS = 2;
+
 /** Claims, holds and releases the witness vote. */
 export class Witness {
   readonly #context: StorageContext;
@@ -51,6 +54,8 @@ export class Witness {
    */
   #retired = false;
   #notBefore: Instant = EPOCH;
+  /** When a witness that is not a disk was last out of reach. */
+  #unreachableAt: Instant = EPOCH;
   #oursKnown: number | null = null;
   #theirs: number | null = null;
   #said = "";
@@ -273,6 +278,9 @@ export class Witness {
    * tie-break loser's registration from the remaining disks.
    */
   tick(): void {
+    if (this.#luns.some(({ isWitness, state }) => isWitness && state === "lost")) {
+      this.#unreachableAt = this.#context.now();
+    }
     if (this.#held) {
       this.#context.votedAt = this.#context.now();
       this.#sayStanding();
@@ -310,7 +318,21 @@ export class Witness {
       return NEVER;
     }
     const { headStartMs } = this.#context.timing;
-    return latest(claimAt(scales, this.#silentSince, headStartMs), this.#notBefore);
+    return latest(
+      claimAt(scales, this.#silentSince, headStartMs),
+      this.#notBefore,
+      this.#reunionEnd,
+    );
+  }
+
+  /**
+   * If the witness has just come back, the other node is probably about to. A node whose lease has
+   * ended has nothing to save by a quick claim, so it waits, and longer if it has nothing to resume.
+   */
+  get #reunionEnd(): Instant {
+    const { lapse, timing: { beatMs, deadMs } } = this.#context;
+    if (lapse === null) return EPOCH;
+    return after(this.#unreachableAt, lapse === "paused" ? REUNION_BEATS * beatMs : deadMs);
   }
 
   /**

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { ENVIRONMENT_DROP_IN } from "../../../base/databases/package_units.ts";
+import { ENVIRONMENT_DROP_IN, nameServerUnit } from "../../../base/databases/package_units.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
 import type { Millis } from "../../../base/time.ts";
 import {
@@ -41,10 +41,6 @@ const SYSTEMCTL_MS: Millis = 300_000;
 const NEEDRESTART_RULE = `# Only pentad can start these servers again. pentad update restarts them.
 $nrconf{override_rc}{qr(^pentad-database-)} = 0;
 `;
-
-function nameServerUnit(database: string): string {
-  return `pentad-database-${database}.service`;
-}
 
 /** False for a daemon that was started by hand: its servers belong into its own namespaces. */
 export function canUseUnits(): boolean {

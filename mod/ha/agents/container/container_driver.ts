@@ -256,6 +256,10 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
     this.#supervisor.endAll();
   }
 
+  onResume(id: Spec["id"]): void {
+    this.#supervisor.adopt(id);
+  }
+
   /** Runs the monitor command, if the administrator has configured one. */
   #check(spec: MonitorSpec<ContainerAction>, done: (health: ProcessHealth) => void): void {
     const { monitor } = spec.defined?.kind === "container" ? spec.defined : spec.action;

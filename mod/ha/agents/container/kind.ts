@@ -101,6 +101,7 @@ export const containerKind: ResourceKind<ContainerAction> = {
     filter: filterOf(action),
     isProject: "compose" in action.runs,
   }),
+  freezeTarget: (action) => ({ by: "containers", filter: filterOf(action) }),
   driver: (ports) => new ContainerDriver(ports.process),
   hasSlowChecks: true,
   isProbed: true,

@@ -16,6 +16,7 @@ export const diskKind: ResourceKind<DiskAction> = {
   identity: ({ disk }) => [disk],
   provides: () => ["/dev"],
   disks: ({ disk }) => [disk],
+  freezeTarget: () => ({ by: "nothing" }),
   driver: (ports) => new DiskDriver(ports.process),
   hasOwnCommand: true,
 };

@@ -53,6 +53,8 @@ export class IpDriver implements KindDriver<IpAction> {
   readonly #lifetimes: Lifetimes;
   readonly #routes: Routes;
   readonly #removals = new Removals();
+  /** The addresses that are paused, and whose connections are kept for their return. */
+  #paused: readonly (readonly [ResourceId, AddressSpec])[] = [];
   #onSuspected: (id: ResourceId) => void = () => {};
   readonly expiry: ExpiryDriver = {
     follow: (until) => this.#lifetimes.follow(until),
@@ -189,9 +191,12 @@ export class IpDriver implements KindDriver<IpAction> {
    * Called when all resources of this node are killed. The keeper then removes their addresses, so
    * they are no longer announced.
    */
-  onKilled(): void {
+  onKilled(spared: readonly ResourceId[] = []): void {
     const { address, clock } = this.#ports;
-    for (const [id, place] of address.closeConnections === undefined ? [] : this.#held.list()) {
+    const all = [...new Map([...this.#paused, ...this.#held.list()])];
+    this.#paused = all.filter(([id]) => spared.includes(id));
+    for (const [id, place] of address.closeConnections === undefined ? [] : all) {
+      if (spared.includes(id)) continue;
       clock.timer(() => {
         if (!this.#held.has(id)) address.closeConnections?.(place);
       }).set(after(clock.now(), AFTER_KILL_MS));
@@ -199,6 +204,25 @@ export class IpDriver implements KindDriver<IpAction> {
     this.#held.removeAll();
     this.#lifetimes.forgetAll();
     this.#routes.forgetAll();
+  }
+
+  /** Adds the address without a probe, because no other node was given it. Its check finds a failure. */
+  onResume(id: ResourceId): void {
+    const place = placeIn(this.#ports.process.note(id) ?? "");
+    this.#paused = this.#paused.filter(([other]) => other !== id);
+    if (place !== null) this.#addAgain(id, place);
+  }
+
+  /** Returns false if the lease or the kernel does not allow the address. */
+  #addAgain(id: ResourceId, place: AddressSpec): boolean {
+    const { process: processes } = this.#ports;
+    processes.renew(id);
+    if (processes.refusal(id) !== null) return false;
+
+    const failure = this.#lifetimes.add(id, place);
+    processes.made(id);
+    if (failure === null) this.#held.add(id, place, false);
+    return failure === null;
   }
 
   onLost(listener: (id: ResourceId, why: string) => void): void {
@@ -223,7 +247,7 @@ export class IpDriver implements KindDriver<IpAction> {
 
   /** Adds an address again that a network manager has removed; null if that counts as a failure. */
   #restore({ id, defined, isReadOnly }: Check, place: AddressSpec): ProcessHealth | null {
-    const { process: processes, clock } = this.#ports;
+    const { clock } = this.#ports;
     if (this.#held.has(id)) this.#removals.record(id, clock.now());
     this.#held.remove(id);
     if (isReadOnly || !this.#mayRestore(id)) return null;
@@ -232,12 +256,7 @@ export class IpDriver implements KindDriver<IpAction> {
       clock.timer(() => this.#onSuspected(id)).set(after(clock.now(), SUBNET_POLL_MS));
       return { state: "running" };
     }
-    processes.renew(id);
-    if (processes.refusal(id) !== null) return null;
-    const failure = this.#lifetimes.add(id, place);
-    processes.made(id);
-    if (failure !== null) return null;
-    this.#held.add(id, place, false);
+    if (!this.#addAgain(id, place)) return null;
     return {
       state: "running",
       repair: `it was removed from "${place.interface}", and added again`,

@@ -60,6 +60,7 @@ export const ipKind: ResourceKind<IpAction> = {
   endpoint: ({ address, prefix }) => prefix === null ? address : `${address}/${prefix}`,
   inspect: inspectIp,
   prepareMs: ({ probe }) => probe ? PROBE_MS : 0,
+  freezeTarget: () => ({ by: "nothing" }),
   driver: (ports) => new IpDriver(ports),
   isAdoptable: true,
 };

@@ -1,5 +1,8 @@
 /** The kind `ocf`: an agent of the Open Cluster Framework. @module */
+import { nameServerUnit } from "../../../base/databases/package_units.ts";
+import type { ResourceId } from "../../../base/id.ts";
 import { splitWords } from "../../../base/text/words.ts";
+import type { FreezeTarget } from "../../../host/ports.ts";
 import type { OcfAction } from "../action.ts";
 import { agentFault } from "../exec/exec_client.ts";
 import { INSTANCES } from "../property.ts";
@@ -66,6 +69,7 @@ export const ocfKind: ResourceKind<OcfAction> = {
   inspect: inspectAgent,
   logSource,
   provides: providedByAgent,
+  freezeTarget: findFreezeTarget,
   driver: (ports) => new OcfDriver(ports.process),
   hasSlowChecks: true,
   // Not `isProbedWhileRunning`, because some agents' probes are expensive.
@@ -120,4 +124,16 @@ export function readOcf(properties: WrittenProperties): OcfAction | string {
     return `check_level "${level}" is not a number from 0 to ${CHECK_LEVEL_MAX}`;
   }
   return { kind: "ocf", provider, type, parameters, checkLevel: Number(level) };
+}
+
+/** Only databases and mounts can pause: any other agent may have set up a server in the kernel. */
+function findFreezeTarget(action: OcfAction, id: ResourceId): FreezeTarget | null {
+  if (engineOf(action) !== null) {
+    return { by: "unit", unit: nameServerUnit(id.slice("ocf:".length)) };
+  }
+
+  const { device = "", options = "" } = action.parameters;
+  const isMount = action.provider === "heartbeat" && action.type === "Filesystem";
+  const isLocal = device.startsWith("/dev/drbd") || options.split(",").includes("bind");
+  return isMount && isLocal ? { by: "nothing" } : null;
 }

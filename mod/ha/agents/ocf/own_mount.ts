@@ -1,8 +1,7 @@
 /**
  * The mounts that `pentad protect` defines. Their agent, `Filesystem`, starts dozens of programs for
- * one system call, so the driver tries that call first. The agent still gets every unusual case, and
- * the keeper's cleanup, unless a user can redirect the path or the agent is not installed
- * (`mount_guard.ts`). Pure.
+ * one system call, so the driver tries that call first. The agent still gets every unusual case,
+ * unless a user can redirect the path or the agent is not installed (`mount_guard.ts`). Pure.
  *
  * @module
  */

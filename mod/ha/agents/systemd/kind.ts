@@ -32,6 +32,7 @@ export const systemdKind: ResourceKind<SystemdAction> = {
   inspect: inspectUnit,
   logSource: ({ unit }) => ({ from: "journal", unit }),
   provides: ({ unit }) => unit.endsWith(".mount") ? mountsOfUnit(unit) : "unknown",
+  freezeTarget: ({ unit }) => ({ by: "unit", unit }),
   driver: (ports) => new SystemdDriver(ports.process),
   hasSlowChecks: true,
   isProbed: true,

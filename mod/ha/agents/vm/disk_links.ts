@@ -28,6 +28,17 @@ export function listVolumeDisks({ file }: GuestAction): readonly string[] {
     .flatMap((part) => findDiskOfVolumeId(part.replace(/^(file|volume)=/, "")) ?? []);
 }
 
+/** True if the running guest may write to anything but replicated disks, or drives real hardware. */
+export function hasForeignDevices({ file }: GuestAction): boolean {
+  const [inForce = ""] = (file?.text ?? "").split(/^\[/m);
+  const isHarmless = (part: string) =>
+    part === "media=cdrom" || part.startsWith("disk:") || part.startsWith(`${DISK_LINKS}/`) ||
+    findDiskOfVolumeId(part) !== null;
+  const isForeign = (drive: string) =>
+    !drive.split(",").some((part) => isHarmless(part.replace(/^(file|volume)=/, "")));
+  return /^(hostpci|virtiofs)\d+:/m.test(inForce) || listDrives(inForce).some(isForeign);
+}
+
 /** Returns the values of the drives in a definition, after its pending changes. */
 function listDrives(definition: string): readonly string[] {
   const sections = definition.split(/^(?=\[)/m);

@@ -17,6 +17,8 @@ export const vmKind: ResourceKind<VmAction> = {
   inspect: inspectMachine,
   logSource: () => ({ from: "output" }),
   disks: disksOfMachine,
+  freezeTarget: ({ by, vmid }) =>
+    by === "qm" ? { by: "unit", unit: `${vmid}.scope` } : { by: "processes" },
   driver: (ports) => new VmDriver(ports),
   guestFolder: DEFINITION_FOLDERS.vm,
   migratesLive: true,
