@@ -27,7 +27,9 @@ export {
   nextOfFollower,
 } from "./databases/follower.ts";
 export {
+  expectsFollower,
   type Follower,
+  FOLLOWER_RETURN_MS,
   type InstanceIdentity,
   type Marker,
   markerOf,

@@ -10,8 +10,11 @@ import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../ha/mod.ts";
+import { pause } from "../../host/linux/process/process_tracker.ts";
 import {
   awaitsRelease,
+  expectsFollower,
+  FOLLOWER_RETURN_MS,
   FollowerProgress,
   isAwaitedByWriter,
   nextOfWriter,
@@ -195,6 +198,7 @@ export class DatabaseKeeper {
         return "yes";
       }
       case "hand-over":
+        if (this.#follower.isLeaving) await this.#awaitFollower(local);
         await this.#handOver(local);
         await this.restarts.onDemoted(local);
         return "yes";
@@ -247,6 +251,24 @@ export class DatabaseKeeper {
   async #flush({ server }: LocalDatabase): Promise<void> {
     const isPatient = () => this.#parts.questions().map(({ event }) => event).join() === "flush";
     await server.flush?.(isPatient).catch(() => {});
+  }
+
+  /**
+   * Goes on as the writer while its follower restarts, as after an edit of the configuration. Once
+   * this host is off, that follower can neither catch up nor take over.
+   */
+  async #awaitFollower(local: LocalDatabase): Promise<void> {
+    const { self, read, isAlive } = this.#parts;
+    const end = performance.now() + FOLLOWER_RETURN_MS;
+    while (performance.now() < end && !this.#isClosed) {
+      const instance = await this.monitor.look(local);
+      const { database, version } = read();
+      if (instance.role !== "writer" || database?.writer !== self) return;
+      const connected = [...instance.followers.keys()];
+      if (!expectsFollower(database, { connected, isAlive, now: Date.now() })) return;
+
+      if (!await this.#write({ database, version }, instance, local)) await pause(PAUSE_MS.min);
+    }
   }
 
   /**

@@ -306,3 +306,24 @@ export function withSent(
   );
   return lost.length === 0 ? database : withoutFollowers(database, lost, now);
 }
+
+/** For this long after a follower has dropped out, it is taken to be restarting. */
+export const FOLLOWER_RETURN_MS = 30_000;
+
+/** True if no follower could take over now, but one has only just dropped out, and has no fault. */
+export function expectsFollower(
+  { writer, checks, current, rejected, at }: ReplicatedDatabase,
+  { connected, isAlive, now }: {
+    readonly connected: readonly string[];
+    readonly isAlive: (node: string) => boolean;
+    readonly now: number;
+  },
+): boolean {
+  const isCurrent = (node: string) => Object.hasOwn(current, node);
+  if (connected.some(isCurrent)) return false;
+
+  const isRecent = Math.abs(now - at) < FOLLOWER_RETURN_MS;
+  return Object.keys(checks)
+    .filter((node) => node !== writer && checks[node] === "" && !rejected.includes(node))
+    .some((node) => isAlive(node) && (isCurrent(node) || isRecent));
+}

@@ -192,3 +192,22 @@ Deno.test(
       });
     }),
 );
+
+Deno.test("a writer whose host shuts down waits for a follower that is restarting", {
+  ignore: missing !== null,
+}, () =>
+  withHosts(async (hosts) => {
+    assert.equal(await hosts.start(0), null);
+    await hosts.untilAllCurrent();
+    await hosts.kill(1);
+    await hosts.until("nodeB is old", () => !("nodeB" in hosts.record.current));
+    await sql(0, "create database shop; create table shop.numbers select 1 as number");
+
+    hosts.revive(1);
+    hosts.host(0).keeper.leave();
+    assert.equal(await hosts.stop(0), null);
+    await hosts.kill(0);
+
+    assert.equal(await hosts.start(1), null);
+    assert.deepEqual(await numbersOn(1), new Set([1]));
+  }));
