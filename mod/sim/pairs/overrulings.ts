@@ -95,6 +95,7 @@ export class Overrulings {
       reason: "",
     };
     this.#oracle.waive();
+    this.#oracle.onStopOrdered(heir);
     stage.checks.allowLoss(node);
     runtime.request({ request: "config.force-single", tag: "forced", ask });
     stage.pass(COMMAND_MS, () => stage.hasQuorum(heir));
