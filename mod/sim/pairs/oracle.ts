@@ -77,9 +77,13 @@ export class PairOracle implements PairObserver {
     stage.cluster.site.plant.onChange((id, index, runs, how) => {
       const service = this.#services.find(({ kind }) => SERVICE_IDS[kind] === id);
       if (service === undefined) return;
-      if (runs && service.host !== stage.roleAt(index)) service.proc = null;
-      if (runs) service.host = stage.roleAt(index);
-      else if (how !== null) this.#onInterruption(service, `is interrupted (${how})`);
+      const host = stage.roleAt(index);
+      if (runs && host !== service.host) {
+        service.host = host;
+        service.proc = null;
+      } else if (host === service.host && how !== null) {
+        this.#onInterruption(service, `is interrupted (${how})`);
+      }
     });
   }
 

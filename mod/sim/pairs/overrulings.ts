@@ -24,6 +24,8 @@ import type { PairStage } from "./stage.ts";
 import { type HostRole, peerOf, ROLES } from "./topology.ts";
 
 const COMMAND_MS: Millis = 2000;
+/** `force-single` first listens for the other host. */
+const FORCE_MS: Millis = 15_000;
 
 export class Overrulings {
   /** True once the other host can return only after further commands. */
@@ -98,7 +100,7 @@ export class Overrulings {
     this.#oracle.onStopOrdered(heir);
     stage.checks.allowLoss(node);
     runtime.request({ request: "config.force-single", tag: "forced", ask });
-    stage.pass(COMMAND_MS, () => stage.hasQuorum(heir));
+    stage.pass(FORCE_MS, () => stage.hasQuorum(heir));
     if (runtime.spec.members.length > 1) return false;
 
     this.isFinal = true;
