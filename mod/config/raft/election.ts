@@ -231,6 +231,8 @@ function wouldWin(raft: Raft): boolean {
  */
 export function wouldWitnessVote(raft: Raft): boolean {
   const { held, register } = raft.witness;
+  // A witness that was away during `force-single` would still elect the node that it removed.
+  if (raft.removedBy !== null) return false;
   return raft.hasWitness && held && register !== null &&
     askWitness(register, candidacy(raft, Math.max(raft.term, register.term) + 1)).granted;
 }

@@ -27,11 +27,6 @@ export class Standing {
   #description = { index: -1, settled: false };
   #blocked: string | null = null;
   #because: Reason = reason("config.no-leader", { ms: 0 });
-  /**
-   * The member that reported this node's removal from the cluster, and the log index of the
-   * removal. Null if no member has, or if this node is in contact with a leader.
-   */
-  #removedBy: { readonly node: NodeId; readonly index: number } | null = null;
 
   constructor(raft: Raft) {
     this.#raft = raft;
@@ -45,8 +40,8 @@ export class Standing {
       return `this node was removed from the cluster at index ${index}; run pentad leave to ` +
         "complete the removal";
     }
-    if (this.#removedBy !== null) {
-      const { node, index: at } = this.#removedBy;
+    if (this.#raft.removedBy !== null) {
+      const { node, index: at } = this.#raft.removedBy;
       return `${
         raft.name(node)
       } says that this node was removed from the cluster at index ${at}; ` +
@@ -61,7 +56,7 @@ export class Standing {
    */
   get removed(): boolean {
     const { committedSpec, self } = this.#raft;
-    return memberOf(committedSpec.spec, self) === undefined || this.#removedBy !== null;
+    return memberOf(committedSpec.spec, self) === undefined || this.#raft.removedBy !== null;
   }
 
   /**
@@ -146,9 +141,9 @@ export class Standing {
    */
   onRemoved(from: NodeId, index: number): void {
     const raft = this.#raft;
-    if (raft.leader !== null || this.#removedBy !== null) return;
+    if (raft.leader !== null || raft.removedBy !== null) return;
     if (memberOf(raft.committedSpec.spec, from) === undefined) return;
-    this.#removedBy = { node: from, index };
+    raft.removedBy = { node: from, index };
     raft.say("removed?", reason("config.said-removed", { node: raft.name(from), index }));
   }
 
@@ -160,7 +155,7 @@ export class Standing {
     const raft = this.#raft;
     this.#tellOpen();
     this.#tellDescription();
-    if (raft.leader !== null) this.#removedBy = null;
+    if (raft.leader !== null) raft.removedBy = null;
     this.#noteCascade();
     this.#hasCaughtUp = this.frozen === null && (this.#hasCaughtUp || this.#isLevel(applied));
     const position: Position = {

@@ -91,6 +91,11 @@ export class Raft {
    * node of the pair has received the entries that were committed without it.
    */
   alone: boolean;
+  /**
+   * The member that reported this node's removal from the cluster, and the log index of the
+   * removal. Null if no member has, or if this node is in contact with a leader.
+   */
+  removedBy: { readonly node: NodeId; readonly index: number } | null = null;
   /** Set if this node lost data, until it has all of it back. */
   recovery: StoredRecovery | null;
   electionAt: Instant;

@@ -1,0 +1,31 @@
+/** Orders of events that a sample of the enumeration or of the seeds would miss. */
+import assert from "node:assert/strict";
+import { drawLayout, type PairPlan, parseOrder } from "../../../mod/sim/pairs/plan.ts";
+import { type PairResult, playPair } from "../../../mod/sim/pairs/run.ts";
+
+function play(order: string, layout: Partial<PairPlan> = {}): PairResult {
+  const services = { disk: "active", database: "active", plain: "active" } as const;
+  const result = playPair({ ...drawLayout(1), services, ...layout, steps: parseOrder(order) });
+  assert.deepEqual(result.violations, []);
+  return result;
+}
+
+Deno.test("a host that was removed while the witness was away starts nothing when both return", () => {
+  const { seen } = play("witness active force-single:0 confirm-dead active+witness:45000");
+  assert.equal(seen.get("force-single"), 1);
+});
+
+Deno.test("a sole owner is overruled only after its confirmed death", () => {
+  const { seen, outcome } = play("active-link link accept-loss confirm-dead accept-loss");
+  assert.equal(seen.get("accept-loss"), 1);
+  assert.deepEqual(new Set(Object.values(outcome.services)), new Set(["is taken over"]));
+});
+
+Deno.test("the image of a sole owner starts nothing", () => {
+  const { seen } = play("witness snapshot:0 witness active restore:0 active+switch:45000");
+  assert.equal(seen.get("restore"), 1);
+});
+
+Deno.test("a plan always gives the same history", () => {
+  assert.equal(play("switch@8").trace, play("switch@8").trace);
+});
