@@ -12,12 +12,13 @@ import { packagedPlaces, type Places, placesBelow, WITNESS_UNIT } from "../insta
 import { fileItem, type Item, linkItem, refuseForeign } from "../install/plan.ts";
 import { placeOf, versionOf } from "../install/program_file.ts";
 import { planWitnessSettings } from "../install/settings_item.ts";
+import { withRemedy } from "../remedy.ts";
 import { refuseMember } from "./member.ts";
-import { isServing, startWitness } from "./service.ts";
+import { startWitness, waitForWitness } from "./service.ts";
 import { listenAddressOf, witnessSettings } from "./settings.ts";
 
 /** Timeout for the server to start, including time to unpack the self-extracting executable. */
-const SERVING_MS = 30_000;
+const SERVING_MS = 300_000;
 
 /** The options for installing a witness server. */
 export interface WitnessInstallOptions {
@@ -63,12 +64,10 @@ export async function installWitness(cli: Cli, ask: WitnessInstallOptions): Prom
     cli.print.note("systemd is not running here: start pentad witness serve yourself");
     return false;
   }
-  if (failure !== null) throw new ProblemError("witness.no-server", failure);
-  if (!await isServing(witnessSettings({}).state, SERVING_MS)) {
-    const why = `it did not respond within ${
-      SERVING_MS / 1000
-    } s: see journalctl -u pentad-witness`;
-    throw new ProblemError("witness.no-server", why);
+  const why = failure ?? await waitForWitness(witnessSettings({}).state, SERVING_MS);
+  if (why !== null) {
+    const remedy = "see journalctl -u pentad-witness, then run pentad witness install again";
+    throw withRemedy(new ProblemError("witness.no-server", why), remedy);
   }
   cli.print.note("the witness server is running; see systemctl status pentad-witness");
   return true;

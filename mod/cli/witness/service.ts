@@ -5,6 +5,9 @@ import { VolumeFiles } from "../../host/witness/serve/volume_files.ts";
 
 const SERVICE = "pentad-witness.service";
 const LOOK_MS = 100;
+/** How often systemd is asked whether a server that does not respond yet has failed. */
+const ASK_MS = 2000;
+const RESTARTS_MAX = 3;
 
 /**
  * Starts the server with the installed program, now and at each boot. A restart does not affect
@@ -19,6 +22,21 @@ export async function startWitness(root: string): Promise<string | null> {
     if (!success) return `systemctl ${verb} ${SERVICE}: ${said}`;
   }
   return null;
+}
+
+/**
+ * Waits for a server that was just started, which takes minutes on a slow host. Returns null once it
+ * serves, and otherwise why it does not. One that keeps exiting is not waited for.
+ */
+export async function waitForWitness(state: string, limitMs: number): Promise<string | null> {
+  const countRestarts = async () =>
+    Number((await systemctl("show", "--value", "--property=NRestarts", SERVICE)).said);
+  const before = await countRestarts();
+  for (const end = performance.now() + limitMs; performance.now() < end;) {
+    if (await isServing(state, ASK_MS)) return null;
+    if (await countRestarts() - before >= RESTARTS_MAX) return "it exits each time that it starts";
+  }
+  return `it did not respond within ${limitMs / 1000} s`;
 }
 
 /** Waits until the server with this state directory accepts connections; false on timeout. */
