@@ -9,6 +9,8 @@ import { type Problem, ProblemError, PROBLEMS } from "../base/problem/problem.ts
 /** A problem that may have its own remedy, which replaces the general one of its code. */
 export interface AdvisedProblem extends Problem {
   readonly remedy?: string | undefined;
+  /** Replaces the title of a code that is named after another command. */
+  readonly title?: string;
 }
 
 /** Gives an error its own remedy; if that is undefined, the general one still applies. */

@@ -515,7 +515,7 @@ export function clauseOf(sentence: string): string {
 export function formatProblem(
   { code, why }: Problem,
   remedy: string = PROBLEMS[code].remedy,
+  title: string = PROBLEMS[code].title,
 ): string {
-  const { title } = PROBLEMS[code];
   return `error: ${title}\n  why    ${why}\n  fix    ${remedy}\n  code   ${code}`;
 }

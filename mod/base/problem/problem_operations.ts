@@ -59,7 +59,7 @@ export const OPERATION_PROBLEMS = {
   },
   "ha.service-unmanaged": {
     title: "Cannot change a service that is in its administrator's hands",
-    remedy: "use the service's own tools, or first run pentad service manage NAME",
+    remedy: "use the service's own tools, or first hand it back with that command",
     status: 409,
     exit: EXIT.failed,
   },

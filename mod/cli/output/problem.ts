@@ -13,14 +13,14 @@ import { safeText } from "./print.ts";
  * escaped.
  */
 export function problemText(problem: AdvisedProblem, form: "text" | "json"): string {
-  const { title, remedy: general, exit } = PROBLEMS[problem.code];
-  const { code, why, remedy = general } = problem;
+  const { title: usual, remedy: general, exit } = PROBLEMS[problem.code];
+  const { code, why, remedy = general, title = usual } = problem;
   if (form === "json") {
     return JSON.stringify({ schema: "pentad.problem/1", code, title, why, remedy, exit }) + "\n";
   }
   // Only an internal error has a multi-line reason, because it includes a stack trace.
   const lines = why.split("\n").map(safeText).join("\n         ");
-  return formatProblem({ code, why: lines }, remedy) + "\n";
+  return formatProblem({ code, why: lines }, remedy, title) + "\n";
 }
 
 /** True if the arguments ask for JSON, even if they are otherwise invalid. */

@@ -56,7 +56,8 @@ export function mustBeManaged(files: Draft, resource: string): void {
   if (unmanaged === undefined) return;
   throw new ProblemError(
     "ha.service-unmanaged",
-    `${service?.name} is unmanaged on ${unmanaged.node}`,
+    `${service?.name} is unmanaged on ${unmanaged.node}; when your work is done, run ` +
+      `pentad service manage ${service?.name}`,
   );
 }
 

@@ -1,6 +1,6 @@
 /** `pentad service`: an administrator's own work on a protected service. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
-import { ProblemError } from "../../../base/problem/problem.ts";
+import { ProblemError, PROBLEMS } from "../../../base/problem/problem.ts";
 import { MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
 import { infoAt } from "../../../host/linux/fs/files.ts";
 import type { ServiceStatus, StatusDocument } from "../../../node/view.ts";
@@ -33,7 +33,7 @@ export function serviceCommand(cli: Cli): CommandUnknownOpts {
         cli,
         buildCall(name, "manage"),
         {},
-      );
+      ).catch(retitle);
       if (result !== null) await tellVerdict(cli, result.resource);
     });
   service.command("paths")
@@ -45,6 +45,13 @@ export function serviceCommand(cli: Cli): CommandUnknownOpts {
       else for (const path of paths) cli.print.line(path);
     });
   return service;
+}
+
+/** `service manage` shares its checks, and so its codes, with `protect`. */
+function retitle(error: unknown): never {
+  if (!(error instanceof ProblemError)) throw error;
+  const title = PROBLEMS[error.problem.code].title.replace(/^Cannot protect/, "Cannot manage");
+  throw Object.assign(error, { problem: { ...error.problem, title } });
 }
 
 function buildCall(name: string, verb: string): OperationCall {

@@ -60,7 +60,9 @@ export function unitOf(service: string): string {
   const read = readUnitName(service);
   if (typeof read === "string") throw cannotProtect(read);
   if (read.unit.endsWith(".service")) return read.unit;
-  throw cannotProtect(`${read.unit} is not a service; add it with pentad ha add systemd:NAME`);
+  throw cannotProtect(
+    `${read.unit} is not a service; add it with pentad ha add systemd:${read.unit}`,
+  );
 }
 
 /** Throws unless the unit runs, and pentad can become the only one to start it and the `own` ones. */
