@@ -67,6 +67,9 @@ const NODE = z.lazy(() =>
     failed: z.string().optional().meta({
       description: "Code of the problem that stopped the node, if it could report it",
     }),
+    arming: z.literal(true).optional().meta({
+      description: "Present until a node that is not armed knows whether it has a watchdog",
+    }),
     links: z.string(),
     one_way: z.literal(true).optional().meta({
       description: "The responding node hears from this member, but not the other way around",
@@ -465,6 +468,10 @@ function haFields() {
       mode: z.enum(["armed", "disarmed", "arming"]),
       unguarded: z.array(z.string()).meta({
         description: "Nodes that only an administrator can confirm as dead",
+      }),
+      sole_owners: z.array(z.string()).optional().meta({
+        description:
+          "Nodes that keep their resources without a quorum; nothing is taken over from them",
       }),
       dead: z.array(z.string()).meta({ description: "Members that are proven dead" }),
       out: z.array(z.string()).meta({

@@ -91,7 +91,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "storage.pool-filling": "a thin pool with copies of replicated disks is filling up",
   "storage.copy-rejected": "writes on one copy of a replicated disk were abandoned",
   "storage.disk-waits":
-    "writes to a replicated disk are blocked until a majority records the other copy as old",
+    "writes to a disk or database are blocked until a majority records the other copy as old",
   "storage.writer-replaced":
     "writes to a replicated disk are blocked, because the other node has continued without " +
     "this one",

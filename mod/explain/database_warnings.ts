@@ -30,11 +30,23 @@ export function warningsOfDatabases(
     if (protection?.cause === "unmanaged") return [];
     const refusals = ofRefusals(database);
     return [
+      ...warnOfBlockage(database),
       ...refusals.length > 0 ? refusals : ofLast(database),
       ...ofFaults(database),
       ...warnOfFindings(database),
     ];
   });
+}
+
+function warnOfBlockage({ name, waits }: DatabaseStatus): Warning[] {
+  if (!waits) return [];
+  return [{
+    grade: "bad",
+    code: "storage.disk-waits",
+    what: `database ${name}: writes are blocked, because a follower is down and has not been ` +
+      "marked as old by a majority",
+    fix: "bring back the follower, the witness or another voter; writes then resume",
+  }];
 }
 
 /** The findings that endanger a takeover are part of the verdict, which has a warning of its own. */

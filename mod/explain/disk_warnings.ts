@@ -112,9 +112,10 @@ function ofOldCopy(disk: DiskStatus): Warning[] {
     return [];
   }
   const work = workText(disk);
+  const has = disk.sole_owner !== undefined && disk.writer === null ? "is known to have" : "has";
   const only = current.join();
   const what =
-    `disk ${name}: only ${only} has all the data${work === "" ? "" : ` (${work})`}; if ` +
+    `disk ${name}: only ${only} ${has} all the data${work === "" ? "" : ` (${work})`}; if ` +
     `${only} fails now, the disk cannot be used until ${only} is back`;
   const fix = work !== ""
     ? `keep ${only} running until the resync has finished`

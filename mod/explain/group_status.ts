@@ -27,6 +27,11 @@ export function groupStatus(
     running_s: times.length === 0 ? null : Math.min(...times),
     ...(protection && { protected: protection.code === "ha.protected", protection }),
   };
+  const stalled = members.find(({ standstill }) => standstill !== undefined);
+  if (stalled !== undefined) {
+    const { state, node, reason, standstill } = stalled;
+    return { ...common, state, node, reason, standstill, detail: "" };
+  }
   if (cause !== undefined) {
     const reason = cause.reason === "" ? `${cause.id} is ${cause.state}` : cause.reason;
     return { ...common, state: cause.state, reason, detail: cause.detail };

@@ -85,6 +85,16 @@ export function noteGuestsOutsideHa(
   }];
 }
 
+/** Says what holds while a pair has lost a part. The loss itself has a warning of its own. */
+export function noteSoleOwners({ ha }: StatusDocument): Omit<Warning, "grade">[] {
+  return (ha.sole_owners ?? []).map((name) => ({
+    code: "ha.sole-owner",
+    what: `${name} is the sole owner of its services: it keeps them running without the other ` +
+      "node and the witness, and nothing is taken over if it fails",
+    fix: "this ends by itself once both nodes have current copies and reach the witness",
+  }));
+}
+
 function warningsOfConsole({ console_fault }: StatusDocument): Warning[] {
   if (console_fault === undefined) return [];
   return [{

@@ -31,3 +31,4 @@ export {
   listServices,
   type ServiceRow,
 } from "./services/folding.ts";
+export { describeTakeover, findNodeWait } from "./services/waiting.ts";

@@ -40,6 +40,11 @@ export function outlookOf(node: NodeStatus): string {
   return outlookText(proofsOf(node), wordOf(node.name)) + soonerText(node);
 }
 
+/** True if waiting will never prove a silent node's death. */
+export function needsConfirmation(node: NodeStatus): boolean {
+  return proofsOf(node).length === 0;
+}
+
 /** Names the resources that leave the node before its death is proven; else an empty text. */
 function soonerText(node: NodeStatus): string {
   const deadInMs = proofsOf(node).find(({ proof }) => proof !== "storage")?.in_ms ?? Infinity;

@@ -15,6 +15,7 @@ import type {
   StatusDocument,
 } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
+import type { NodeWait } from "./services/waiting.ts";
 import { warnOfJobs } from "./services/job_warnings.ts";
 
 type Resources = { readonly resources: readonly ResourceStatus[] };
@@ -48,6 +49,7 @@ const SAID_BY: Readonly<Record<string, readonly string[]>> = {
   "proxmox-guest": ["ha.proxmox-guest"],
   "boot-test": ["ha.boot-test"],
   unrouted: ["ha.provider"],
+  "sole-owner": ["config.no-quorum"],
   "no-view": ["config.no-quorum"],
 };
 
@@ -75,14 +77,22 @@ export function servicesOf({ resources }: Resources): readonly Protection[] {
   return [...services.values()];
 }
 
-/** The answer for the whole cluster; null if no service should run. */
-export function protectionSummary(status: Resources): ProtectionSummary | null {
+/** The answer for the whole cluster; null if no service should run. `wait` comes first. */
+export function protectionSummary(
+  status: Resources,
+  wait: NodeWait | null = null,
+): ProtectionSummary | null {
   const services = servicesOf(status);
   if (services.length === 0) return null;
   const count = (code: Protection["code"]) => services.filter((each) => each.code === code).length;
   const [safe, pinned] = [count("ha.protected"), count("ha.pinned")];
   const exposed = services.length - safe - pinned;
   const numbers = { services: services.length, unprotected: exposed, pinned };
+  const waiting = wait === null ? [] : servicesOf(wait).map(nameOf);
+  if (wait !== null && waiting.length > 0) {
+    const summary = `${subjectOf(waiting)} waiting for ${wait.awaited}`;
+    return { protected: false, ...numbers, summary, remedy: wait.remedy };
+  }
   const worst = outageOf(status) ??
     VERDICTS.slice(0, 3).flatMap((code) => casesOf(services, code))[0];
   if (worst === undefined) {
@@ -131,6 +141,17 @@ function allClear(
 /** Warns about unprotected services, unless one of the warnings in `said` names the cause. */
 export function warningsOfProtection(status: Resources, said: readonly Warning[]): Warning[] {
   return findingsOf(status, { code: "ha.unprotected", said });
+}
+
+/** Warns about paused services. Blocked writes have a warning about their disk or database. */
+export function warnOfPauses({ resources }: Resources): Warning[] {
+  const paused = resources.filter(({ standstill }) => standstill === "paused");
+  return casesOf(servicesOf({ resources: paused }), "ha.not-running").map((each) => ({
+    grade: "bad",
+    code: "ha.paused",
+    what: sentenceOf(each),
+    fix: each.protection.remedy,
+  }));
 }
 
 /** Like {@link warningsOfProtection}, for services about which too little is known. */

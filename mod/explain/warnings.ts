@@ -29,6 +29,7 @@ import {
   doubtsOfProtection,
   listServiceFindings,
   warningsOfProtection,
+  warnOfPauses,
   warnOfServices,
 } from "./protection.ts";
 import {
@@ -48,11 +49,12 @@ import { warningsOfNotifications } from "./notification_warnings.ts";
 import { warningsOfDatabases } from "./database_warnings.ts";
 import { warningsOfBootTests, warningsOfDisks, warningsOfScheduled } from "./disk_warnings.ts";
 import { warningsOfRecords } from "./record_warnings.ts";
-import { noteGuestsOutsideHa, warningsOfHost } from "./host_warnings.ts";
+import { noteGuestsOutsideHa, noteSoleOwners, warningsOfHost } from "./host_warnings.ts";
 import { awaitedBy, awaitsStop, startsOf, startsUnderWay } from "./starts.ts";
 import { warnOfFileSystem } from "./services/file_system_warnings.ts";
+import { describeTakeover } from "./services/waiting.ts";
 import type { Warning } from "./warning.ts";
-import { FORMER, whenTaken, wordOf } from "./outlook.ts";
+import { FORMER, wordOf } from "./outlook.ts";
 import {
   ADOPT_HINT,
   deployCommand,
@@ -109,6 +111,7 @@ export function notesOf(status: StatusDocument): Note[] {
   return [
     ...doubtsOfProtection(status).map(({ code, what, fix }) => ({ code, what, fix })),
     ...listServiceFindings(status, ["note"]),
+    ...noteSoleOwners(status),
     ...notePublicLinks(status),
     ...noteGuestsOutsideHa(status),
     ...ofDeath(status),
@@ -263,6 +266,7 @@ function warnOfMember(status: StatusDocument): Warning[] {
     ...ofMode(status),
     // The lost quorum and the waiting resources below are only consequences of these failures.
     ...status.nodes.filter(hasFailed).map((node) => ofFailed(node, status)),
+    ...warnOfPauses(status),
     ...ofQuorum(status),
     ...ofFiles(status),
     ...ofFenceDevices(status),
@@ -485,7 +489,7 @@ function ofQuorum(status: StatusDocument): Warning[] {
     found.push({
       grade: "warn",
       code: "ha.guard-low",
-      what: `this node's lease is about to expire, which will kill its resources: no majority ` +
+      what: `this node's lease is about to expire, which will stop its resources: no majority ` +
         `has heard from it for ${formatMillis(leaseMs - guard.margin_ms)}`,
       fix: "check this node's links, and whether the host is overloaded (pentad heartbeat show, " +
         "pentad events)",
@@ -507,7 +511,7 @@ function ofResources(status: StatusDocument): Warning[] {
   const { resources, quorate, ha } = status;
   const starting = startsUnderWay(quorate && ha.mode !== "disarmed" ? resources : []);
   const judge = (each: ResourceStatus) =>
-    starting.has(awaitedBy(each) ?? "") ? [] : ofResource(each, status);
+    each.standstill || starting.has(awaitedBy(each) ?? "") ? [] : ofResource(each, status);
   return [
     ...resources.flatMap((each) =>
       warnOfFileSystem(each, resources) ?? ofInstances(each, judge) ?? judge(each)
@@ -539,8 +543,9 @@ function ofInstances(
 
 function ofResource(
   resource: ResourceStatus,
-  { ha, nodes, quorate, new_addresses }: StatusDocument,
+  status: StatusDocument,
 ): Warning[] {
+  const { ha, nodes, quorate, new_addresses } = status;
   const { id, state, wanted, reason, detail, node } = resource;
   const awaited = awaitedBy(resource);
   const log = `see pentad ha log ${awaited ?? id}`;
@@ -599,7 +604,7 @@ function ofResource(
     return [{ grade: "warn", code: "ha.frozen", what, fix }];
   }
   const isDown = state === "error" || state === "recovery" || state === "fence";
-  return isDown ? ofDown(resource, { ha, nodes }) : [];
+  return isDown ? ofDown(resource, status) : [];
 }
 
 /** Warns about a resource that pentad leaves running, although it may serve nobody. */
@@ -623,8 +628,9 @@ function warnOfSilence({ id, state, node, detail }: ResourceStatus): Warning[] {
 /** Warns about a resource in the state `error`, `recovery` or `fence`. */
 function ofDown(
   resource: ResourceStatus,
-  { ha, nodes }: Pick<StatusDocument, "ha" | "nodes">,
+  status: StatusDocument,
 ): Warning[] {
+  const { ha, nodes } = status;
   const { id, state, reason, node } = resource;
   const awaited = awaitedBy(resource);
   const log = `see pentad ha log ${awaited ?? id}`;
@@ -644,7 +650,7 @@ function ofDown(
     ? log
     : state === "recovery"
     ? `make a node available for the resource; the warning explains why none can run it now; ${log}`
-    : ofDeathOf(nodes.find(({ name }) => name === node && !ha.dead.includes(name))) +
+    : ofDeathOf(nodes.find(({ name }) => name === node), status) +
       `if you know that ${node} is off, run pentad node confirm-dead ${node}`;
   const grade = state === "error" ? "bad" : "warn";
   return [{ grade, code: `ha.${state}`, what: `${id} is in state ${state}${why}`, fix }];
@@ -696,8 +702,15 @@ function ofProxmoxGuests({ resources, drive_faults: faults = [] }: StatusDocumen
  * Describes when other nodes will take over the resources of a node; empty for a node that is not a
  * member, because nothing is known about it.
  */
-function ofDeathOf(node: NodeStatus | undefined): string {
-  return node === undefined ? "" : `takeover ${whenTaken(node)}; `;
+function ofDeathOf(node: NodeStatus | undefined, status: StatusDocument): string {
+  const takeover = node === undefined ? "" : describeTakeover(node, status);
+  return takeover && `${takeover}; `;
+}
+
+/** The same as a clause that ends a warning about the node. */
+function formatOutlook(node: NodeStatus, status: StatusDocument): string {
+  const takeover = status.ha.mode === "armed" ? describeTakeover(node, status) : "";
+  return takeover && `; ${takeover}`;
 }
 
 function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
@@ -733,10 +746,7 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
     return warn("heartbeat.isolated", what, "check its cables and the switch");
   }
   if (state === "unheard") {
-    const when = ha.dead?.includes(name) === true || ha.mode !== "armed"
-      ? ""
-      : `; takeover ${whenTaken(node)}`;
-    const what = `is alive, but has no contact with a majority${when}`;
+    const what = `is alive, but has no contact with a majority${formatOutlook(node, status)}`;
     return warn("heartbeat.unheard", what, "check its cables and the switch");
   }
   if (state === "down") {
@@ -747,10 +757,9 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
     const word = isDead
       ? commandForDead(name, status)
       : `${ha.mode === "disarmed" ? "pentad ha arm, then " : ""}pentad node confirm-dead ${name}`;
-    const what = isDead || ha.mode !== "armed" ? "" : `; takeover ${whenTaken(node)}`;
     return warn(
       "heartbeat.silent",
-      `is down${what}`,
+      `is down${formatOutlook(node, status)}`,
       `start it, or run pentad check there; if it is off for good, run ${word}`,
     );
   }
@@ -777,11 +786,12 @@ function hasFailed({ self, state, failed }: NodeStatus): boolean {
  * Warns about a silent node that reported why it stopped, so that the user does not have to look
  * for the cause.
  */
-function ofFailed(node: NodeStatus, { ha, quorate, votes }: StatusDocument): Warning {
+function ofFailed(node: NodeStatus, status: StatusDocument): Warning {
+  const { quorate, votes } = status;
   const { name, failed = "" } = node;
   const known = isProblemCode(failed) ? PROBLEMS[failed] : null;
   const then = quorate
-    ? ha.dead?.includes(name) === true || ha.mode !== "armed" ? "" : `; takeover ${whenTaken(node)}`
+    ? formatOutlook(node, status)
     : votes.expected === 2
     ? `; its resources will stay down until it is back: ${ONE_OF_TWO}`
     : "";
@@ -812,25 +822,29 @@ function ofVotes(status: StatusDocument): Warning[] {
 function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument): Warning[] {
   // Do not warn about missing watchdogs while HA is disarmed: they are switched off on purpose.
   if (ha.mode === "disarmed") return [];
-  const warn = (name: string, because: string): Warning => ({
-    grade: "warn",
-    code: "ha.disarmed",
-    what: `${name} has no watchdog${because}: if it fails, only a fence device or an ` +
-      `administrator can prove its death`,
-    fix: 'on that node, load the watchdog driver, set "watchdog": "auto" in the ' +
-      "settings, and run systemctl restart pentad; without a watchdog, confirm a node failure " +
-      "with pentad node confirm-dead NAME",
-  });
+
   // Warn about a missing watchdog only on nodes that are in contact with this one. An isolated node
   // releases its watchdog once its lease has expired and its resources have stopped; that is
   // expected and needs no warning.
+  const own = nodes.filter(({ self }) => self && !armed && guard.state !== "lapsed");
   const others = nodes.filter((node) => !node.self && node.armed === false && isThere(node.state));
-  return [
-    ...(armed || guard.state === "lapsed"
-      ? []
-      : [warn("this node", why === undefined ? "" : ` (${why})`)]),
-    ...others.map(({ name }) => warn(name, "")),
-  ];
+
+  return [...own, ...others].map(({ name, self, arming }): Warning => {
+    const subject = self ? "this node" : name;
+    if (arming) {
+      const what = `${subject} has not armed its watchdog yet`;
+      return { grade: "warn", code: "ha.arming", what, fix: "try again in a moment" };
+    }
+    return {
+      grade: "warn",
+      code: "ha.disarmed",
+      what: `${subject} has no watchdog${self && why !== undefined ? ` (${why})` : ""}: if it ` +
+        "fails, only a fence device or an administrator can prove its death",
+      fix: 'on that node, load the watchdog driver, set "watchdog": "auto" in the ' +
+        "settings, and run systemctl restart pentad; without a watchdog, confirm a node failure " +
+        `with pentad node confirm-dead ${name}`,
+    };
+  });
 }
 
 /**

@@ -91,6 +91,12 @@ export interface HaView {
   readonly ownFences: (node: NodeId) => readonly (OwnFence & { readonly id: ResourceId })[];
   /** Returns where clients find a resource, such as its address; null if its kind does not say. */
   readonly endpoint: (id: ResourceId) => string | null;
+  /** Returns the names of the replicated disks that a resource writes to. */
+  readonly disksOf: (id: ResourceId) => readonly string[];
+  /** Returns the resources that must share a node with this one. */
+  readonly together: (id: ResourceId) => readonly ResourceId[];
+  /** True once a node has looked for a watchdog in vain. It looks only when it has a lease. */
+  readonly lacksWatchdog: (node: NodeId) => boolean;
   /** Returns how often a resource has failed on each node, and how often it has been retried. */
   readonly restartsOf: Restarts["of"];
   readonly retriesOf: Retries["countOf"];
@@ -178,6 +184,9 @@ export function viewOf(parts: {
       const action = definitions.resources.get(id)?.action;
       return action === undefined ? null : kindOfAction(action).endpoint?.(action) ?? null;
     },
+    disksOf: (id) => gate.readiness?.disksOf?.(id) ?? [],
+    together: (id) => files.rules.together(id),
+    lacksWatchdog: (node) => gate.present(node)?.watchdog === "none",
     restartsOf: parts.restarts.of,
     retriesOf: parts.retries.countOf,
     batteries: batteriesOf(files.power, members),

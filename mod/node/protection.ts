@@ -8,24 +8,56 @@ import { type NodeId, nodeId, type ResourceId } from "../base/id.ts";
 import { formatMillis, type Millis } from "../base/time.ts";
 import type { Gap, HaView, Surroundings, Verdict } from "../ha/mod.ts";
 import { awaitsInspection, findFootprintGap, findRequirementGap } from "./findings.ts";
+import { findStandstills } from "./standstill.ts";
 import type { NodeStatus, Overview, ResourceStatus } from "./view.ts";
 import { isThere, THIRD_VOTE, votesWithout } from "./votes.ts";
 
 /** The fields of a resource's status that carry its verdict. */
-export type Judged = Required<Pick<ResourceStatus, "protected" | "protection">>;
+export type Judged =
+  & Required<Pick<ResourceStatus, "protected" | "protection">>
+  & Partial<Pick<ResourceStatus, "standstill" | "reason">>;
 
 /** Returns a function that says whether a resource survives the loss of its host. */
 export function judgeOf(ha: HaView, overview: Overview): (id: ResourceId) => Judged {
   const verdictOf = ha.verdicts(surroundingsOf(overview, ha.fenceDevices));
   const blindness = whyBlind(overview);
   const ages = replicaAges(overview);
+  const standstills = findStandstills(ha, overview);
+  const kept = listKeptAlone(ha, overview);
   return (id) => {
-    const verdict = verdictOf(id);
-    if (verdict.code === "ha.unmanaged") return judged(verdict);
-    if (blindness === null) return judged(verdict, ages.get(id));
+    const seen = verdictOf(id);
+    if (seen.code === "ha.unmanaged") return judged(seen);
     const nothing = { standby: null, outageMs: null, obstacles: [] };
-    return judged({ ...verdict, ...blindness, ...nothing, code: "ha.protection-unknown" });
+    const verdict = blindness === null ? seen : { ...seen, ...nothing };
+
+    const standstill = standstills.get(id);
+    if (standstill !== undefined) {
+      const stalled = judged({ ...verdict, ...standstill, code: "ha.not-running", outageMs: null });
+      return { ...stalled, standstill: standstill.cause, reason: standstill.reason };
+    }
+    if (blindness === null) return judged(verdict, ages.get(id));
+    if (kept.has(id)) return judged({ ...verdict, ...KEPT_ALONE, code: "ha.unprotected" });
+    return judged({ ...verdict, ...blindness, code: "ha.protection-unknown" });
   };
+}
+
+const KEPT_ALONE: Gap = {
+  cause: "sole-owner",
+  reason: "this node keeps it running without a quorum, because no other node may take over",
+  remedy: "bring the other node back, and do not reboot this host until there is a quorum",
+};
+
+/** The resources that this node of a pair keeps running although it has no quorum. */
+function listKeptAlone(ha: HaView, overview: Overview): ReadonlySet<ResourceId> {
+  const { quorate, failed, node, votes } = overview;
+  const isOwner = votes.expected === 2 || isSoleOwner(overview, node?.name ?? "");
+  if (quorate || failed !== null || !isOwner || !ha.guard.held) return new Set();
+  const running = ha.resources.filter((each) => each.node === node?.id && each.state === "started");
+  return new Set(running.map(({ id }) => id));
+}
+
+function isSoleOwner({ ha }: Overview, name: string): boolean {
+  return ha.sole_owners?.includes(name) === true;
 }
 
 /**
@@ -34,6 +66,7 @@ export function judgeOf(ha: HaView, overview: Overview): (id: ResourceId) => Jud
  */
 export function groundsOf(ha: HaView, overview: Overview): string | null {
   if (overview.scheduled_copies !== undefined || overview.replicas !== undefined) return null;
+  if (findStandstills(ha, overview).size > 0) return null;
   const { lossOf, leaseGap } = surroundingsOf(overview, ha.fenceDevices);
   const hosts = overview.nodes.map(({ id }) => nodeId(id))
     .map((id) => [lossOf(id, false), lossOf(id, true), leaseGap(id)]);
@@ -89,7 +122,8 @@ export function surroundingsOf(overview: Overview, devices: HaView["fenceDevices
     const node = overview.nodes.find(({ id }) => id === host);
     if (node === undefined) return FORMER_MEMBER;
     return modeGap(overview) ?? witnessGap(overview) ?? quorumGap(overview, node) ??
-      proofTime(node, acceptsStorage) ?? proofGap(node, devices);
+      findSoleOwnerGap(overview, node) ?? proofTime(node, acceptsStorage) ??
+      proofGap(node, devices);
   };
   return {
     lossOf(host, acceptsStorage) {
@@ -127,7 +161,7 @@ function modeGap({ ha: { mode, out } }: Overview): Gap | null {
 }
 
 /** Both nodes of a pair need the witness: one to take over, and the host to outlive the other. */
-function witnessGap({ witness, nodes }: Overview): Gap | null {
+function witnessGap({ witness, nodes, ha }: Overview): Gap | null {
   if (witness?.votes !== true) return null;
   const cut = nodes.filter(({ name, vote, state }) =>
     vote > 0 && isThere(state) && !witness.reached_by.includes(name)
@@ -136,7 +170,19 @@ function witnessGap({ witness, nodes }: Overview): Gap | null {
   const node = cut.find(({ self }) => self) ?? cut[0];
   if (node === undefined) return null;
   const remedy = `bring the witness back; pentad storage show on ${node.name} says what is wrong`;
-  return { cause: "witness", reason: `${node.name} does not reach the witness`, remedy };
+  const effect = ha.sole_owners === undefined
+    ? ""
+    : ", so nothing is taken over, but services go on if their standby fails";
+  return { cause: "witness", reason: `${node.name} does not reach the witness${effect}`, remedy };
+}
+
+function findSoleOwnerGap(overview: Overview, { name }: NodeStatus): Gap | null {
+  if (!isSoleOwner(overview, name)) return null;
+  return {
+    cause: "sole-owner",
+    reason: `${name} is still the sole owner of its services, so nothing is taken over from it`,
+    remedy: "wait until both nodes have current copies and reach the witness",
+  };
 }
 
 function quorumGap(overview: Overview, { name }: NodeStatus): Gap | null {
@@ -162,6 +208,7 @@ function quorumGap(overview: Overview, { name }: NodeStatus): Gap | null {
 function leaseGap(overview: Overview, host: NodeId): Gap | null {
   const node = overview.nodes.find(({ id }) => id === host);
   if (node === undefined || overview.ha.mode === "disarmed") return null;
+  if (overview.ha.sole_owners?.some((name) => name !== node.name)) return null;
   const { expected } = overview.votes;
   if (2 * votesWithout(overview, node.name).left >= expected) return witnessGap(overview);
   return witnessGap(overview) ?? quorumGap(overview, node);
@@ -171,7 +218,11 @@ function proofTime({ proofs = [] }: NodeStatus, acceptsStorage: boolean): Millis
   return proofs.find(({ proof }) => acceptsStorage || proof !== "storage")?.in_ms ?? null;
 }
 
-function proofGap({ name, self }: NodeStatus, devices: HaView["fenceDevices"]): Gap {
+function proofGap({ name, self, arming }: NodeStatus, devices: HaView["fenceDevices"]): Gap {
+  if (arming) {
+    const reason = `${name} has not armed its watchdog yet`;
+    return { cause: "proof", reason, remedy: "try again in a moment", isUnknown: true };
+  }
   // A node never queries the devices that switch its own power.
   if (self && devices.some(({ node, state }) => node === name && state === "unknown")) {
     const reason = `only the other nodes know whether the fence device of ${name} works`;

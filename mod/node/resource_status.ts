@@ -121,13 +121,14 @@ function isKnownOn(source: StatusSource, node: NodeId): boolean {
  */
 function described(source: StatusSource): (shown: Shown) => ResourceStatus {
   const { spec, node: { ha }, self } = source;
-  const { guard, endpoint } = ha.view();
+  const { guard, endpoint, disksOf } = ha.view();
   const quorate = source.board.view?.quorate === true;
   const lapsed = !guard.held && !guard.suspended;
   const sizes = ha.view().sizes();
   return ({ node, home, runsSince, instances, arrivesAt: _, ...rest }) => {
     const name = node === null ? null : nameOf(spec, node);
     const place = endpoint(rest.id);
+    const disks = rest.id.startsWith("disk:") ? [] : disksOf(rest.id);
     const resource = {
       ...rest,
       node: name,
@@ -136,6 +137,7 @@ function described(source: StatusSource): (shown: Shown) => ResourceStatus {
       ...sizeOf(sizes, rest.id),
       ...(instances && { instances: instances.map((each) => instanceOf(source, each)) }),
       ...(place !== null && { endpoint: place }),
+      ...(disks.length > 0 && { disks }),
       ...failuresOf(source, rest.id),
     };
     if (!quorate && node === self && lapsed && COMES.has(resource.state)) {
@@ -191,8 +193,8 @@ function sizeOf(sizes: Sizes | null, id: ResourceId): Pick<ResourceStatus, "size
  */
 function undescribed(source: StatusSource): (id: ResourceId) => ResourceStatus {
   const { spec, node: { ha }, self } = source;
-  const [first] = ha.view().nodes.filter(({ node, state, unguarded, restart }) =>
-    unguarded && restart === undefined && state !== "dead" && node !== self &&
+  const [first] = ha.view().nodes.filter(({ node, state, unguarded, restart, sole }) =>
+    unguarded && sole === undefined && restart === undefined && state !== "dead" && node !== self &&
     isSilent(source, node)
   ).map(({ node }) => nameOf(spec, node));
   const reason = first === undefined

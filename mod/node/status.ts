@@ -247,8 +247,7 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
     mount,
     ha: {
       mode: ha.mode,
-      unguarded: ha.nodes.filter((each) => isUnguarded(each) && each.state !== "dead")
-        .map(({ node }) => nameOf(spec, node)),
+      ...listUnguarded(source),
       dead: ha.nodes.filter(({ state }) => state === "dead").map(({ node }) => nameOf(spec, node)),
       out: ha.out.map(({ node, name }) => formerName(spec, node, name).split(" ")[0] ?? name),
       faults: someOf(ha.faults),
@@ -259,6 +258,19 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
     failed: null,
     starting_ms: startingMs(source, view),
     interfaces,
+  };
+}
+
+/** Names the nodes whose silence would prove nothing, by the reason for that. */
+function listUnguarded(
+  { spec, node }: StatusSource,
+): Pick<HaModeStatus, "unguarded" | "sole_owners"> {
+  const living = node.ha.view().nodes.filter(({ state }) => state !== "dead");
+  const owners = living.filter(({ sole }) => sole !== undefined);
+  const others = living.filter((each) => each.sole === undefined && isUnguarded(each));
+  return {
+    unguarded: others.map((each) => nameOf(spec, each.node)),
+    ...(owners.length > 0 && { sole_owners: owners.map((each) => nameOf(spec, each.node)) }),
   };
 }
 
@@ -424,6 +436,7 @@ function nodeStatus(
     silent_ms: peer === undefined ? null : Math.max(0, Math.round(source.now() - peer.lastHeard)),
     disk_pulse_s: pulse === undefined ? null : pulse.ageMs / 1000,
     armed: !isSelf && isSilent(source, member.id) ? null : vitals?.armed ?? null,
+    ...(vitals?.armed !== true && isArming(source, member.id) && { arming: true as const }),
     load: vitals?.load ?? null,
     memory: vitals?.memory ?? null,
     io_delay: vitals?.ioDelay ?? null,
@@ -431,6 +444,13 @@ function nodeStatus(
     ...(battery && { battery }),
     resources,
   };
+}
+
+/** True if a member that is not armed may still find a watchdog. */
+function isArming(source: StatusSource, member: NodeId): boolean {
+  const { mode, lacksWatchdog } = source.node.ha.view();
+  const isOnline = member === source.self || source.board.members.get(member)?.state === "online";
+  return isOnline && mode !== "disarmed" && !lacksWatchdog(member);
 }
 
 /**
@@ -479,16 +499,16 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
     fences: !isHeard && data.length > 0 &&
       data.every(({ state, reservation }) => state === "ready" && reservation !== null),
     // Fence agents do not power off a node in maintenance, because an administrator may be working
-    // on it.
-    fenceAgentMs: entry?.maintenance === true
+    // on it, nor a sole owner, which may be serving from the only current copy.
+    fenceAgentMs: entry?.maintenance === true || entry?.sole === "granted"
       ? null
       : fenceProofMs(fenceDevices, nameOf(spec, member)),
   }, timing).map((each) => ({ ...each, in_ms: Math.max(each.in_ms, Math.round(awaitedMs)) }));
 }
 
-/** True if the node may run resources for ever without a lease, because HA was disarmed. */
-function isUnguarded({ unguarded, restart }: HaView["nodes"][number]): boolean {
-  return unguarded && restart === undefined;
+/** True if the node may run resources for ever unheard: HA was disarmed, or it is a sole owner. */
+function isUnguarded({ unguarded, restart, sole }: HaView["nodes"][number]): boolean {
+  return unguarded && (restart === undefined || sole !== undefined);
 }
 
 function isUnpadded(source: StatusSource, member: NodeId): boolean {

@@ -291,6 +291,11 @@ export interface HaModeStatus {
    * prove their death, so only an administrator can confirm it.
    */
   readonly unguarded: readonly string[];
+  /**
+   * Nodes of a pair that keep their resources without a quorum, because nothing is taken over from
+   * them; absent if there are none.
+   */
+  readonly sole_owners?: readonly string[] | undefined;
   /** Members that are proven dead; their resources continue on other nodes. */
   readonly dead: readonly string[];
   /**
@@ -508,6 +513,8 @@ export interface NodeStatus {
   readonly silent_ms: number | null;
   readonly disk_pulse_s: number | null;
   readonly armed: boolean | null;
+  /** Present while the member is not armed, but has yet to find out whether it has a watchdog. */
+  readonly arming?: true | undefined;
   readonly load: number | null;
   readonly memory: number | null;
   readonly io_delay: number | null;
@@ -601,6 +608,10 @@ export interface ResourceStatus {
    * while at least one instance is running.
    */
   readonly instances?: readonly InstanceStatus[] | undefined;
+  /** Present if it serves nobody, whatever its state: it is paused, or its writes are blocked. */
+  readonly standstill?: "paused" | "blocked" | undefined;
+  /** The names of a guest's replicated disks; absent if it has none. */
+  readonly disks?: readonly string[] | undefined;
   /** Where clients find the resource, such as its address or mount point; absent if unknown. */
   readonly endpoint?: string | undefined;
   /** True if the resource survives the loss of its host; absent in older versions. */
@@ -693,7 +704,7 @@ export interface ProtectionSummary {
 export interface WitnessStatus {
   /** Its address, or the paths of its disks; empty if this node does not have them. */
   readonly places: readonly string[];
-  /** True if it has a vote: beside exactly two voters, and unless it has been absent for long. */
+  /** True if it has a vote: beside exactly two voters, even while it is out of reach. */
   readonly votes: boolean;
   /** True while the responding node holds that vote. */
   readonly held: boolean;

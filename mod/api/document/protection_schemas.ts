@@ -37,6 +37,12 @@ export function verdictFields() {
     protected: z.boolean().optional()
       .meta({ description: "Whether the resource survives the loss of its host" }),
     protection: PROTECTION.optional(),
+    standstill: z.enum(["paused", "blocked"]).optional()
+      .meta({
+        description: "Present if it serves nobody, whatever its state; only its node knows",
+      }),
+    disks: z.array(z.string()).readonly().optional()
+      .meta({ description: "The names of a guest's replicated disks" }),
     readiness: z.array(z.strictObject({
       node: z.string(),
       state: z.enum(["ready", "not-ready", "checking", "unreported", "unknown"]),

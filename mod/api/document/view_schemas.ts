@@ -50,6 +50,7 @@ export const HA_VIEW = z.lazy(() =>
       suspended: z.boolean(),
       until: instant(),
       left: z.string().nullable(),
+      paused: z.array(z.string()).optional(),
     }).meta({ description: "This node's lease" }),
     armed: z.boolean(),
     mode: z.enum(["armed", "disarmed", "arming"]),
@@ -114,6 +115,7 @@ function managedNode() {
       reboot: z.literal(true).optional(),
     }).nullable(),
     unguarded: z.boolean(),
+    sole: z.enum(["granted", "revoked"]).optional(),
     restart: z.string().optional(),
     boot: z.string().optional(),
     why: z.strictObject({

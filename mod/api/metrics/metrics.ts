@@ -177,8 +177,8 @@ export function resourceMetrics(resources: readonly ResourceStatus[]): readonly 
       ...RESOURCE_STATES.map((state): Sample => [{ state }, counts.get(state) ?? 0]),
     ]),
     gauge("pentad_ha_resource_running", "Whether a resource that should be running is running", [
-      ...resources.filter(({ wanted }) => wanted === "started").map(({ id, state }): Sample => {
-        return [{ resource: id }, flag(state === "started")];
+      ...resources.filter(({ wanted }) => wanted === "started").map((each): Sample => {
+        return [{ resource: each.id }, flag(each.state === "started" && !each.standstill)];
       }),
     ]),
     gauge("pentad_ha_resource_protected", "Whether a resource survives the loss of its host", [

@@ -246,7 +246,8 @@ export const haRoutes: readonly Route[] = [
         await call.node.barrier();
         const now = await show(call, id);
         if (now.wanted === "ignored" && now.protection?.cause === "unmanaged") {
-          throw new ProblemError("ha.service-unmanaged", `"${id}": ${now.protection.reason}`);
+          const { reason, remedy } = now.protection;
+          throw new ProblemError("ha.service-unmanaged", `"${id}": ${reason}; ${remedy}`);
         }
         // To start a resource that has failed on every node, ask the manager to retry it: its
         // wanted state is already `started`, so setting that again would have no effect.
@@ -401,6 +402,8 @@ function whole(
     ...(now?.standby !== undefined && { standby: now.standby }),
     ...(now?.instances && { instances: now.instances }),
     ...(now?.endpoint !== undefined && { endpoint: now.endpoint }),
+    ...(now?.standstill && { standstill: now.standstill }),
+    ...(now?.disks && { disks: now.disks }),
     protected: now?.protected ?? false,
     ...(now?.protection && { protection: now.protection }),
     ...(now?.readiness && { readiness: now.readiness }),

@@ -2,7 +2,7 @@
 import * as z from "zod";
 import manifest from "../../../deno.json" with { type: "json" };
 import { ProblemError } from "../../base/problem/problem.ts";
-import { notesOf, protectionSummary, warningsOf } from "../../explain/mod.ts";
+import { findNodeWait, notesOf, protectionSummary, warningsOf } from "../../explain/mod.ts";
 import type { Advice, Overview, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { readItems } from "../http/listing.ts";
 import { jsonWithList } from "../http/long_json.ts";
@@ -121,7 +121,7 @@ export async function wholeStatus(shared: Shared): Promise<StatusDocument> {
   const remarks = files === null ? [] : ruleRemarksOf(files, overview);
   const ha = { ...overview.ha, ...(remarks.length > 0 && { remarks }) };
   const groups = files === null ? [] : groupsOf(files);
-  const protection = protectionSummary({ resources });
+  const protection = protectionSummary({ resources }, findNodeWait({ ...overview, resources }));
   return {
     ...overview,
     ...(protection !== null && { protection }),

@@ -8,7 +8,7 @@ import { inTime } from "../../base/cluster/death_outlook.ts";
 import type { Millis } from "../../base/time.ts";
 import { timingOf } from "../../base/timing.ts";
 import type { StatusDocument } from "../../node/view.ts";
-import { outlookOf, profileOf, whenTaken } from "../../explain/mod.ts";
+import { describeTakeover, outlookOf, profileOf, whenTaken } from "../../explain/mod.ts";
 import type { Cli } from "../cli.ts";
 
 /** Node states in which other nodes take over the node's resources. */
@@ -16,23 +16,20 @@ const SILENT: readonly string[] = ["down", "unheard"];
 
 /** Returns one line for each silent node whose resources wait for proof of the node's death. */
 export function silentLines(
-  { ha, nodes, quorate }: StatusDocument,
+  status: StatusDocument,
   isMeant: (name: string) => boolean = () => true,
 ): readonly string[] {
-  return nodes.filter(({ name }) => isMeant(name) && !ha.dead.includes(name))
-    .filter(({ state }) => SILENT.includes(state))
-    .map((node) => {
-      const when = !quorate
-        ? "only once there is a quorum"
-        : ha.mode === "disarmed"
-        ? "only after pentad ha arm"
-        // Do not suggest confirming the death of an `unheard` node: another node still hears from
-        // it, so the confirmation would be refused.
-        : node.state === "unheard"
-        ? whenTaken(node)
-        : outlookOf(node);
-      return `"${node.name}" is ${node.state}; takeover ${when}`;
-    });
+  const silent = status.nodes.filter(({ name, state }) => isMeant(name) && SILENT.includes(state));
+  return silent.flatMap((node) => {
+    const takeover = describeTakeover(node, status);
+    if (takeover === "") return [];
+    // Do not suggest confirming the death of an `unheard` node: another node still hears from
+    // it, so the confirmation would be refused.
+    const isAdvised = node.state === "down" && takeover === `takeover ${whenTaken(node)}`;
+    return `"${node.name}" is ${node.state}; ${
+      isAdvised ? `takeover ${outlookOf(node)}` : takeover
+    }`;
+  });
 }
 
 /**

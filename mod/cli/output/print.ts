@@ -41,6 +41,8 @@ const GRADES: Readonly<Record<string, Grade>> = {
   relocate: "warn",
   migrate: "warn",
   fence: "bad",
+  paused: "bad",
+  blocked: "bad",
   request_start: "warn",
   request_stop: "warn",
   maintenance: "warn",

@@ -41,7 +41,13 @@ export function resourceRow(print: Printer, resource: ResourceStatus, isMember =
   // A member that waits to be placed has only the node that its group has left.
   const isUnplaced = isMember && state !== "request_start" && awaitedBy(resource) !== null;
   const nodes = isUnplaced ? null : nodesOf(resource);
-  return [id, print.state(state), nodes ?? "–", safeText(wanted), safeText(remark)];
+  return [
+    id,
+    print.state(resource.standstill ?? state),
+    nodes ?? "–",
+    safeText(wanted),
+    safeText(remark),
+  ];
 }
 
 /** Matches the reasons that only say how a node was chosen; `ha show` has them. */
@@ -54,7 +60,7 @@ const PLACEMENT =
  */
 export function remarkOn(resource: ResourceStatus, isMember = false): string {
   const { state, reason, endpoint, running_s: runningS = null, protection } = resource;
-  if (state !== "started" || protection === undefined) return reason;
+  if (state !== "started" || protection === undefined || resource.standstill) return reason;
   const facts = [endpoint ?? "", runningS === null ? "" : `up ${uptimeText(runningS)}`];
   const verdict = protection.code === "ha.protected" ? "protected" : protectionText(protection);
   return [

@@ -26,7 +26,7 @@ export function foldServices(
   const listMembers = ({ members }: ServiceRow) =>
     members.flatMap((id) => resources.find((each) => each.id === id) ?? []);
   const calm = services.filter((service) =>
-    listMembers(service).every(({ state }) => state === "started")
+    listMembers(service).every(({ state, standstill }) => state === "started" && !standstill)
   );
   const rename = (id: string) => services.find(({ members }) => members.includes(id))?.name ?? id;
   return {
@@ -37,7 +37,11 @@ export function foldServices(
       const remark = remarkOn(calm.includes(service) ? { ...whole, endpoint, reason: "" } : whole);
       const cells = [nodesOf(whole) ?? "–", formatUsage(service, size), safeText(remark)];
       const isHeld = listMembers(service).some(({ detail }) => detail.includes(HELD));
-      return [safeText(service.name), print.state(isHeld ? "held" : whole.state), ...cells];
+      return [
+        safeText(service.name),
+        print.state(isHeld ? "held" : whole.standstill ?? whole.state),
+        ...cells,
+      ];
     }),
     nodes: status.nodes.map((node) => ({
       ...node,

@@ -154,7 +154,11 @@ export function nodeTable(print: Printer, nodes: readonly NodeStatus[]): Table {
  * for an unknown value.
  */
 function nodeRow(print: Printer, node: NodeStatus): string[] {
-  const armed = node.armed === null ? "–" : node.armed ? "armed" : print.state("disarmed");
+  const armed = node.armed === null
+    ? "–"
+    : node.armed
+    ? "armed"
+    : print.state(node.arming ? "arming" : "disarmed");
   return [
     node.self ? `${node.name} *` : node.name,
     print.state(node.state),
@@ -242,5 +246,8 @@ function armedText(print: Printer, status: StatusDocument): string {
   // its module name, softdog.
   const name = status.watchdog === "Software Watchdog" ? "softdog (software)" : status.watchdog;
   if (status.armed) return print.paint(`armed: ${safeText(name)}`, "good");
+  if (status.nodes.some(({ self, arming }) => self && arming)) {
+    return print.paint("not armed yet", "warn");
+  }
   return print.paint(`disarmed: ${safeText(status.watchdog)}`, "bad");
 }

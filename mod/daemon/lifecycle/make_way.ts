@@ -46,8 +46,13 @@ function countVoters({ nodes }: Overview): number {
 }
 
 /** True if the other node is there, the pair has a witness, and this node is no sole owner. */
-function mayPeerTakeOver({ node, nodes, votes, ha }: Overview): boolean {
+function mayPeerTakeOver(overview: Overview): boolean {
+  const { node, nodes, votes, ha, disks = [], databases = [] } = overview;
   if (node === null || votes.expected < 3 || ha.unguarded.includes(node.name)) return false;
+
+  // A node that can store nothing cannot give up its ownership either.
+  const owners = [...disks, ...databases].map((each) => each.sole_owner);
+  if (owners.includes(node.name) || ha.sole_owners?.includes(node.name)) return false;
   return nodes.some(({ self, vote, state }) => !self && vote > 0 && isThere(state));
 }
 

@@ -545,7 +545,7 @@ export const HA: Explanations = {
   ],
   "ha.arming": [
     "pentad will respond to failures again as soon as every node has confirmed its lease",
-    "an administrator ran pentad ha arm",
+    "an administrator ran pentad ha arm, or a node has just started",
     "if it takes too long, run pentad status to see which node has not confirmed",
   ],
   "ha.armed": [

@@ -22,7 +22,7 @@ export const STORAGE: Explanations = {
     "save any data you need from that device, then run pentad disk replace NAME --on NODE",
   ],
   "storage.disk-waits": [
-    "writes to the disk are blocked; nothing is lost, and nothing fails",
+    "writes are blocked; nothing is lost, and nothing fails",
     "the other node is not responding, and this node is not part of a majority",
     "restore the quorum by bringing back the other node, the witness or another voter; the " +
     "writes then resume automatically",

@@ -28,6 +28,8 @@ export interface ReadinessFacts {
   obstacles(id: ResourceId, node: NodeId): readonly Obstacle[];
   /** Why a node without obstacles is not known to be ready, as a phrase that follows its name. */
   doubt(id: ResourceId, node: NodeId): string | null;
+  /** The names of the replicated disks that a resource writes to. */
+  disksOf?(id: ResourceId): readonly string[];
   /** The node that must release the data of a resource before another can use it; null if none. */
   soleOwnerOf?(id: ResourceId): string | null;
   /** Null if the node has reached this address on its present host, or does not test it. */

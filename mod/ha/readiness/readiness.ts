@@ -75,6 +75,10 @@ export class ClusterReadiness implements ReadinessFacts {
     );
   }
 
+  disksOf(id: ResourceId): readonly string[] {
+    return this.#subjects.disksOf(id);
+  }
+
   soleOwnerOf(id: ResourceId): string | null {
     const { records } = this.#parts.files;
     if (records.isEmpty) return null;

@@ -96,7 +96,9 @@ function nodeState(entry: NodeEntry | undefined, isOnline: boolean): string {
 
 /** Proxmox VE shows the state as it is, and takes `active` to mean that a watchdog is running. */
 function agentState(entry: NodeEntry | undefined): string {
-  if (entry?.state !== "online" || entry.unguarded) return "wait_for_agent_lock";
+  if (entry?.state !== "online" || (entry.unguarded && entry.sole === undefined)) {
+    return "wait_for_agent_lock";
+  }
   if (!entry.armed) return "active without a watchdog";
   return entry.maintenance ? "maintenance" : "active";
 }

@@ -44,6 +44,12 @@ function other(change: Partial<NodeStatus>): StatusDocument {
   };
 }
 
+/** The same, with the resources on that node. */
+function otherAsHost(change: Partial<NodeStatus>): StatusDocument {
+  const status = other(change);
+  return { ...status, resources: status.resources.map((each) => ({ ...each, node: "nodeB" })) };
+}
+
 function codes(status: StatusDocument): string[] {
   return warningsOf(status).map(({ code }) => code);
 }
@@ -182,7 +188,7 @@ Deno.test("a full disk is reported on the other nodes too, with its effect on th
   );
   assert.match(lone.fix, /^on nodeB: free up space on the disk/);
   const proofs = [{ proof: "wait", in_ms: 3000 }] as const;
-  const [taken] = warningsOf(other({ ...fault, proofs }));
+  const [taken] = warningsOf(otherAsHost({ ...fault, proofs }));
   assert.match(taken?.what ?? "", /its disk is full; takeover within 3 s$/);
   const [web] = healthy().resources;
   assert.ok(web);
@@ -417,7 +423,7 @@ Deno.test("warningsOf() refers to a former member by the ID that confirm-dead ac
 
 Deno.test("warningsOf() reports whether waiting for a silent node helps, and for how long", () => {
   const what = (change: Partial<NodeStatus>) =>
-    warningsOf(other({ state: "down", ...change }))[0]?.what;
+    warningsOf(otherAsHost({ state: "down", ...change }))[0]?.what;
   const head = "nodeB is down; takeover";
   assert.equal(what({ dead_in_ms: 37_000 }), `${head} within 37 s`, "an older daemon");
   assert.equal(what({ dead_in_ms: 0 }), `${head} at any moment`);

@@ -23,7 +23,7 @@ const LOST_WITNESS = { witness: { ...witness, reached_by: ["nodeA"] } };
 const THREE = { nodes: [self, peer, { ...peer, name: "nodeC" }] };
 const PEER_DOWN = { nodes: [self, { ...peer, state: "down" }] };
 const DISARMED = { ha: { ...healthy.ha, mode: "disarmed" } } as const;
-const SOLE = { ha: { ...healthy.ha, unguarded: ["nodeA"] } };
+const SOLE = { ha: { ...healthy.ha, sole_owners: ["nodeA"] } };
 
 function makeResource(code: Protection["code"], standby: string | null): ResourceStatus {
   const words = { cause: "", reason: "", remedy: "", service: "exec:web" };

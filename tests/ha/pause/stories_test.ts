@@ -1,5 +1,7 @@
 /** A simulated pair whose services pause: when they resume, when they end, and when the host is reset. */
 import assert from "node:assert/strict";
+import { findNodeWait, protectionSummary, warningsOf } from "../../../mod/explain/mod.ts";
+import { statusOf } from "../../../mod/sim/status.ts";
 import { drawLayout, type PairPlan } from "../../../mod/sim/pairs/plan.ts";
 import { PairStage, SERVICE_IDS } from "../../../mod/sim/pairs/stage.ts";
 import { type PairToggle, ROLES } from "../../../mod/sim/pairs/topology.ts";
@@ -89,6 +91,19 @@ Deno.test("services answer within 5 s of a switch's return, with their memory", 
       story.expect(story.hasResumed && !story.wasReset && story.stage.findOldCopy() === null);
     }
   }
+});
+
+Deno.test("the status calls a paused service paused", () => {
+  const story = new Story(1);
+  story.toggle("switch");
+  story.pass(20_000);
+
+  const status = statusOf(story.stage.node("active").runtime ?? assert.fail());
+  const { summary = "" } = protectionSummary(status, findNodeWait(status)) ?? {};
+  assert.match(summary, /NOT running: it is paused/);
+  assert.deepEqual(new Set(status.resources.map((each) => each.standstill)), new Set(["paused"]));
+  assert.equal(warningsOf(status)[0]?.code, "ha.paused");
+  assert.doesNotMatch(JSON.stringify([status.resources, warningsOf(status)]), /killed|takeover /);
 });
 
 Deno.test("a standby that reaches the witness a little earlier takes nothing over", () => {

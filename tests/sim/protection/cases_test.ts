@@ -92,8 +92,9 @@ const CASES: readonly Case[] = [
     witness: "remote",
     spoil: cutWitness("nodeA"),
     victim: "nodeB",
+    survivesAnyway: true,
     verdict: "unprotected witness",
-    reason: /^nodeA does not reach the witness/,
+    reason: /^nodeA does not reach the witness, .* go on if their standby fails/,
   },
   {
     name: "one of three nodes is down already",

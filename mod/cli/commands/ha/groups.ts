@@ -101,7 +101,7 @@ export async function showGroup(cli: Cli, id: string): Promise<void> {
   const { state, wanted, reason, detail, members } = group;
   cli.print.table(["PROPERTY", "VALUE"], [
     ["id", id],
-    ["state", cli.print.state(state)],
+    ["state", cli.print.state(group.standstill ?? state)],
     ["wanted", safeText(wanted)],
     ["node", nodesOf(group) ?? "–"],
     ["reason", safeText(reason)],

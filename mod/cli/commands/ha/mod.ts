@@ -162,7 +162,7 @@ function showResource(cli: Cli, resource: FullResource): void {
   const { standby } = resource;
   const rows = [
     ["id", id],
-    ["state", cli.print.state(state)],
+    ["state", cli.print.state(resource.standstill ?? state)],
     ["wanted", safeText(wanted)],
     ["node", nodesOf(resource) ?? "–"],
     ["reason", safeText(reason)],

@@ -1,6 +1,7 @@
 /** What a click on a host, the witness or a stream opens. @module */
 import { firstOf } from "../../../base/text/first_of.ts";
 import { whenTaken } from "../../../explain/outlook.ts";
+import { describeTakeover } from "../../../explain/services/waiting.ts";
 import type { NodeStatus, StreamStatus } from "../../../node/view.ts";
 import { TaskButton } from "../changes/task_button.tsx";
 import { WITNESS_TASK } from "../changes/tasks/cluster.ts";
@@ -45,7 +46,7 @@ export function HostDetails({ node }: { readonly node: NodeStatus }) {
   const reasons = Map.groupBy(exposed, ({ protection }) => protection?.reason ?? "");
   return (
     <Card title={`What if ${name} dies?`} actions={actions}>
-      {node.resources.length > 0 && <p>A takeover can begin {whenTaken(node)}.</p>}
+      {node.resources.length > exposed.length && <p>A takeover can begin {whenTaken(node)}.</p>}
       {[...reasons].map(([reason, some]) => (
         <Notice
           key={reason}
@@ -65,14 +66,15 @@ export function HostDetails({ node }: { readonly node: NodeStatus }) {
 
 function SilentHost({ node }: { readonly node: NodeStatus }) {
   const { name, state, silent_ms: silentMs } = node;
-  const { ha, resources } = useConsole().status;
+  const { status } = useConsole();
+  const { ha, resources } = status;
   const isDead = ha.dead.includes(name);
   const waiting = resources.filter((each) => each.state === "fence" && each.node === name);
   const facts = {
     "State": <State {...shownState(state)} />,
     "Silent for": silentMs !== null && durationText(silentMs / 1000),
     "Death": isDead ? "proven" : "not proven yet",
-    "Takeover": !isDead && whenTaken(node),
+    "Takeover": describeTakeover(node, status).replace(/^takeover /, ""),
     "Waiting": firstOf(waiting.map(({ id }) => id), NAMED_MAX),
   };
   const confirm = !isDead && <TaskButton label="Confirm dead" task={tasks.confirmDeadTask(name)} />;

@@ -1,8 +1,8 @@
 /** A service is a group, or a resource that is in none. This file finds what is shown about one. @module */
 import { formatBytes } from "../../../base/size.ts";
 import { groupStatus } from "../../../explain/group_status.ts";
-import { whenTaken } from "../../../explain/outlook.ts";
 import { listServices, type ServiceRow } from "../../../explain/services/folding.ts";
+import { describeTakeover } from "../../../explain/services/waiting.ts";
 import type { ResourceStatus, StatusDocument } from "../../../node/view.ts";
 import { durationText } from "../ui/format.ts";
 import { type Shown, shownState } from "../ui/states.ts";
@@ -81,7 +81,8 @@ export function endpointsOf({ members }: Service): string[] {
   return addresses.length > 0 ? addresses : all;
 }
 
-export function showState({ state, protection }: Service): Shown {
+export function showState({ state, protection, standstill }: Service): Shown {
+  if (standstill) return { tone: "bad", text: standstill === "paused" ? "Paused" : "Blocked" };
   return protection?.cause === "held" ? { tone: "warn", text: "Held" } : shownState(state);
 }
 
@@ -98,8 +99,8 @@ export function uptimeOf({ state, running_s: seconds = null }: ResourceStatus): 
 
 /** The daemon's verdict in a few words, and the outage that it expects. */
 export function verdictOf(
-  { protection, state, node }: Service,
-  { nodes }: StatusDocument,
+  { protection, state, node, standstill }: Service,
+  status: StatusDocument,
 ): (Shown & { detail: string }) | null {
   if (protection === undefined) return null;
   const { code, reason, outage_s: outageS, loss_s: lossS } = protection;
@@ -116,11 +117,15 @@ export function verdictOf(
     case "ha.pinned":
       return { tone: "idle", text: "Pinned", detail: reason };
     case "ha.not-running": {
-      const lost = nodes.find(({ name }) => state === "fence" && name === node);
+      const lost = status.nodes.find(({ name }) => state === "fence" && name === node);
       return {
         tone: "bad",
         text: "Not running",
-        detail: lost ? `takeover ${whenTaken(lost)}` : protection.cause === "held" ? reason : "",
+        detail: lost
+          ? describeTakeover(lost, status)
+          : standstill || protection.cause === "held"
+          ? reason
+          : "",
       };
     }
     default:

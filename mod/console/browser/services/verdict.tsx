@@ -42,10 +42,11 @@ function verdictOf(status: StatusDocument): Shown {
 
 function factsOf({ nodes, quorate, ha, armed }: StatusDocument): string {
   const online = nodes.filter(({ state }) => state === "online").length;
+  const isArming = nodes.some(({ self, arming }) => self && arming);
   return [
     `${online} of ${counted(nodes.length, "host")} online`,
     quorate ? "quorate" : "no quorum",
     `HA ${ha.mode}`,
-    armed ? "watchdog on" : "no watchdog",
+    armed ? "watchdog on" : isArming ? "watchdog not on yet" : "no watchdog",
   ].join(" · ");
 }

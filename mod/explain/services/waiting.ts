@@ -1,0 +1,167 @@
+/**
+ * After an outage, a service may be down until a certain node returns, and only an administrator can
+ * know that it never will. This file names that node and the next command, which works as printed.
+ * It also keeps other messages from announcing a takeover that cannot happen. Pure.
+ *
+ * @module
+ */
+import { perNode } from "../../base/instances.ts";
+import type { NodeStatus, ResourceStatus, StatusDocument } from "../../node/view.ts";
+import { isThere } from "../../node/votes.ts";
+import { hasMoved } from "../address_warnings.ts";
+import { needsConfirmation, whenTaken, wordOf } from "../outlook.ts";
+
+/** Why some resources stay down, however long one waits. */
+export interface NodeWait {
+  readonly resources: readonly ResourceStatus[];
+  /** Follows "waiting for". */
+  readonly awaited: string;
+  readonly remedy: string;
+}
+
+/** A disk or a database whose current data is only on nodes that are absent. */
+interface AbsentData {
+  readonly kind: "disk" | "database";
+  readonly name: string;
+  readonly holder: string;
+  readonly isSoleOwner: boolean;
+  /** A node that is there and has an older copy, if there is one. */
+  readonly fallback: string | undefined;
+  /** The resources that cannot start without it. */
+  readonly users: readonly ResourceStatus[];
+}
+
+/** The states in which a resource does not leave its node when that node dies. */
+const AT_REST: readonly string[] = ["stopped", "error", "recovery", "freeze"];
+
+/** Returns the first thing that an administrator would have to overrule; null if there is none. */
+export function findNodeWait(status: StatusDocument): NodeWait | null {
+  const { failed, quorate, ha, nodes } = status;
+  const down = status.resources.filter(isDown);
+  if (down.length === 0 || failed !== null || ha.mode === "disarmed") return null;
+  if (!quorate) return waitForQuorum(status, down);
+
+  const [removed] = ha.out;
+  if (removed !== undefined) {
+    const awaited = `${removed} to be confirmed dead`;
+    return { resources: down, awaited, remedy: adviseConfirmation(removed) };
+  }
+
+  for (const node of nodes.filter(({ state }) => state === "down")) {
+    const isUnproven = needsConfirmation(node) && !ha.dead.includes(node.name);
+    const resources = down.filter(({ node: host, state }) =>
+      host === node.name && (state === "freeze" || (state === "fence" && isUnproven))
+    );
+    if (resources.length > 0) return waitForDeath(node.name, resources);
+  }
+
+  const [data] = listAbsentData(status);
+  return data === undefined ? null : waitForData(status, data);
+}
+
+/** Says whether and when an absent node's resources start elsewhere; empty if it has none. */
+export function describeTakeover(node: NodeStatus, status: StatusDocument): string {
+  const { ha, quorate, resources } = status;
+  const hosted = perNode(resources)
+    .filter((each) => each.node === node.name && !AT_REST.includes(each.state));
+  if (hosted.length === 0 || ha.dead.includes(node.name)) return "";
+  if (!quorate) return "takeover only once there is a quorum";
+  if (ha.mode === "disarmed") return "takeover only after pentad ha arm";
+
+  const stranded = new Set(
+    listAbsentData(status).flatMap(({ users }) => users.map(({ id }) => id)),
+  );
+  const count = hosted.filter(({ id }) => stranded.has(id)).length;
+  if (count === hosted.length) return "no takeover, because no other copy is known to be current";
+  return `takeover ${whenTaken(node)}${count === 0 ? "" : ", except where the other copy is old"}`;
+}
+
+function isDown({ wanted, state, standstill }: ResourceStatus): boolean {
+  return wanted === "started" && state !== "started" && standstill === undefined;
+}
+
+function waitForQuorum(status: StatusDocument, down: readonly ResourceStatus[]): NodeWait | null {
+  const { nodes, witness, interfaces, starting_ms: startingMs } = status;
+  const voters = nodes.filter(({ vote }) => vote > 0);
+  const missing = voters.filter(({ state }) => !isThere(state));
+  // A node that has moved or has lost its own network must not be led to overrule the others.
+  const isCutOff = interfaces.length > 0 && interfaces.every(({ up }) => !up);
+  if (isCutOff || hasMoved(status) || !voters.some(({ self }) => self)) return null;
+  if (missing.length === 0) return null;
+
+  const names = missing.map(({ name }) => name).join(" or ");
+  const lacksWitness = witness?.votes === true && witness.reached_by.length === 0;
+  const whom = lacksWitness ? `${names} or the witness` : names;
+  const awaited = `${whom}: without a quorum, this node cannot know what runs elsewhere`;
+  const isSilent = missing.every(({ state }) => state === "down" || state === "unknown");
+  if (!isSilent) return { resources: down, awaited, remedy: `repair the network to ${names}` };
+
+  const lost = voters.length === 2
+    ? `${names} is lost for good, switch it off`
+    : "all others are lost for good, switch them off";
+  const force = `; if ${lost}, and run pentad config force-single --accept-risk=data-loss`;
+  return { resources: down, awaited, remedy: `start ${whom}${startingMs === null ? force : ""}` };
+}
+
+function waitForDeath(name: string, resources: readonly ResourceStatus[]): NodeWait {
+  const isFrozen = resources.every(({ state }) => state === "freeze");
+  return {
+    resources,
+    awaited: `${name}, ${
+      isFrozen ? "which was shut down" : "whose silence does not prove its death"
+    }`,
+    remedy: `start ${name}, or ${adviseConfirmation(name)}`,
+  };
+}
+
+function adviseConfirmation(name: string): string {
+  return `make sure that ${name} is off, and run pentad node confirm-dead ${wordOf(name)} --yes`;
+}
+
+function waitForData({ ha, nodes }: StatusDocument, data: AbsentData): NodeWait {
+  const { kind, name, holder, isSoleOwner, fallback, users: resources } = data;
+  const isMember = nodes.some((node) => node.name === holder);
+  if (isSoleOwner && isMember && !ha.dead.includes(holder)) return waitForDeath(holder, resources);
+
+  const use = `pentad ${kind} use ${name} --on ${fallback} --accept-loss`;
+  const choices = [
+    ...isMember ? [`start ${holder}`] : [],
+    fallback === undefined ? "restore a backup" : `to give up its last writes, run ${use}`,
+  ];
+  const awaited = `${holder}, which may have newer data`;
+  return { resources, awaited, remedy: choices.join("; or, ") };
+}
+
+function listAbsentData(status: StatusDocument): AbsentData[] {
+  const { nodes, disks = [], databases = [] } = status;
+  const present = nodes.filter(({ state }) => isThere(state) || state === "stopping")
+    .map(({ name }) => name);
+  const all = [
+    ...disks.map((disk) => ({ ...disk, kind: "disk" as const })),
+    ...databases.map((database) => ({ ...database, kind: "database" as const, flaws: [] })),
+  ];
+
+  return all.flatMap(({ kind, name, nodes: copies, current, sole_owner: owner, flaws = [] }) => {
+    const [holder] = current;
+    if (holder === undefined || current.some((node) => present.includes(node))) return [];
+
+    const fallback = copies.find((node) =>
+      present.includes(node) &&
+      !flaws.some((each) => each.node === node && each.flaw === "incomplete")
+    );
+    const users = listUsers(status, kind === "disk" ? `disk:${name}` : `ocf:${name}`);
+    const isSoleOwner = owner === holder;
+    return users.length === 0 ? [] : [{ kind, name, holder, isSoleOwner, fallback, users }];
+  });
+}
+
+/** Returns the members of the services that are down and need the disk or database `id`. */
+function listUsers({ resources }: StatusDocument, id: string): ResourceStatus[] {
+  const findService = (each: ResourceStatus) => each.protection?.service ?? each.id;
+  const down = resources.filter(isDown);
+  const direct = down.filter((each) =>
+    each.id === id || each.disks?.some((name) => `disk:${name}` === id)
+  );
+  const services = new Set(direct.map(findService));
+  return down.filter((each) => services.has(findService(each)));
+}

@@ -1,0 +1,115 @@
+/** What the status says about a pair that has lost a part, or whose site has lost power. */
+import assert from "node:assert/strict";
+import { findNodeWait, notesOf, protectionSummary, warningsOf } from "../../../mod/explain/mod.ts";
+import { resourcesOf } from "../../../mod/node/mod.ts";
+import type { DiskStatus, StatusDocument } from "../../../mod/node/view.ts";
+import { groupStatus } from "../../../mod/explain/group_status.ts";
+import { group, rule, SETTLE_MS, Stage } from "./stage.ts";
+
+const WEB = "exec:web";
+const DISK: DiskStatus = {
+  name: "web",
+  device: "/dev/drbd200",
+  nodes: ["nodeA", "nodeB"],
+  current: ["nodeA"],
+  since: "2026-11-22T09:00:00.000Z",
+  size_bytes: null,
+  writer: null,
+  waits: false,
+  work: null,
+  faults: [],
+};
+
+function makePair(witness?: "remote"): Stage {
+  const rules = rule("node-affinity: home", { resources: WEB, nodes: "nodeA" });
+  return new Stage(1, { nodes: 2, witness, rules, resources: { [WEB]: { command: "web" } } });
+}
+
+function formatFirstLine(status: StatusDocument): string {
+  const { summary, remedy } = protectionSummary(status, findNodeWait(status)) ?? assert.fail();
+  return `${summary}; fix: ${remedy}`;
+}
+
+function formatAdvice(status: StatusDocument): string {
+  return [...warningsOf(status), ...notesOf(status)].map(({ what }) => what).join("\n");
+}
+
+Deno.test("a sole owner is explained, and no takeover is announced from an empty standby", () => {
+  const stage = makePair("remote");
+  stage.node("nodeB").host.powerCut(null);
+  stage.run(3000);
+  assert.match(formatAdvice(stage.status("nodeA")), /^nodeB is down$/m);
+
+  stage.cutWitness("nodeA");
+  stage.run(SETTLE_MS);
+  const status = stage.status("nodeA");
+  assert.deepEqual([status.ha.sole_owners, status.ha.unguarded], [["nodeA"], []]);
+  assert.match(formatFirstLine(status), /NOT protected: this node keeps it running without a/);
+  assert.match(formatAdvice(status), /nodeA is the sole owner/);
+  assert.doesNotMatch(formatAdvice(status), /disarmed|takeover/);
+});
+
+Deno.test("without the witness, the first line says what still holds", () => {
+  const stage = makePair("remote");
+  stage.cutWitness("nodeA");
+  stage.run(SETTLE_MS);
+  assert.match(formatFirstLine(stage.status("nodeA")), /nothing is taken over, but services go on/);
+
+  stage.powerOff("nodeA", []);
+  assert.match(
+    formatFirstLine(stage.status("nodeB")),
+    /^exec:web is waiting for nodeA, whose silence .* run pentad node confirm-dead nodeA --yes$/,
+  );
+});
+
+Deno.test("a host that returns alone names the other, and never denies its watchdog", () => {
+  const stage = makePair();
+  stage.node("nodeB").host.powerCut(null);
+  stage.node("nodeA").host.powerCut(1000);
+  stage.run(SETTLE_MS);
+  assert.match(
+    formatFirstLine(stage.status("nodeA")),
+    /^exec:web is waiting for nodeB: .* run pentad config force-single --accept-risk=data-loss$/,
+  );
+
+  stage.node("nodeB").host.powerOn();
+  for (let ms = 0; ms < SETTLE_MS; ms += 20) {
+    stage.run(20);
+    assert.doesNotMatch(formatAdvice(stage.status("nodeA")), /has no watchdog/);
+  }
+  assert.ok(stage.runs(WEB));
+});
+
+Deno.test("no takeover is announced to a node whose copy is old", () => {
+  const stage = makePair("remote");
+  stage.node("nodeA").host.powerCut(null);
+  stage.run(3000);
+  const plain = stage.status("nodeB");
+  assert.match(formatAdvice(plain), /nodeA is down; takeover within/);
+  assert.equal(findNodeWait(plain), null);
+
+  const resources = plain.resources.map((each) => ({ ...each, disks: ["web"] }));
+  const old = { ...plain, resources, disks: [DISK] };
+  assert.match(formatAdvice(old), /nodeA is down; no takeover/);
+  assert.match(formatFirstLine(old), /for nodeA, .* pentad disk use web --on nodeB --accept-loss$/);
+
+  const owned = { ...old, disks: [{ ...DISK, sole_owner: "nodeA" }] };
+  assert.match(formatFirstLine(owned), /confirm-dead nodeA --yes$/);
+  const flaws = [{ node: "nodeB", flaw: "incomplete" }] as const;
+  assert.doesNotMatch(formatFirstLine({ ...old, disks: [{ ...DISK, flaws }] }), /disk use/);
+});
+
+Deno.test("a service whose writes are blocked is not called running", () => {
+  const stage = new Stage(1, {
+    nodes: 1,
+    rules: group("shop", `disk:web,${WEB}`),
+    resources: { "disk:web": {}, [WEB]: { command: "web" }, "exec:other": { command: "other" } },
+  });
+  const overview = { ...stage.status("nodeA"), disks: [{ ...DISK, waits: true }] };
+  const resources = [...resourcesOf(stage.node("nodeA").runtime ?? assert.fail(), overview)];
+
+  const blocked = resources.filter(({ standstill }) => standstill === "blocked");
+  assert.deepEqual(blocked.map(({ id }) => id).sort(), ["disk:web", WEB]);
+  assert.match(groupStatus({ id: "group:shop" }, blocked).reason, /^its writes are blocked/);
+  assert.match(formatFirstLine({ ...overview, resources }), /^shop is NOT running: its writes/);
+});
