@@ -92,4 +92,22 @@ export const TAIL_MUTANTS: readonly Mutant[] = [
     only: "seal",
     seeds: 1,
   },
+  {
+    name: "full disk: a commit that was rolled back is acknowledged",
+    file: "host/linux/database/store.ts",
+    find: "if (this.#isSealDue) {",
+    put: "if (true) {",
+    shape: "tests/host/database/full_disk_test.ts",
+    only: "no room for its rows",
+    seeds: 1,
+  },
+  {
+    name: "full disk: a spare write-ahead log keeps its frames",
+    file: "host/linux/database/disk_reserve.ts",
+    find: "overwrite(spare, new Uint8Array(RESERVED_BYTES));",
+    put: "",
+    shape: "tests/host/database/full_disk_test.ts",
+    only: "replays nothing",
+    seeds: 1,
+  },
 ];

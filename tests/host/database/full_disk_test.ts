@@ -137,6 +137,25 @@ for (const kind of ["tmpfs", "ext4"] as const) {
   });
 }
 
+Deno.test({
+  name: "a write-ahead log that was kept for its blocks replays nothing",
+  ignore: !ROOT,
+  fn: () =>
+    onDisk("tmpfs", async (folder) => {
+      const spare = `${folder}/${DATABASE_NAME}-wal.spare`;
+      for (const index of [1, 2]) {
+        // An older version leaves the file alone while it changes the database.
+        if (index === 2) Deno.renameSync(spare, `${folder}/aside`);
+        await using node = await openInWorker(folder);
+        assert.equal(await node.commit(makeBatch(index, 10)), null);
+      }
+      Deno.renameSync(`${folder}/aside`, spare);
+
+      await using again = await openInWorker(folder);
+      assert.equal(again.content.applied.index, 2);
+    }, 40),
+});
+
 for (const [what, bytes] of [["its seal", 10], ["its rows", 3 * MIB]] as const) {
   Deno.test({
     name: `a commit that finds no room for ${what} waits, and is stored once there is some`,

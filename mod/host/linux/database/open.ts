@@ -37,6 +37,7 @@ import {
 import { readSeal, type Seal, SEAL_SUFFIX, staleness, writeSeal } from "./generation_file.ts";
 import { takeTail } from "./tail_epoch.ts";
 import { TAIL_SUFFIX } from "../../tail/tail_format.ts";
+import { isDiskFull } from "../fs/spare_files.ts";
 import { mustHold, syncDirectory } from "../fs/atomic_write.ts";
 import {
   CHECKPOINT_PAGES,
@@ -89,6 +90,7 @@ export function openSealed(path: string, mustExist: boolean): Opening | Database
   const seal = typeof found === "string" ? null : found;
   let database: DatabaseSync | null = null;
   let meta: Meta | null = null;
+  let shortage: string | null = null;
   try {
     if (!isThere(path) && (mustExist || found !== null)) {
       throw new Lost("gone", "the database file does not exist");
@@ -100,7 +102,7 @@ export function openSealed(path: string, mustExist: boolean): Opening | Database
       if (typeof why === "string" && isUnwritable(why)) throw new Error(why);
     }
     if (wal !== null) throw new Damage(wal);
-    if (!reuseWal(path)) mustHold(folderOf(path), OPENING_BYTES);
+    shortage = prepareRoom(path);
     makePrivate(path);
     database = connect(path);
     begin(database, path);
@@ -114,8 +116,27 @@ export function openSealed(path: string, mustExist: boolean): Opening | Database
     // Closing also copies the write-ahead log into the database file. That does no harm, even to a
     // damaged database, because SQLite copies only complete transactions.
     database?.close();
-    return damageOf(error, { path, seal, meta });
+    // SQLite may report a full disk as an I/O error, and closing may have made room since.
+    const cause = shortage === null || isFinding(error) ? error : new Error(shortage);
+    return damageOf(cause, { path, seal, meta });
   }
+}
+
+/** Throws if the database cannot be opened. Returns why it has to use its reserve, if it has to. */
+function prepareRoom(path: string): string | null {
+  const hasReserve = reuseWal(path);
+  try {
+    mustHold(folderOf(path), OPENING_BYTES);
+    return null;
+  } catch (error) {
+    if (!hasReserve || !isDiskFull(error)) throw error;
+    return messageOf(error);
+  }
+}
+
+/** True if an error says something about the database itself, and not about its disk. */
+function isFinding(error: unknown): error is Error {
+  return error instanceof Lost || error instanceof Damage || error instanceof NewerForm;
 }
 
 /**
@@ -286,8 +307,7 @@ function damageOf(
   error: unknown,
   { path, seal, meta }: { path: string; seal: Seal | null; meta: Meta | null },
 ): DatabaseDamage {
-  const isFound = error instanceof Lost || error instanceof Damage || error instanceof NewerForm;
-  const damaged = isFound ? error.message : whyFailed(path, error);
+  const damaged = isFinding(error) ? error.message : whyFailed(path, error);
   const kind = kindOf(error, damaged);
   return { damaged, kind, rescued: rescuedFrom({ seal, meta, kind }) };
 }

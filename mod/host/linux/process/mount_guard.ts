@@ -4,7 +4,7 @@
  * files over any directory, or unmount another file system and kill the processes that use it.
  *
  * So the agent gets only paths that nobody but root can change, and this module does its work for the
- * others, and for all of them on a host without the agent, whose package brings some eighty others.
+ * others, and for all of them on a host without the agent, whose package brings dozens of others.
  * It recognizes a protected service's mounts by the agent's variables, which lets it serve the
  * daemon's operations and the keeper's cleanup records alike, whichever version has written those.
  *
