@@ -38,6 +38,7 @@ import { PLACE_MUTANTS } from "./places.ts";
 import { PROTECTION_MUTANTS } from "./ha/protection.ts";
 import { INSTANCE_MUTANTS } from "./ha/instances.ts";
 import { NEEDS_MUTANTS } from "./ha/needs.ts";
+import { PAUSE_MUTANTS } from "./ha/pause.ts";
 import { PADDING_MUTANTS } from "./ha/padding.ts";
 import { POLICY_MUTANTS } from "./ha/policy.ts";
 import { PREPARATION_MUTANTS } from "./ha/preparation.ts";
@@ -295,6 +296,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...INTEGRITY_MUTANTS,
   ...AGENT_MUTANTS,
   ...PADDING_MUTANTS,
+  ...PAUSE_MUTANTS,
   ...POLICY_MUTANTS,
   ...PREPARATION_MUTANTS,
   ...READINESS_MUTANTS,

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { bootId, nodeId, resourceId } from "../../../mod/base/id.ts";
+import { reason } from "../../../mod/base/reason.ts";
 import { instant } from "../../../mod/base/time.ts";
 import { hasForeignDevices } from "../../../mod/ha/agents/vm/disk_links.ts";
 import { HaContext } from "../../../mod/ha/context.ts";
@@ -9,7 +10,8 @@ import { HaFiles } from "../../../mod/ha/files/ha_files.ts";
 import { Agent } from "../../../mod/ha/node/agent.ts";
 import { Guard } from "../../../mod/ha/node/lease.ts";
 import { Arming } from "../../../mod/ha/node/watchdog.ts";
-import { Pause } from "../../../mod/ha/pause/pause.ts";
+import { EmergencyStop, type EmergencyStopParts } from "../../../mod/ha/pause/emergency_stop.ts";
+import type { Pause } from "../../../mod/ha/pause/pause.ts";
 import { Restarts } from "../../../mod/ha/policy/restarts.ts";
 import { recordOf } from "../../../mod/sim/copies/records.ts";
 import type { Change } from "../../../mod/streams.ts";
@@ -18,8 +20,17 @@ import { specOf } from "../desk.ts";
 const DISK = resourceId("disk:data");
 const [RECORD_PATH, RECORD] = recordOf(DISK, { nodes: ["nodeA", "nodeB"], writer: null });
 
+const BYSTANDERS = {
+  standing: { onKill() {}, onKilled() {} },
+  reports: { tellVitals() {} },
+  departure: { draining: false },
+  onLapse() {},
+} as unknown as EmergencyStopParts;
+
 /** nodeA, which has run a replicated disk until its lease ended, and has a new lease. */
 class PausedNode {
+  readonly context: HaContext;
+  readonly stop: EmergencyStop;
   readonly pause: Pause;
   readonly lease = new Guard();
   isCurrent = true;
@@ -34,7 +45,9 @@ class PausedNode {
     const restarts = new Restarts(context, () => null);
     const agent = new Agent(context, { has: () => false, healthOf: (_, found) => found }, restarts);
     this.isSoleOwner = isSoleOwner;
-    this.pause = new Pause(context, {
+    this.context = context;
+    this.stop = new EmergencyStop(context, {
+      ...BYSTANDERS,
       files: this.#files,
       lease: this.lease,
       arming: new Arming(context),
@@ -43,6 +56,7 @@ class PausedNode {
       isSoleOwner: () => this.isSoleOwner,
       isCurrent: () => this.isCurrent,
     });
+    this.pause = this.stop.pause;
 
     this.write(RECORD_PATH, RECORD);
     this.write("ha/resources.cfg", `disk: data\n\tstate started\n${properties}`);
@@ -69,6 +83,12 @@ class PausedNode {
     const status = { form: 1, nodes: { 1: { state: own } }, services };
     this.write("ha/manager_status", JSON.stringify(status), isSnapshot);
     return this;
+  }
+
+  /** Returns the tag of the order of this kind, if the host has just been given one. */
+  takeOrder(kind: string): number | undefined {
+    const order = this.context.take().find((effect) => effect.kind === kind);
+    return order !== undefined && "tag" in order ? order.tag : undefined;
   }
 
   get fate(): string {
@@ -113,6 +133,23 @@ for (const [fate, cases] of Object.entries(FATES)) {
     });
   }
 }
+
+Deno.test("nothing resumes before the watchdog runs", () => {
+  const node = new PausedNode();
+  for (const isGuarded of [false, true]) {
+    node.stop.tend(isGuarded);
+    assert.equal(node.takeOrder("pause-resume") !== undefined, isGuarded);
+  }
+});
+
+Deno.test("a node whose pause has failed gets no new lease", () => {
+  const node = new PausedNode();
+  node.stop.pauseOrKill(reason("ha.guard-storage-lost"));
+  const tag = node.takeOrder("pause-all");
+  assert.ok(tag !== undefined);
+  node.stop.onEvent({ kind: "pause-done", tag, failure: "an address stays", record: null });
+  assert.ok(node.lease.dirty);
+});
 
 Deno.test("a sole owner needs no barrier, until it gives that right up", () => {
   const node = new PausedNode({ isSoleOwner: true });

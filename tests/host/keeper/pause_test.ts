@@ -104,7 +104,7 @@ for (const [what, happen] of Object.entries(ENDINGS)) {
     await world.plan();
     await world.lapse();
     happen(world);
-    await until("it is gone", 60, () => world.port().pause.read() === null);
+    await until("it is gone", 30, () => world.port().pause.read() === null);
     assert.deepEqual([isAlive(main), isStillFrozen(world.group)], [false, false]);
   });
 }
@@ -112,7 +112,7 @@ for (const [what, happen] of Object.entries(ENDINGS)) {
 test("a paused service is killed if no daemon attends to it", async (world, main) => {
   await world.plan({ patienceMs: 100 });
   world.port().guardUntil(world.now());
-  await until("it is gone", 60, () => !isAlive(main));
+  await until("it is gone", 30, () => !isAlive(main));
 });
 
 test("a service is killed if one of its members cannot be frozen", async (world, main) => {

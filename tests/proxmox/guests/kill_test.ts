@@ -1,7 +1,11 @@
 /** The keeper's commands, on hosts where neither a daemon nor `/etc/pve` can help. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
-import { LIMIT_VARIABLE, UNDO_LIMIT_MS } from "../../../mod/host/linux/process/cleanup_records.ts";
+import {
+  LIMIT_VARIABLE,
+  PAUSED_VARIABLE,
+  UNDO_LIMIT_MS,
+} from "../../../mod/host/linux/process/cleanup_records.ts";
 import { killStep, standingStep } from "../../../mod/proxmox/guests/kill_commands.ts";
 import type { Guest } from "../../../mod/proxmox/guests/pve_calls.ts";
 import { PveHosts, pveHostsMissing } from "../../daemon/proxmox/pve_hosts.ts";
@@ -60,8 +64,14 @@ Deno.test({
   const pve = await StandIns.install(hosts);
   const listed = ["vm:100", "ct:101", "vm:102", "vm:103", "ct:104"].map(resourceId);
   const { command, timeoutMs } = standingStep(listed, "");
-  const kill = (limitMs: number) =>
-    hosts.must(0, "env", `${LIMIT_VARIABLE}=${limitMs}`, ...command);
+  const kill = (limitMs: number, paused = "") =>
+    hosts.must(
+      0,
+      "env",
+      `${LIMIT_VARIABLE}=${limitMs}`,
+      `${PAUSED_VARIABLE}=${paused}`,
+      ...command,
+    );
   const listRunning = () => [100, 101, 103, 1000].filter((vmid) => pve.pidOf(0, vmid) !== null);
   try {
     await hosts.must(0, "touch", "/etc/pve-stand-in/without-ipc");
@@ -75,6 +85,8 @@ Deno.test({
 
     await kill(timeoutMs);
     assert.deepEqual(listRunning(), [100, 101, 103, 1000]);
+    await kill(UNDO_LIMIT_MS, "vm:100 vm:1030");
+    assert.deepEqual(listRunning(), [100, 1000]);
     await kill(UNDO_LIMIT_MS);
     assert.deepEqual(listRunning(), [1000]);
     promised(!pve.hasTask(0, "qmrollback") && !pve.hasTask(0, "vzdump"), "their tasks are gone");

@@ -1,0 +1,202 @@
+/** Mutants of the pause, and of the emergency stop. @module */
+import type { Mutant } from "../mutant.ts";
+
+const CONDITIONS = [
+  {
+    name: "a service that was away and back resumes",
+    file: "ha/pause/assignments.ts",
+    find: "(this.#since.get(id) ?? Infinity) <= version",
+    put: "this.#since.has(id)",
+  },
+  {
+    name: "a snapshot hides a takeover",
+    file: "ha/pause/assignments.ts",
+    find: "isSnapshot && statusVersion !== this.#version",
+    put: "false",
+  },
+  {
+    name: "a node that counted as dead resumes",
+    file: "ha/pause/assignments.ts",
+    find: '?.state === "dead"',
+    put: "=== null",
+  },
+  {
+    name: "a service that was free resumes",
+    file: "ha/pause/assignments.ts",
+    find: "KEPT_STATES.includes(state) && ",
+    put: "",
+  },
+  {
+    name: "a service resumes after HA was disarmed",
+    file: "ha/pause/assignments.ts",
+    find: 'mode === "disarmed" || ',
+    put: "",
+  },
+  {
+    name: "a service resumes after a forced removal",
+    file: "ha/pause/assignments.ts",
+    find: " || out.size > 0",
+    put: "",
+  },
+  {
+    name: "a service resumes without a barrier",
+    file: "ha/pause/pause.ts",
+    find: "return isCurrent() && ",
+    put: "return ",
+  },
+  {
+    name: "a node in fence resumes",
+    file: "ha/pause/pause.ts",
+    find: '?.state === "online"',
+    put: " !== null",
+  },
+  {
+    name: "a service resumes without a lease",
+    file: "ha/pause/pause.ts",
+    find: "!this.isResumable || !lease.held",
+    put: "!this.isResumable",
+  },
+  {
+    name: "a new sole owner skips the barrier",
+    file: "ha/pause/pause.ts",
+    find: "this.#paused?.isSoleOwner === true && ",
+    put: "",
+  },
+  {
+    name: "a former sole owner skips the barrier",
+    file: "ha/pause/pause.ts",
+    find: "=== true && isSoleOwner()",
+    put: "=== true",
+  },
+  {
+    name: "a service resumes on an old copy",
+    file: "ha/pause/services.ts",
+    find: "?.current.includes(node)",
+    put: "",
+  },
+  {
+    name: "a service resumes before the watchdog runs",
+    file: "ha/pause/emergency_stop.ts",
+    find: "isCleared && isGuarded",
+    put: "isCleared",
+  },
+  {
+    name: "a failed pause counts as confirmed",
+    file: "ha/pause/emergency_stop.ts",
+    find: "if (event.failure !== null) return this.#onFailure(event.failure);",
+    put: "",
+  },
+  {
+    name: "services pause beside shared disks",
+    file: "ha/pause/pause.ts",
+    find: " && !this.#parts.hasSharedDisks",
+    put: "",
+  },
+  {
+    name: "a service with an early takeover pauses",
+    file: "ha/pause/services.ts",
+    find: 'resource.recoverOn === "storage"',
+    put: "false",
+  },
+].map((mutant) => ({ ...mutant, shape: "tests/ha/pause/pause_test.ts" }));
+
+const STORIES = [
+  {
+    name: "the watchdog is released before the confirmation",
+    file: "ha/pause/emergency_stop.ts",
+    find: "this.#parts.standing.onKill();",
+    put: "this.#parts.standing.onKill();\nthis.#parts.arming.release();",
+    only: "unconfirmed",
+  },
+  {
+    name: "a paused writer blocks its heir",
+    file: "ha/pause/pause.ts",
+    find: "this.blocksPeer && !lease.held",
+    put: "false",
+    only: "makes way",
+  },
+  {
+    name: "the standby claims a witness that has just returned",
+    file: "storage/tie_break/witness.ts",
+    find: "if (lapse === null) return EPOCH;",
+    put: "return EPOCH;",
+    only: "a little earlier",
+  },
+].map((mutant) => ({ ...mutant, shape: "tests/ha/pause/stories_test.ts" }));
+
+const HOST = [
+  {
+    name: "the keeper thaws without a lease",
+    file: "host/linux/keeper/keeper_main.ts",
+    find: "!this.#duty.held(boottime()) || this.#sweeping",
+    put: "false",
+    only: "only under a lease",
+  },
+  {
+    name: "a new plan replaces that of a pause",
+    file: "host/linux/pause/keeper_pause.ts",
+    find: '(this.phase ?? "planned") === "planned"',
+    put: "true",
+    only: "only under a lease",
+  },
+  {
+    name: "a thaw by another program goes unnoticed",
+    file: "host/linux/pause/keeper_pause.ts",
+    find: "thawed !== undefined",
+    put: "false",
+    only: "another program",
+  },
+  {
+    name: "a pause lasts without a daemon",
+    file: "host/linux/pause/keeper_pause.ts",
+    find: "silenceMs > this.#state.plan.patienceMs",
+    put: "false",
+    only: "no daemon",
+  },
+  {
+    name: "an older daemon inherits a pause",
+    file: "host/linux/keeper/keeper_main.ts",
+    find: "=== FORMER_PROTOCOL) this.#endPause();",
+    put: "=== FORMER_PROTOCOL) void 0;",
+    only: "older daemon",
+  },
+  {
+    name: "half a service pauses",
+    file: "host/linux/pause/keeper_pause.ts",
+    find: "kept.includes(false)",
+    put: "false",
+    only: "cannot be frozen",
+  },
+  {
+    name: "a unit with systemd's watchdog pauses",
+    file: "host/linux/pause/units.ts",
+    find: '["WatchdogUSec", ',
+    put: "[",
+    only: "pauses only",
+  },
+  {
+    name: "a unit whose work is elsewhere pauses",
+    file: "host/linux/pause/units.ts",
+    find: "DELEGATES.test(line)",
+    put: "false",
+    only: "pauses only",
+  },
+  {
+    name: "a container that answers ARP pauses",
+    file: "host/linux/pause/containers.ts",
+    find: "PRIVATE_BRIDGE.test(link)",
+    put: "true",
+    only: "pauses only",
+  },
+  {
+    name: "an emergency stop demotes before it unmounts",
+    file: "host/linux/process/cleanup_steps.ts",
+    find: "isDemotion ? 2 * DEPTH_MAX : 0",
+    put: "0",
+    only: "emergency stop",
+  },
+].map((mutant) => ({ ...mutant, shape: "tests/host/keeper/pause_test.ts" }));
+
+/** Each breaks one condition of `mod/ha/pause/DESIGN.md`. */
+export const PAUSE_MUTANTS: readonly Mutant[] = [...CONDITIONS, ...STORIES, ...HOST]
+  .map((mutant) => ({ ...mutant, name: `pause: ${mutant.name}`, seeds: 1 }));
