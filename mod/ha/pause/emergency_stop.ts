@@ -185,7 +185,8 @@ export class EmergencyStop {
 
   #onLapsed(because: Reason): void {
     const { lease, agent, standing, arming, reports, onLapse } = this.#parts;
-    this.#context.say("lease expired", because);
+    const spared = this.pause.isResumable ? `; pausing, not killing, ${this.#names}` : "";
+    this.#context.say(`lease expired${spared}`, because);
     // Stop all resources first, and only then publish that the lease has lapsed.
     this.stopAll();
     if (agent.ready && agent.empty && !standing.listsGuests) arming.close();

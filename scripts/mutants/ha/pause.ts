@@ -147,6 +147,13 @@ const HOST = [
     only: "another program",
   },
   {
+    name: "what is frozen outlives its record",
+    file: "host/linux/pause/keeper_pause.ts",
+    find: "readPause(this.#parts.paths.pause) === null",
+    put: "false",
+    only: "record is lost",
+  },
+  {
     name: "a pause lasts without a daemon",
     file: "host/linux/pause/keeper_pause.ts",
     find: "silenceMs > this.#state.plan.patienceMs",

@@ -11,6 +11,7 @@ import { whyUnitCannotPause } from "../../../mod/host/linux/pause/units.ts";
 import { ControlGroups, readControl } from "../../../mod/host/linux/process/cgroup.ts";
 import { findKilledUnit, rankStep } from "../../../mod/host/linux/process/cleanup_steps.ts";
 import type { ProcessName } from "../../../mod/host/linux/process/proc.ts";
+import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
 import type { Undo } from "../../../mod/host/ports.ts";
 import { until } from "../../../scripts/lab/shell.ts";
@@ -94,6 +95,7 @@ test(
 
 const ENDINGS: Record<string, (world: PausingWorld) => unknown> = {
   "another program thaws it": (world) => thawGroup(world.group),
+  "its record is lost": (world) => Deno.removeSync(runPaths(world.folder).pause),
   "its keeper dies": (world) => kill(nameOf(world.keeper().process?.pid ?? 0)),
   "an older daemon connects": (world) =>
     world.keeper().tell({ verb: "hello", protocol: FORMER_PROTOCOL }),
@@ -104,8 +106,8 @@ for (const [what, happen] of Object.entries(ENDINGS)) {
     await world.plan();
     await world.lapse();
     happen(world);
-    await until("it is gone", 30, () => world.port().pause.read() === null);
-    assert.deepEqual([isAlive(main), isStillFrozen(world.group)], [false, false]);
+    await until("it is gone", 30, () => !isAlive(main) && world.port().pause.read() === null);
+    assert.equal(isStillFrozen(world.group), false);
   });
 }
 

@@ -101,6 +101,7 @@ export class KeeperPause {
     if (this.#state?.phase !== "paused" || this.#isFreezing) return null;
     const thawed = this.#groups.find((group) => !isStillFrozen(group));
     if (thawed !== undefined) return `another program has thawed or removed ${thawed}`;
+    if (readPause(this.#parts.paths.pause) === null) return "their record is gone";
 
     const silenceMs = boottime() - Math.max(heardAt, this.#frozenAt);
     return silenceMs > this.#state.plan.patienceMs ? "no daemon attends to them" : null;
