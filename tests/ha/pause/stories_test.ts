@@ -176,8 +176,13 @@ Deno.test("a paused writer makes way if DRBD stays connected", () => {
   story.expect(!story.wasReset);
 });
 
-Deno.test("a sole owner whose daemon has stalled resumes without a majority", () => {
-  for (const hasWitness of [true, false]) {
+Deno.test("a sole owner whose daemon has stalled or died resumes without a majority", () => {
+  for (
+    const [hasWitness, dies] of [[true, false], [false, false], [true, true], [
+      false,
+      true,
+    ]] as const
+  ) {
     const story = new Story(7, { hasWitness });
     story.toggle("standby");
     story.pass(30_000);
@@ -188,6 +193,8 @@ Deno.test("a sole owner whose daemon has stalled resumes without a majority", ()
     story.active.watchdog.powerOff();
     story.active.pauseDaemon(12_000);
     story.until(() => story.stage.hostOf("disk") === null);
+    if (dies) story.active.crashDaemon();
     story.until(() => story.hasResumed);
+    story.awaitWrites();
   }
 });
