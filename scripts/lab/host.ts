@@ -28,6 +28,18 @@ const WATCHDOG_FIRED = /softdog: Initiating system reboot\s*(Received SIGSEGV.*\
 const STARTER = 'exec 9<>"$0/line" >>"$0/console" 2>&1; ' +
   `exec setsid unshare --pid --fork --kill-child=KILL sh -c '"$@" & wait' sh "$@"`;
 
+/** Otherwise the kernel would spend almost a second benchmarking its RAID 6 algorithms. */
+const SKIPPED_INITCALLS = "initcall_blacklist=raid6_select_algo";
+/** The kernel's arguments on a host that boots its disk. */
+const DISK_ARGUMENTS = [
+  "root=/dev/ubda",
+  // Without the kernel's own watchdog, pentad loads softdog, as on a server that has none.
+  `${SKIPPED_INITCALLS},harddog_miscdev_init,harddog_init`,
+  // These spare udev 512 devices, and the only processor a crowd of workers.
+  "pty.legacy_count=0",
+  "udev.children_max=2",
+];
+
 /** The options of a host. */
 export interface HostOptions {
   /** The host's name, such as `h1`. */
@@ -41,6 +53,8 @@ export interface HostOptions {
   readonly core: number;
   /** The host's priority on this machine, as for nice(1). */
   readonly nice: number;
+  /** True if the host boots the system on its disk, instead of this machine's files. */
+  readonly bootsDisk: boolean;
 }
 
 export class LabHost {
@@ -50,15 +64,22 @@ export class LabHost {
   readonly #memory: string;
   readonly #core: number;
   readonly #nice: number;
+  readonly #bootsDisk: boolean;
   #orders = 0;
 
-  constructor({ name, folder, network, memory, core, nice }: HostOptions) {
+  constructor({ name, folder, network, memory, core, nice, bootsDisk }: HostOptions) {
     this.name = name;
     this.#folder = folder;
     this.#network = network;
     this.#memory = memory;
     this.#core = core;
     this.#nice = nice;
+    this.#bootsDisk = bootsDisk;
+  }
+
+  /** Path of the file that is the host's disk. */
+  get disk(): string {
+    return `${this.#own}/disk`;
   }
 
   /** Creates the host's disk, keys and network interfaces. */
@@ -99,7 +120,8 @@ export class LabHost {
   async ready(): Promise<void> {
     await this.#hangUp();
     await until(`${this.name} boots (see ${this.#own}/console)`, BOOT_SECONDS, () => {
-      return exists(`${this.#box}/ready`);
+      // A kernel creates this file after it has started its session.
+      return exists(this.#bootsDisk ? this.#kernelPidFile : `${this.#box}/ready`);
     });
     if (this.#nice !== 0) this.#raiseSession();
     await until(`${this.name} accepts commands`, BOOT_SECONDS, async () => {
@@ -263,13 +285,10 @@ export class LabHost {
       ...this.#network.prefix,
       ...padding,
       ...["sh", "-c", STARTER, this.#own, "linux.uml", `mem=${this.#memory}`, `umid=${this.name}`],
-      ...[`uml_dir=${this.#own}/kernel`, "noreboot", "panic=-1", "quiet", "root=/dev/root"],
-      ...["rootfstype=hostfs", "rootflags=/", "ro", `init=${this.#share}/host.sh`],
+      ...[`uml_dir=${this.#own}/kernel`, "noreboot", "panic=-1", "quiet", "ro"],
       ...["con=null", "con0=null,fd:1", "ssl0=fd:9,null", `ubda=${this.#own}/disk`],
-      // Otherwise the kernel would spend almost a second benchmarking its RAID 6 algorithms.
-      "initcall_blacklist=raid6_select_algo",
       ...this.#interfaces(),
-      ...[`LABDIR=${this.#folder}`, `LABHOST=${this.name}`, `LABNICS=${this.#network.nics}`],
+      ...(this.#bootsDisk ? DISK_ARGUMENTS : this.#sharedRootArguments()),
     ];
     return `#!/bin/sh
 # A board and a test may both switch the host on, and only one kernel must start.
@@ -279,7 +298,7 @@ is_on() { grep -qs "ubda=${this.#own}/disk" "/proc/$pid/cmdline"; }
 case $1 in
 on)
   is_on && exit
-  rm -f ${this.#box}/*
+  rm -rf ${this.#box}/* ${this.#own}/kernel/*
   ${kernel.map(shellWord).join(" ")} < /dev/null > /dev/null 2>&1 8<&- &
   pid=$!
   echo $pid > ${this.#own}/pid
@@ -293,6 +312,14 @@ off)
 state) is_on ;;
 esac
 `;
+  }
+
+  #sharedRootArguments(): string[] {
+    return [
+      ...["root=/dev/root", "rootfstype=hostfs", "rootflags=/", `init=${this.#share}/host.sh`],
+      SKIPPED_INITCALLS,
+      ...[`LABDIR=${this.#folder}`, `LABHOST=${this.name}`, `LABNICS=${this.#network.nics}`],
+    ];
   }
 
   #interfaces(): string[] {
@@ -313,6 +340,10 @@ esac
 
   get #own(): string {
     return `${this.#folder}/${this.name}`;
+  }
+
+  get #kernelPidFile(): string {
+    return `${this.#own}/kernel/${this.name}/pid`;
   }
 
   get #share(): string {

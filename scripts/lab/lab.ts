@@ -25,6 +25,8 @@ export interface LabOptions {
   readonly diskBytes?: number;
   /** The numbers of the hosts whose first process becomes systemd. */
   readonly systemd?: readonly number[];
+  /** Puts a system on each host's disk, which the host boots instead of this machine's files. */
+  readonly installDisks?: (lab: Lab) => Promise<void>;
   /**
    * The lab's directory. By default it is a new temporary one, and the lab ends with this process.
    */
@@ -37,6 +39,7 @@ interface Saved {
   readonly hosts: number;
   readonly memory: string;
   readonly nice: number;
+  readonly bootsDisk: boolean;
 }
 
 const HOSTS_MAX = 19;
@@ -60,30 +63,31 @@ export class Lab {
   #executable: Promise<void> | null = null;
   #reaper: Deno.ChildProcess | null = null;
 
-  private constructor(folder: string, { network, nics, hosts, memory, nice }: Saved) {
+  private constructor(folder: string, { network, nics, hosts, memory, nice, bootsDisk }: Saved) {
     this.folder = folder;
     this.network = new LabNetwork(network, nics);
     this.hosts = coresFor(hosts).map((core, at) => {
       const name = `h${at + 1}`;
-      return new LabHost({ name, folder, network: this.network, memory, core, nice });
+      return new LabHost({ name, folder, network: this.network, memory, core, nice, bootsDisk });
     });
   }
 
   /** Creates a lab and boots all of its hosts. */
   static async make(options: LabOptions): Promise<Lab> {
-    const { hosts, nics = 2, memory = "256M", diskBytes = DISK_BYTES } = options;
+    const { hosts, nics = 2, memory = "256M" } = options;
     if (!(hosts >= 1 && hosts <= HOSTS_MAX)) {
       throw new Error(`1 to ${HOSTS_MAX} hosts, not ${hosts}`);
     }
     if (options.folder !== undefined) await Deno.mkdir(options.folder);
     const folder = options.folder ?? await Deno.makeTempDir({ prefix: "pentad-lab-" });
     const network = `pentad-lab-${crypto.randomUUID().slice(0, 8)}`;
-    const nice = options.systemd === undefined ? 0 : SYSTEMD_NICE;
-    const saved: Saved = { network, nics, hosts, memory, nice };
+    const bootsDisk = options.installDisks !== undefined;
+    const nice = bootsDisk || options.systemd !== undefined ? SYSTEMD_NICE : 0;
+    const saved: Saved = { network, nics, hosts, memory, nice, bootsDisk };
     const lab = new Lab(await Deno.realPath(folder), saved);
     try {
       if (options.folder === undefined) await lab.#startReaper();
-      await setUp(() => lab.#build(saved, diskBytes, options.systemd ?? []));
+      await setUp(() => lab.#build(saved, options));
     } catch (error) {
       await lab.close();
       throw error;
@@ -178,7 +182,8 @@ export class Lab {
     await Deno.rename(made, output);
   }
 
-  async #build(saved: Saved, diskBytes: number, systemd: readonly number[]): Promise<void> {
+  async #build(saved: Saved, options: LabOptions): Promise<void> {
+    const { diskBytes = DISK_BYTES, systemd = [], installDisks } = options;
     await Deno.writeTextFile(`${this.folder}/lab.json`, JSON.stringify(saved));
     await Deno.mkdir(`${this.share}/keys`, { recursive: true });
     for (const script of SCRIPTS) {
@@ -189,6 +194,7 @@ export class Lab {
     await must("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "lab", "-f", key);
     await this.network.build();
     for (const host of this.hosts) await host.make(diskBytes);
+    await installDisks?.(this);
     await Promise.all(this.hosts.map((host) => host.boot()));
   }
 }

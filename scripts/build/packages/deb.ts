@@ -18,7 +18,7 @@ import {
 import { safeRestart } from "./restart.ts";
 
 /** What `join` and `protect` need. apt takes the first alternative that the distribution has. */
-const RECOMMENDED = [
+export const RECOMMENDED = [
   // drbd-utils recommends mailx, for which apt would start Exim or Postfix on a host without a
   // sendmail. This one has no daemon and asks no questions. It must come first.
   "esmtp-run | mail-transport-agent",
