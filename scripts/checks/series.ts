@@ -11,6 +11,11 @@ const LONGEST: readonly Step[] = [
     .map((name) => `tests/lab/${name}_main.ts`)
     .map((file) => ({ name: file, arguments: ["run", "-A", "--no-check", file] })),
   {
+    name: "scenes on booted hosts",
+    arguments: ["run", "-A", "--no-check", "tests/lab/booted/scenes_main.ts", "--times", "3"],
+    minutesMax: 300,
+  },
+  {
     ...testStep("nginx and NFS on one pair", "tests/lab/protect/services_test.ts"),
     env: { PENTAD_LAB_SERVICES: "nginx nfs-server" },
   },
@@ -27,7 +32,7 @@ export function listSeries(options: TierOptions): Step[] {
     arguments: ["task", "twin", "--seed", String(options.seed + 1 + at)],
   }));
   const longest = [...plans, ...LONGEST]
-    .map((step) => withRealClocks({ ...step, heavy: true, show: true, minutesMax: 180 }, options));
+    .map((step) => withRealClocks({ minutesMax: 180, ...step, heavy: true, show: true }, options));
 
   return [...fastTier(options), ...slowTier(options, 1), ...longest];
 }

@@ -31,6 +31,22 @@ const WRITES = [
   ...[0x10, 0, 1, 0, 0x00, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0],
 ];
 
+/**
+ * For each byte from the serial line, increments a number of 16 bits in block 1, and then sends it.
+ * The last 16 bytes are the disk address packet, at 7C3Ah.
+ */
+const COUNTS = [
+  ...[0x31, 0xc0, 0x8e, 0xd8, STI],
+  ...[HLT, 0xba, 0xfd, 0x03, 0xec, 0xa8, 0x01, 0x74, 0xf7], // wait for a byte
+  ...[0xba, 0xf8, 0x03, 0xec], // take it
+  ...[0xbe, 0x3a, 0x7c, 0xb8, 0x00, 0x42, 0xb2, 0x80, 0xcd, 0x13, 0x72, 0x19], // read to 8000h
+  ...[0xff, 0x06, 0x00, 0x80], // the next number
+  ...[0xb8, 0x00, 0x43, 0xb2, 0x80, 0xcd, 0x13, 0x72, 0x0c], // write it
+  ...[0xa1, 0x00, 0x80, 0xba, 0xf8, 0x03, 0xee, 0x88, 0xe0, 0xee, 0xeb, 0xce], // send it
+  ...FOR_EVER,
+  ...[0x10, 0, 1, 0, 0x00, 0x80, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0],
+];
+
 export const GUESTS = {
   /** Powers off when its power button is pressed. */
   polite: [STI, ...POWER_OFF, ...FOR_EVER],
@@ -42,6 +58,8 @@ export const GUESTS = {
   panics: [STI, ...PANIC, ...FOR_EVER],
   /** Writes numbered blocks. */
   writes: WRITES,
+  /** Counts requests on its disk. */
+  counts: COUNTS,
 } as const;
 
 /** Writes a disk image with this guest. */

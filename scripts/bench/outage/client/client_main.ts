@@ -36,7 +36,9 @@ function ask(service: Service, target: Target, everyMs: number): void {
 function start({ service, hosts, floating, everyMs }: Order): void {
   if (service === "address") return void setInterval(addressProbe(hosts, report), everyMs);
   if (floating) ask(service, { name: THROUGH_ADDRESS, address: floating }, everyMs);
-  for (const host of hosts) ask(service, host, floating ? BESIDE_ADDRESS_MS : everyMs);
+  for (const host of hosts) {
+    ask(service, host, floating ? Math.max(BESIDE_ADDRESS_MS, everyMs) : everyMs);
+  }
 }
 
 start(JSON.parse(Deno.args[0] ?? ""));

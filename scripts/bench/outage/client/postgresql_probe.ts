@@ -19,7 +19,7 @@ const ENCODER = new TextEncoder();
 let nextNumber = Date.now() * 1000;
 
 /** The frontend's side of the protocol, for a user who needs no password. */
-class Session {
+export class Session {
   readonly #connection: Deno.TcpConn;
   readonly #buffer = new Uint8Array(8192);
   #filled = 0;

@@ -7,10 +7,13 @@ const CONNECT_LIMIT_MS = 900;
 export interface Target {
   readonly name: string;
   readonly address: string;
+  /** Replaces the usual port of the service. */
+  readonly port?: number;
 }
 
 export type Report = (answer: Answer) => void;
 
-export function connect({ address }: Target, port: number): Promise<Deno.TcpConn> {
+export function connect(target: Target, usualPort: number): Promise<Deno.TcpConn> {
+  const { address, port = usualPort } = target;
   return Deno.connect({ hostname: address, port, signal: AbortSignal.timeout(CONNECT_LIMIT_MS) });
 }

@@ -5,8 +5,8 @@ import type { Host } from "../host.ts";
 const PATH = "/etc/web.conf";
 export const WEB_SERVER = { program: "/usr/sbin/nginx", options: `-e stderr -c ${PATH}` } as const;
 
-const UPLOADS = "/var/www/uploads";
-const SITE = `server {
+export const UPLOADS = "/var/www/uploads";
+export const SITE = `server {
   listen 80;
   root /var/www;
   location = / { return 200 "ok"; }
