@@ -26,6 +26,7 @@
  *   rows: address-cut, address-move, postgresql-cut, postgresql-kill, postgresql-move, service-cut
  *   rows of protected services: year (all of them), nginx, database, and each of these two with
  *     -move, -reboot, -standby-reboot, -cut or -standby-cut; commits: only the commits per second
+ *   degraded: a pair that loses a part, beside one plain server and the last release
  *   topologies: three, pair
  *   contenders: pentad (standard, fast, unpadded, storage, release), peers (keepalived, patroni,
  *     pacemaker, and each of them with -tuned)

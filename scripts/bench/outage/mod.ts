@@ -15,31 +15,45 @@ import { must } from "../../lab/shell.ts";
 import { refuseArguments } from "../../usage.ts";
 import { measureCommits } from "./commits.ts";
 import { type Commands, missingPackages, SETUPS } from "./contenders.ts";
+import { reportDegradedPair } from "./degraded.ts";
 import { cgroupMount, Rig } from "./rig.ts";
 import { type Cell, selectCells, WORDS } from "./rows.ts";
 import { Run, type RunOptions } from "./run.ts";
 import { markdown, type Result, TITLES } from "./table.ts";
 
 const ROUNDS = 10;
+const COMMITS_ROW = "database-move";
 const COUNT = /^[1-9]\d*$/;
 
-/** `words` may select cells or only the `commits`, give the number of rounds, and ask for the `log`. */
+/** `words` may select cells, the `commits` or the `degraded` pair, give the number of rounds, and ask for the `log`. */
 export async function benchOutage(words: readonly string[]): Promise<void> {
-  const known = [...WORDS, "commits", "log"];
+  const known = [...WORDS, "commits", "degraded", "log"];
   const unknown = words.find((word) => !known.includes(word) && !COUNT.test(word));
   if (unknown !== undefined) {
     refuseArguments(`"${unknown}" is not a number of rounds, nor one of: ${known.join(", ")}`);
   }
-  const databases = selectCells(["database-move"]);
-  const cells = words.includes("commits") ? databases : selectCells(words);
-  if (cells.length === 0) refuseArguments("none of these contenders is in one of these rows");
-  const missing = await whatIsMissing(cells);
+
+  const rounds = Number(words.find((word) => COUNT.test(word)) ?? ROUNDS);
+  const namesCells = words.some((word) => word === "commits" || WORDS.includes(word));
+  const namesDegraded = words.includes("degraded");
+  const hasCells = namesCells || !namesDegraded;
+  const hasDegraded = namesDegraded || !namesCells;
+  const cells = hasCells ? selectCells(words.includes("commits") ? [COMMITS_ROW] : words) : [];
+  if (hasCells && cells.length === 0) {
+    refuseArguments("none of these contenders is in one of these rows");
+  }
+  const missing = await whatIsMissing(cells) ?? (hasDegraded ? labMissing() : null);
   if (missing !== null) {
     console.error(`error: the outage cannot be measured: ${missing}`);
     Deno.exit(EXIT.failed);
   }
-  const rounds = Number(words.find((word) => COUNT.test(word)) ?? ROUNDS);
+
   using rig = Rig.open();
+  // This comes first, because the cells redirect temporary files and builds into the rig.
+  if (hasDegraded) await reportDegradedPair(rig.folder, rounds);
+  if (!hasCells) return;
+
+  const databases = selectCells([COMMITS_ROW]);
   const commands = await buildCommands(cells, rig.folder);
   if (!words.includes("commits")) {
     await reportOutages(cells, { rig, commands, rounds, showsLogs: words.includes("log") });

@@ -49,7 +49,7 @@ const NONE = "–";
 type Lookup = (contender: Contender, scene?: string) => Result | undefined;
 
 /** The median of the outages. With an even number, it is the mean of the two in the middle. */
-export function medianMs(rounds: readonly Round[]): number {
+export function medianMs(rounds: readonly Pick<Round, "outageMs">[]): number {
   const sorted = rounds.map(({ outageMs }) => outageMs).sort((a, b) => a - b);
   const middle = (sorted.length - 1) / 2;
   return ((sorted[Math.floor(middle)] ?? NaN) + (sorted[Math.ceil(middle)] ?? NaN)) / 2;
