@@ -19,6 +19,8 @@ export interface OpeningOptions<T> {
   readonly open: (place: string, at: number) => T;
   /** Called once for each address that could not be opened on the first attempt. */
   readonly onMissing: (why: string) => void;
+  /** True if a fault may end by itself, so that it is waited out even if nothing else is open. */
+  readonly canWait?: ((fault: unknown) => boolean) | undefined;
 }
 
 /**
@@ -34,7 +36,7 @@ export class Openings<T extends { close(): void }> {
 
   /**
    * Opens the addresses `places`. If none of them can be opened, throws the error for the first
-   * one.
+   * one, unless the caller can wait.
    */
   constructor(places: readonly string[], options: OpeningOptions<T>) {
     this.#places = places;
@@ -42,7 +44,8 @@ export class Openings<T extends { close(): void }> {
     this.#open = places.map(() => null);
     this.#timer = options.clock.timer(() => this.#tryAll());
     const faults = this.#tryAll();
-    if (faults.length === places.length && faults.length > 0) {
+    const canWait = faults.some((fault) => options.canWait?.(fault));
+    if (faults.length === places.length && faults.length > 0 && !canWait) {
       this.close();
       throw faults[0];
     }

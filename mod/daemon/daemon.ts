@@ -716,14 +716,14 @@ export class Daemon implements RunningNode {
    */
   async #beginOrEnd(identity: Identity): Promise<void> {
     try {
-      await this.#begin(identity);
+      await this.#begin(identity, { isNew: true });
     } catch (error) {
       this.#onEnd(1, messageOf(error));
       throw error;
     }
   }
 
-  async #begin(identity: Identity): Promise<void> {
+  async #begin(identity: Identity, { isNew = false } = {}): Promise<void> {
     const { name, state, mount } = this.#settings;
     this.#starting = true;
     this.#belonging.begins(identity.spec);
@@ -738,6 +738,7 @@ export class Daemon implements RunningNode {
         ...{ pool: this.#pool, recorder: this.#recorder, trouble: this.#trouble },
         ...{ watch: this.watch, drills: this.#drills, rehearsals: this.#rehearsals },
         bootTests: this.#bootTests,
+        isNew,
         ...{ space: this.#space, recordings: this.recordings },
         onDiskFault: (fault) => this.#onDiskFault(fault),
         onFatal: (code, why) => this.#onFatal(code, why),

@@ -6,7 +6,7 @@ import type { HeartbeatEffect, HeartbeatEvent } from "./events.ts";
 type Send = Extract<HeartbeatEffect, { readonly kind: "datagram" }>;
 
 /** Options for the driver. */
-export interface UdpDriverOptions extends Pick<OpeningOptions<UdpSocket>, "clock" | "onMissing"> {
+export interface UdpDriverOptions extends Omit<OpeningOptions<UdpSocket>, "open"> {
   readonly udp: UdpPort;
   /** One local address per link. */
   readonly bind: readonly string[];

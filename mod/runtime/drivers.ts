@@ -61,7 +61,7 @@ export interface DriverParts {
 export function makeDrivers(parts: DriverParts): Drivers {
   const { ports, options, database, timing, feed, onFrame, onSend, onPeer, ticketKey, onFatal } =
     parts;
-  const { self, boot, clusterKey, otherKey = null, spec, bind } = options;
+  const { self, boot, clusterKey, otherKey = null, spec, bind, canWaitToBind: canWait } = options;
   const { clock, random, udp, tcp } = ports;
   const onMissing = (why: string) => {
     const text = `${why}; pentad will keep trying`;
@@ -82,7 +82,7 @@ export function makeDrivers(parts: DriverParts): Drivers {
     );
     const heartbeat = keep(
       new UdpDriver(
-        { udp, clock, bind: bind.links, onMissing },
+        { udp, clock, bind: bind.links, onMissing, canWait },
         (event) => feed({ stream: "heartbeat", event }),
       ),
     );
@@ -91,7 +91,7 @@ export function makeDrivers(parts: DriverParts): Drivers {
         ...{ tcp, clock, random, clusterKey, otherKey, ticketKey },
         self: { node: self, boot },
         cluster: spec.id,
-        ...{ listen: peerWays(bind), onMissing },
+        ...{ listen: peerWays(bind), onMissing, canWait },
         members: peersOf(spec, self),
       }, {
         ...{ onFrame, onSend, onPeer },

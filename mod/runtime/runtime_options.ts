@@ -51,6 +51,8 @@ export interface RuntimeOptions extends KeyRing {
    * The addresses that this node listens on, for heartbeat links and the peer channel: `HOST:PORT`.
    */
   readonly bind: { readonly links: readonly string[]; readonly peer: string };
+  /** True if the node should start although this fault keeps it from listening anywhere. */
+  readonly canWaitToBind?: (fault: unknown) => boolean;
   /** ID of the group that owns the files in `/etc/pve`; default 0. */
   readonly groupId?: number;
   /** Merges files that programs save through the mount; absent on most hosts. */

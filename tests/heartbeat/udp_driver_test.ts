@@ -79,3 +79,13 @@ Deno.test("UdpDriver refuses to start without any link", () => {
   assert.throws(() => new UdpDriver(options, () => {}), /a:1 is taken/);
   assert.equal(clock.due, Infinity, "nothing is left that could fire");
 });
+
+Deno.test("UdpDriver starts without any link if it can wait for one", () => {
+  const { options, clock, refused, receive } = fakeUdp("a:1", "b:2");
+  assert.throws(() => new UdpDriver({ ...options, canWait: () => false }, () => {}), /a:1/);
+
+  new UdpDriver({ ...options, canWait: () => true }, () => {});
+  refused.length = 0;
+  clock.fire();
+  assert.deepEqual([...receive.keys()], ["a:1", "b:2"]);
+});

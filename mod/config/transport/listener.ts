@@ -28,6 +28,7 @@ export interface AcceptOptions {
   readonly self: Introduction;
   readonly listen: readonly string[];
   readonly onMissing: (why: string) => void;
+  readonly canWait?: ((fault: unknown) => boolean) | undefined;
   readonly lookup: KeyLookup;
 }
 
@@ -64,9 +65,10 @@ export class Acceptor {
     this.#ports = ports;
     this.#options = options;
     this.#events = events;
-    const { listen, onMissing } = options;
+    const { listen, onMissing, canWait } = options;
     this.#listeners = new Openings(listen, {
       ...{ clock: ports.clock, onMissing },
+      canWait,
       open: (local) => ports.tcp.listen(local, (connection) => this.#accept(connection)),
     });
   }

@@ -27,6 +27,8 @@ export interface PeerDriverOptions extends SessionPorts, KeyRing {
   readonly listen: readonly string[];
   /** Called for each address on which this node cannot listen yet. */
   readonly onMissing: (why: string) => void;
+  /** As in `OpeningOptions`. */
+  readonly canWait?: ((fault: unknown) => boolean) | undefined;
   /**
    * Returns the session key of the open ticket with this id (32 hex digits); null if there is none.
    */
@@ -68,9 +70,9 @@ export class PeerDriver {
     this.#options = options;
     this.#events = events;
     this.#keys = keysOf(options).map(peerKey);
-    const { self, listen, onMissing } = options;
+    const { self, listen, onMissing, canWait } = options;
     const lookup = (mode: ChannelMode, id: string) => this.#keysFor(mode, id);
-    this.#acceptor = new Acceptor(options, { self, listen, onMissing, lookup }, {
+    this.#acceptor = new Acceptor(options, { self, listen, onMissing, canWait, lookup }, {
       onOpen: (node) => {
         this.#dialers.get(node)?.nudge();
         this.#noteReach(node);

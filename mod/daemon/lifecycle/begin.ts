@@ -34,6 +34,8 @@ import { withoutLease } from "../../host/linux/fs/lease_thread.ts";
 /** What is needed to start a member. */
 export interface Beginning {
   readonly identity: Identity;
+  /** True for the first start of a membership, at which a missing address is a mistake. */
+  readonly isNew: boolean;
   readonly settings: Settings;
   readonly selfCommand: readonly string[];
   readonly pool: ArchivePool;
@@ -57,9 +59,8 @@ export interface Beginning {
  * leaves nothing running.
  */
 export async function beginNode(beginning: Beginning): Promise<Running> {
-  const { identity, settings, selfCommand, pool, recorder, trouble, watch, space, onFatal } =
-    beginning;
-  const { drills, rehearsals, bootTests } = beginning;
+  const { identity, settings, selfCommand, pool, recorder, trouble, watch, space } = beginning;
+  const { onFatal, drills, rehearsals, bootTests } = beginning;
   const proxmox = await loadProxmox(settings);
   const ports = drills.around(linuxPorts(settings, selfCommand, space));
   const say = (stream: "ha" | "storage") => sayerOf(recorder, stream);
@@ -84,6 +85,7 @@ export async function beginNode(beginning: Beginning): Promise<Running> {
       disks: settings.disks,
       tests: (now) => tests.past(now),
       bind: settings.bind,
+      canWaitToBind: (fault) => !beginning.isNew && isAddressMissing(fault),
       groupId: withoutLease(treeGroup),
       onFact: (fact) => {
         if (running !== null) tellServices(running, fact);
@@ -138,6 +140,11 @@ function proxmoxOptions(
     hostInspector: () => running()?.proxmox?.inspector,
     merger: new proxmox.ProxmoxMerger(proxmox.dialect),
   };
+}
+
+/** At boot, a host may get its address long after `network-online.target`. */
+function isAddressMissing(fault: unknown): boolean {
+  return fault instanceof Error && fault.cause instanceof Deno.errors.AddrNotAvailable;
 }
 
 function sayerOf(recorder: Recorder, stream: "ha" | "storage"): (text: string) => void {
