@@ -65,6 +65,7 @@ export class DatabaseKeeper {
   /** Set if {@link work} was called during the work in progress, which may have missed the cause. */
   #again: LocalDatabase | null = null;
   #lookAt = -Infinity;
+  #pausedAt = -Infinity;
   #seen = 0;
   /**
    * True if an update of the database's record that this node proposed got no reply, and may still
@@ -102,6 +103,14 @@ export class DatabaseKeeper {
       this.#work = this.#goOn(next).finally(() => this.#work = null);
       await this.#work;
     }
+  }
+
+  /** Called instead of {@link work} while the server is frozen, so that no delay outlasts the pause. */
+  onPaused(): void {
+    this.#pausedAt = performance.now();
+    this.#progress.onPaused(this.#pausedAt);
+    this.#failures = 0;
+    this.#againAt = this.#lookAt = -Infinity;
   }
 
   /** From now on, asks the writer to go on without this instance. */
@@ -154,7 +163,7 @@ export class DatabaseKeeper {
       let steps = 0;
       while (!this.#isClosed && await this.#doNext(local)) steps++;
       const end = performance.now();
-      const rest = steps > 0 ? 0 : Math.min(2 * (end - now), REST_MS_MAX);
+      const rest = steps > 0 || this.#pausedAt > now ? 0 : Math.min(2 * (end - now), REST_MS_MAX);
       this.#lookAt = Math.max(this.#lookAt, end + rest);
     } catch (error) {
       // A ProblemError means that the cluster has no majority. Ignore it: the work is retried until

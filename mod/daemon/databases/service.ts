@@ -289,7 +289,9 @@ export class ReplicatedDatabases {
     const kept = this.#kept.get(name);
     if (kept === undefined) return;
     // A frozen server answers nothing, which is no fault of its instance.
-    if (this.#parts.runtime.node.ha.pause.members.some((id) => id === `ocf:${name}`)) return;
+    if (this.#parts.runtime.node.ha.pause.members.some((id) => id === `ocf:${name}`)) {
+      return kept.keeper.onPaused();
+    }
     const local = this.#local(name, kept);
     kept.keeper.work(local).catch((error) => this.#faults.report(error));
     if (local !== null) kept.inspector.tend(local).catch((error) => this.#faults.report(error));

@@ -31,3 +31,14 @@ for (const [cases, current] of [[CURRENT, ["b"]], [JOINING, []]] as const) {
     });
   }
 }
+
+Deno.test("FollowerProgress: soon after a pause, a follower that stands still goes in a second", () => {
+  const followers = new Map([["b", { run: "", isDurable: true, isComplete: true, index: 7 }]]);
+  for (const [since, counts] of [[0, false], [200_000, true]] as const) {
+    const progress = new FollowerProgress();
+    progress.onPaused(0);
+    const look = (at: number) =>
+      progress.selectResponsive({ at, epoch: 1, index: 8, followers }, ["b"]).has("b");
+    assert.deepEqual([look(since), look(since + 1000)], [true, counts]);
+  }
+});
