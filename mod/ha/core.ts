@@ -190,7 +190,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#retries = new Retries(this.#context);
     this.#restarts = new Restarts(this.#context, (node) => this.#healths.get(node) ?? null);
     this.#agent = new Agent(this.#context, this.#checks, this.#restarts);
-    this.#predecessor = new Predecessor(this.#context);
+    this.#predecessor = new Predecessor(this.#context, this.#files);
     this.#soleOwner = new SoleOwner(this.#context, this.#files, options.wasSoleOwner === true);
     this.#board = new ResourceBoard(this.#context, this.#retries);
     this.#clerk = this.#makeClerk(options);
@@ -215,6 +215,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       readiness: this.#readiness,
       records: this.#files.records,
       survey: (node) => this.#readiness.surveyOf(node),
+      mayHaveBeenOff: () => this.#predecessor.isUnconfirmed,
       witnessReach: () => this.#witnessReach,
       usages: this.#usages,
       checks: this.#checks,

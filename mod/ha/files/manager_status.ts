@@ -82,6 +82,8 @@ export interface NodeEntry {
    * the node reports that it has given up its right.
    */
   readonly sole?: "granted" | "revoked";
+  /** Set if the witness was away, so that it would not show a `force-single` on the other node. */
+  readonly unwitnessed?: true;
   /**
    * The node's incarnation when it was last heard from; missing if the entry was written by a
    * version that does not record it.
@@ -375,6 +377,7 @@ export function parseStatus(bytes: Uint8Array): ManagerStatus | null {
       unguarded: value.unguarded === true,
       ...(value.unguarded === true && isBoot(value.restart) && { restart: bootId(value.restart) }),
       ...(value.unguarded === true && isSoleMark(value.sole) && { sole: value.sole }),
+      ...(value.unwitnessed === true && { unwitnessed: true }),
       ...(isBoot(value.boot) && { boot: bootId(value.boot) }),
       ...(value.transfersGuests === true && { transfersGuests: true }),
       ...(value.listsGuests === true && { listsGuests: true }),

@@ -72,6 +72,8 @@ export interface Situation {
   readonly records?: Pick<DataRecords, "mirror" | "database">;
   /** What the node's last incarnation has reported about its host; null for a released version. */
   readonly survey?: (node: NodeId) => Pick<Survey, "hasSharedDisks"> | null;
+  /** True unless this host has been running ever since a member or a wait cleared it to start. */
+  readonly mayHaveBeenOff?: () => boolean;
   readonly witnessReach?: () => WitnessReach;
   /** The resources that `pentad protect` has set up, each with its service. */
   readonly protectedResources?: ReadonlyMap<ResourceId, ProtectedService>;

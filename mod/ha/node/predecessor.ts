@@ -8,17 +8,24 @@
 import { reason } from "../../base/reason.ts";
 import type { Instant, Millis } from "../../base/time.ts";
 import type { HaContext } from "../context.ts";
+import type { HaFiles } from "../files/ha_files.ts";
 
 /** Tracks whether the previous incarnation is known to have ended. */
 export class Predecessor {
   readonly #context: HaContext;
+  readonly #files: HaFiles;
   #hasEnded = false;
   #majoritySince: Instant | null = null;
   #witnessIdleMs: Millis = 0;
   #isLogged = false;
 
-  constructor(context: HaContext) {
+  constructor(context: HaContext, files: HaFiles) {
     this.#context = context;
+    this.#files = files;
+  }
+
+  get isUnconfirmed(): boolean {
+    return !this.#hasEnded;
   }
 
   /**
@@ -50,6 +57,8 @@ export class Predecessor {
     const waitedMs = now - (this.#majoritySince ?? now);
     const ms = this.#witnessIdleMs + timing.leaseMs + timing.watchdogMs + timing.slackMs;
     const isOnlyVoter = spec.members.every(({ id, role }) => id === self || role !== "voter");
+    // The other node may have removed this one by force while the witness could not record that.
+    if (!isOnlyVoter && this.#files.status.nodes.get(self)?.unwitnessed) return false;
     this.#hasEnded = isOnlyVoter || waitedMs >= ms;
     // In an ordinary start, a member accepts this incarnation within a round.
     if (!this.#hasEnded && !this.#isLogged && waitedMs >= timing.haRoundMs) {

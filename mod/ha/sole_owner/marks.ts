@@ -16,6 +16,24 @@ import type { Situation } from "../manager/plan_input.ts";
 
 /** Grants, revokes or removes the mark in a node's next entry. */
 export function withSoleOwner(situation: Situation, node: NodeId, entry: NodeEntry): NodeEntry {
+  const { unwitnessed: _before, ...next } = withMark(situation, node, entry);
+  return isUnwitnessed(situation, node, entry) ? { ...next, unwitnessed: true } : next;
+}
+
+/** True from the witness's absence until it is certain that the other node has not gone on alone. */
+function isUnwitnessed(situation: Situation, node: NodeId, entry: NodeEntry): boolean {
+  const { self, spec, status, health } = situation;
+  if (!allowsSoleOwners(situation)) return false;
+  if (situation.witnessReach?.() === "absent") return true;
+  if (entry.unwitnessed !== true || node !== self || situation.mayHaveBeenOff?.() === false) {
+    return false;
+  }
+  return voters(spec).some(({ id }) =>
+    id !== self && health(id)?.state !== "online" && status.nodes.get(id)?.confirmed !== true
+  );
+}
+
+function withMark(situation: Situation, node: NodeId, entry: NodeEntry): NodeEntry {
   const { sole, ...unmarked } = entry;
   // The other reasons for `unguarded` have rules of their own, which this mark would hide.
   if (sole === undefined && entry.unguarded) return entry;

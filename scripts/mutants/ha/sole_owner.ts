@@ -49,4 +49,12 @@ export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
     put: "return null;",
     only: "decisions-about-a-sole-owner",
   },
+  {
+    ...ODD,
+    name: "sole owner: a host that was off trusts a witness that was away",
+    file: "ha/node/predecessor.ts",
+    find: "?.unwitnessed) return false;",
+    put: "?.unwitnessed && now < 0) return false;",
+    only: "a-removed-host-wins-the-witness",
+  },
 ];
