@@ -107,6 +107,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "explain/incident_summary.ts",
     "explain/outlook.ts",
     "explain/services/folding.ts",
+    "explain/services/waiting.ts",
     "explain/simulation.ts",
   ],
   "console/state": ["base"],
