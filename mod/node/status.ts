@@ -492,7 +492,8 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
   const awaitedMs = entry?.restart === undefined ? 0 : restartSilenceMs(timing) - silentMs;
   return proofsAhead({
     silentMs,
-    armed: isSilent ? entry?.armed === true : armed,
+    // A new daemon that has not armed its watchdog yet leaves the manager's record as it was.
+    armed: isSilent || entry?.state === "fence" ? entry?.armed === true : armed,
     isUnpadded: isUnpadded(source, member),
     unguarded: entry !== undefined && isUnguarded(entry),
     disks: disks.some(({ state }) => state === "ready"),
