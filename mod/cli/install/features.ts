@@ -433,7 +433,7 @@ function usesPackagedAgent(section: ConfigSection): boolean {
 }
 
 function isMount(section: ConfigSection): boolean {
-  return wordOf(section, "agent")?.endsWith("heartbeat:Filesystem") === true;
+  return /heartbeat:filesystem$/i.test(wordOf(section, "agent") ?? "");
 }
 
 function sharesConfig({ properties }: ConfigSection): boolean {
