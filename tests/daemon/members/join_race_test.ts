@@ -40,7 +40,7 @@ Deno.test("a welcome that arrives after this host created its own cluster leaves
     const status = await b.until("it is what it made", ({ config }) => config.writable);
     assert.equal(status.cluster?.name, "second");
     assert.deepEqual(
-      [...Deno.readDirSync(`${b.folder}/state`)].filter(({ isDirectory }) => isDirectory),
+      [...Deno.readDirSync(`${b.folder}/state`)].filter(({ name }) => name.startsWith("left-")),
       [],
       "nothing was put aside",
     );
