@@ -6,21 +6,21 @@
  */
 
 /** The long tests of every run. Each is a step of its own. */
-export const LONG_TESTS: readonly string[] = nameTests("daemon", "upgrade", "databases/protect");
+export const LONG_TESTS: readonly string[] = nameTests("daemon", "upgrade");
 
 /** The steps that only `deno task test --series` runs. */
 export const SERIES_ONLY: readonly string[] = [
   "tests/lab: two machines and a witness",
   ...nameTests("lab", "machines", "san", "thin_copies", "judgement"),
-  ...nameTests("lab", "upgrade/upgrade", "replace/replace"),
+  ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities"),
   ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
-  ...nameTests("twin/stories", "update_troubles"),
+  ...nameTests("twin/stories", "updates", "update_troubles"),
   ...nameTests("daemon", "systemd", "files/mount", "operations/killed"),
-  ...nameTests("daemon/databases", "accidents", "cluster"),
+  ...nameTests("daemon/databases", "accidents", "cluster", "protect", "postgresql/month"),
   ...nameTests("daemon", "demo", "readiness/truth", "failures/full_disk"),
-  ...nameTests("daemon", "monitoring/console", "network/database_link"),
+  ...nameTests("daemon", "monitoring/console", "monitoring/causes", "network/database_link"),
   ...nameTests("daemon/members", "members", "deploy", "ssh_cut", "ssh_rounds", "renewal_rounds"),
   ...nameTests("daemon/shadow", "adopt", "adopt_units", "proxmox_host"),
   ...nameTests("daemon/proxmox", "moves", "hand_over", "adoption"),
