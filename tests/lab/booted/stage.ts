@@ -22,6 +22,8 @@ import { type BootedSite, findNode, NODE_NAMES, type NodeName } from "./site.ts"
 
 const HELD_MAIN = new URL("./held_main.ts", import.meta.url).pathname;
 const HELD_LIMIT_MS = 600_000;
+/** A new session costs a lab host so much that an eager client would keep it overloaded. */
+const PATIENCE_MS = 5000;
 /** The interval of the requests, and so the resolution of a gap. */
 export const REQUEST_MS = 333;
 
@@ -208,6 +210,7 @@ export class Stage {
       hosts: name === "plain" ? [plain] : nodes,
       floating: name === "plain" ? null : ADDRESSES[name],
       everyMs: REQUEST_MS,
+      patienceMs: PATIENCE_MS,
     });
   }
 

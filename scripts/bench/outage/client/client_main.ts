@@ -21,23 +21,26 @@ export interface Order {
   /** Null if the service has no address of its own. */
   readonly floating: string | null;
   readonly everyMs: number;
+  /** How long a database session may hang before another is opened; by default one interval. */
+  readonly patienceMs?: number;
 }
 
 function report(answer: Answer): void {
   console.log(JSON.stringify(answer));
 }
 
-function ask(service: Service, target: Target, everyMs: number): void {
+function ask({ service, patienceMs }: Order, target: Target, everyMs: number): void {
   if (service === "web") return void setInterval(httpProbe(target, report), everyMs);
-  const probe = new PostgresqlProbe(target, report, everyMs);
+  const probe = new PostgresqlProbe(target, report, patienceMs ?? everyMs);
   setInterval(() => probe.send(), everyMs);
 }
 
-function start({ service, hosts, floating, everyMs }: Order): void {
+function start(order: Order): void {
+  const { service, hosts, floating, everyMs } = order;
   if (service === "address") return void setInterval(addressProbe(hosts, report), everyMs);
-  if (floating) ask(service, { name: THROUGH_ADDRESS, address: floating }, everyMs);
+  if (floating) ask(order, { name: THROUGH_ADDRESS, address: floating }, everyMs);
   for (const host of hosts) {
-    ask(service, host, floating ? Math.max(BESIDE_ADDRESS_MS, everyMs) : everyMs);
+    ask(order, host, floating ? Math.max(BESIDE_ADDRESS_MS, everyMs) : everyMs);
   }
 }
 

@@ -80,15 +80,16 @@ export class Session {
 export class PostgresqlProbe {
   readonly #target: Target;
   readonly #report: Report;
-  readonly #everyMs: number;
+  readonly #patienceMs: number;
   /** When each session that waits for the server began to wait. */
   readonly #waiting = new Map<Session, number>();
   #idle: Session | null = null;
 
-  constructor(target: Target, report: Report, everyMs: number) {
+  /** A second session is opened once the first has hung for `patienceMs`. */
+  constructor(target: Target, report: Report, patienceMs: number) {
     this.#target = target;
     this.#report = report;
-    this.#everyMs = everyMs;
+    this.#patienceMs = patienceMs;
   }
 
   send(): void {
@@ -100,7 +101,8 @@ export class PostgresqlProbe {
 
   /** The patience doubles with each session that hangs, so that a blocked server is not flooded. */
   #needsSession(): boolean {
-    const patience = Math.min(PATIENCE_MAX_MS, this.#everyMs * 2 ** (this.#waiting.size - 1));
+    const most = Math.max(PATIENCE_MAX_MS, this.#patienceMs);
+    const patience = Math.min(most, this.#patienceMs * 2 ** (this.#waiting.size - 1));
     return Date.now() - Math.max(0, ...this.#waiting.values()) >= patience;
   }
 
