@@ -34,7 +34,7 @@ const SKIPPED_INITCALLS = "initcall_blacklist=raid6_select_algo";
 const DISK_ARGUMENTS = [
   "root=/dev/ubda",
   // Without the kernel's own watchdog, pentad loads softdog, as on a server that has none.
-  `${SKIPPED_INITCALLS},harddog_miscdev_init,harddog_init`,
+  `${SKIPPED_INITCALLS},harddog_miscdev_init`,
   // These spare udev 512 devices, and the only processor a crowd of workers.
   "pty.legacy_count=0",
   "udev.children_max=2",
@@ -82,8 +82,8 @@ export class LabHost {
     return `${this.#own}/disk`;
   }
 
-  /** Creates the host's disk, keys and network interfaces. */
-  async make(diskBytes: number): Promise<void> {
+  /** Creates the host's disk, keys and network interfaces. `linux` starts its kernel. */
+  async make(diskBytes: number, linux: readonly string[]): Promise<void> {
     await Deno.mkdir(`${this.#own}/kernel`, { recursive: true });
     await Deno.mkdir(this.#box);
     await must("mkfifo", `${this.#own}/line`);
@@ -99,7 +99,7 @@ export class LabHost {
       await append(`${this.#share}/hosts`, `${address} ${alias}\n`);
       await append(`${this.#share}/known_hosts`, `${alias},${address} ${kind} ${value}\n`);
     }
-    const script = this.#switchScript(await preparePadding(this.#own));
+    const script = this.#switchScript(linux, await preparePadding(this.#own));
     await Deno.writeTextFile(this.switch, script, { mode: 0o755 });
   }
 
@@ -278,13 +278,13 @@ export class LabHost {
     }
   }
 
-  #switchScript(padding: readonly string[]): string {
+  #switchScript(linux: readonly string[], padding: readonly string[]): string {
     const kernel = [
       ...["nice", "-n", String(this.#nice)],
       ...["taskset", "--cpu-list", String(this.#core)],
       ...this.#network.prefix,
       ...padding,
-      ...["sh", "-c", STARTER, this.#own, "linux.uml", `mem=${this.#memory}`, `umid=${this.name}`],
+      ...["sh", "-c", STARTER, this.#own, ...linux, `mem=${this.#memory}`, `umid=${this.name}`],
       ...[`uml_dir=${this.#own}/kernel`, "noreboot", "panic=-1", "quiet", "ro"],
       ...["con=null", "con0=null,fd:1", "ssl0=fd:9,null", `ubda=${this.#own}/disk`],
       ...this.#interfaces(),

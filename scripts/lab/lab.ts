@@ -25,6 +25,8 @@ export interface LabOptions {
   readonly diskBytes?: number;
   /** The numbers of the hosts whose first process becomes systemd. */
   readonly systemd?: readonly number[];
+  /** The command that starts a host's kernel; by default this machine's user-mode-linux. */
+  readonly kernel?: readonly string[];
   /** Puts a system on each host's disk, which the host boots instead of this machine's files. */
   readonly installDisks?: (lab: Lab) => Promise<void>;
   /**
@@ -183,7 +185,7 @@ export class Lab {
   }
 
   async #build(saved: Saved, options: LabOptions): Promise<void> {
-    const { diskBytes = DISK_BYTES, systemd = [], installDisks } = options;
+    const { diskBytes = DISK_BYTES, systemd = [], kernel = ["linux.uml"], installDisks } = options;
     await Deno.writeTextFile(`${this.folder}/lab.json`, JSON.stringify(saved));
     await Deno.mkdir(`${this.share}/keys`, { recursive: true });
     for (const script of SCRIPTS) {
@@ -193,7 +195,7 @@ export class Lab {
     const key = `${this.share}/keys/lab`;
     await must("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "lab", "-f", key);
     await this.network.build();
-    for (const host of this.hosts) await host.make(diskBytes);
+    for (const host of this.hosts) await host.make(diskBytes, kernel);
     await installDisks?.(this);
     await Promise.all(this.hosts.map((host) => host.boot()));
   }

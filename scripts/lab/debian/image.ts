@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { Buffer } from "node:buffer";
 import { dirname } from "node:path";
 import { readableText } from "../../../mod/host/linux/fs/readable.ts";
 import { provideDebianRoot } from "../../../tests/twin/bed/debian_root.ts";
@@ -25,29 +26,38 @@ const MASKED = [
 /** These would find nothing to do, at each boot and each reload of systemd. */
 const MASKED_GENERATORS =
   "debug getty gpt-auto hibernate-resume rc-local run ssh system-update tpm2";
-const MODULES = "/usr/lib/uml/modules";
+const LOADER = "lib64/ld-linux-x86-64.so.2";
 const SIZE = "4G";
 
+export interface DebianImage {
+  /** The path of the disk, of which each host gets a copy. */
+  readonly disk: string;
+  /** The command that starts Debian 13's user-mode kernel, whose modules are on that disk. */
+  readonly kernel: readonly string[];
+}
+
 /** Returns the image with the packages that pentad's own recommends, but not those that they recommend. */
-export function provideMinimalImage(): Promise<string> {
+export function provideMinimalImage(): Promise<DebianImage> {
   return provideImage("minimal", RECOMMENDED);
 }
 
 /** Returns an image that satisfies these dependencies. The user's cache keeps it; nobody may modify it. */
-export async function provideImage(name: string, depends: readonly string[]): Promise<string> {
+export async function provideImage(name: string, depends: readonly string[]): Promise<DebianImage> {
   const root = await provideDebianRoot();
   const folder = `${dirname(root)}/${name}-disk`;
   Deno.mkdirSync(folder, { recursive: true });
   using lock = Deno.openSync(`${folder}/lock`, { create: true, write: true });
   await lock.lock(true);
 
-  const image = `${folder}/image`;
+  const disk = `${folder}/image`;
+  const linux = `${folder}/linux`;
+  const libraries = `LD_LIBRARY_PATH=${root}/usr/lib/x86_64-linux-gnu`;
+  const image = { disk, kernel: ["setarch", "-R", "env", "-C", root, libraries, linux] };
   const stamp = `${folder}/recipe`;
-  const script = scriptInstallation(depends);
-  const recipe = script + await must("linux.uml", "--version");
+  const recipe = scriptInstallation(depends);
   if (readableText(stamp) === recipe) return image;
 
-  await must("rm", "-f", stamp, image);
+  await must("rm", "-f", stamp, disk, linux);
   const scratch = `${folder}/scratch`;
   const merged = `${scratch}/merged`;
   const layers = `lowerdir=${root},upperdir=${scratch}/upper,workdir=${scratch}/work`;
@@ -56,12 +66,23 @@ export async function provideImage(name: string, depends: readonly string[]): Pr
     ["mkdir", merged, `${scratch}/upper`, `${scratch}/work`],
     ["mount", "-t", "overlay", "-o", layers, "overlay", merged],
     ["cp", "/etc/hosts", "/etc/resolv.conf", `${merged}/etc`],
-    ["cp", "-aT", MODULES, `${merged}/usr/lib/modules`],
-    chrootCommand(merged, script),
-    ["mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", merged, image, SIZE],
+    chrootCommand(merged, recipe),
+    ["mv", `${merged}/linux.uml`, linux],
+    ["mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", merged, disk, SIZE],
   ]);
+  makeLoaderRelative(linux);
   Deno.writeTextFileSync(stamp, recipe);
   return image;
+}
+
+/**
+ * Lets a program find its loader below the working directory. The kernel needs Debian 13's libc, and
+ * miscounts its memory if it is started through that loader instead.
+ */
+function makeLoaderRelative(program: string): void {
+  const bytes = Buffer.from(Deno.readFileSync(program));
+  bytes.write(`${LOADER}\0`, bytes.indexOf(`/${LOADER}`));
+  Deno.writeFileSync(program, bytes);
 }
 
 function scriptInstallation(depends: readonly string[]): string {
@@ -73,6 +94,10 @@ apt-mark auto $(apt-mark showmanual)
 apt-get satisfy -y --no-install-recommends --purge '${wanted}' \\
   -o APT::Get::AutomaticRemove=1 -o APT::AutoRemove::RecommendsImportant=0 -o APT::AutoRemove::SuggestsImportant=0
 apt-mark manual $(apt-mark showauto)
+
+mkdir -p /tmp/kernel /usr/lib/modules; cd /tmp/kernel
+apt-get download user-mode-linux; dpkg-deb --extract *.deb .
+mv usr/bin/linux.uml /; mv usr/lib/uml/modules/* /usr/lib/modules; depmod $(ls /usr/lib/modules)
 
 mkdir /srv/packages; cd /srv/packages; apt-get download ${OFFERED}
 for file in *.deb; do
@@ -87,7 +112,7 @@ mkdir -p /etc/systemd/system-generators; cd /etc/systemd/system-generators
 for name in ${MASKED_GENERATORS}; do ln -s /dev/null systemd-$name-generator; done
 echo '/dev/ubda / ext4 errors=remount-ro 0 1' > /etc/fstab
 : > /etc/resolv.conf
-rm -rf /var/lib/mysql /var/www /etc/ssh/ssh_host_* /var/lib/dbus/machine-id /etc/dpkg/dpkg.cfg.d/unsafe-io`;
+rm -rf /tmp/kernel /var/lib/mysql /var/www /etc/ssh/ssh_host_* /var/lib/dbus/machine-id /etc/dpkg/dpkg.cfg.d/unsafe-io`;
 }
 
-if (import.meta.main) console.log(await provideMinimalImage());
+if (import.meta.main) console.log((await provideMinimalImage()).disk);

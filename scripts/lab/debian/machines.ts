@@ -9,6 +9,7 @@ import type { LabHost } from "../host.ts";
 import { Lab } from "../lab.ts";
 import { must } from "../shell.ts";
 import { chrootCommand, runWithPrivateMounts } from "./chroot.ts";
+import type { DebianImage } from "./image.ts";
 
 /** The host names of h1, h2 and h3. */
 export const MACHINE_NAMES = ["nodeA", "nodeB", "witness"] as const;
@@ -23,7 +24,7 @@ const ROUTER_MAC = "52:54:00:77:01:fe";
 const MARK_UPDATED = "/usr/lib/systemd/systemd-update-done";
 
 export interface MachinesOptions {
-  readonly image: string;
+  readonly image: DebianImage;
   /** The files that the scripts find in /mnt, by their names there. */
   readonly files: Readonly<Record<string, string>>;
   /** What the administrator has done to each disk before its first boot. */
@@ -52,7 +53,8 @@ export function bootMachines(options: MachinesOptions): Promise<Lab> {
     }
     for (const name of MACHINE_NAMES) await installDisk(lab, name, options);
   };
-  return Lab.make({ ...options, hosts: MACHINE_NAMES.length, memory: "1G", installDisks });
+  const { kernel } = options.image;
+  return Lab.make({ ...options, hosts: MACHINE_NAMES.length, memory: "1G", kernel, installDisks });
 }
 
 /** Runs a script on the disk of a machine that is off, with the lab's shared directory at /mnt. */
@@ -79,7 +81,7 @@ async function installDisk(lab: Lab, name: MachineName, options: MachinesOptions
     Deno.writeTextFileSync(staged, text, { mode: text.includes("PRIVATE KEY") ? 0o600 : 0o644 });
   }
 
-  await must("cp", "--sparse=always", options.image, findHost(lab, name).disk);
+  await must("cp", "--sparse=always", options.image.disk, findHost(lab, name).disk);
   await editDisk(lab, name, `cp -rT /mnt/${name} /\n${options.scripts[name]}\n${MARK_UPDATED}`);
 }
 
@@ -94,7 +96,7 @@ function listIdentityFiles(lab: Lab, name: MachineName): Record<string, string> 
     "/etc/machine-id": `${crypto.randomUUID().replaceAll("-", "")}\n`,
     "/etc/network/interfaces": `auto lo
 iface lo inet loopback
-allow-hotplug vec0 vec1
+auto vec0 vec1
 iface vec0 inet static
   address ${lab.network.address(host.name, 0)}/24
 iface vec1 inet static
