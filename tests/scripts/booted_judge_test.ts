@@ -32,6 +32,8 @@ Deno.test("status must not call a silent service running, nor announce a takeove
       "it calls a silent service running",
     ],
   );
+  assert.deepEqual(listUntruths("vm:100\tpaused\tnodeA\tstarted", "paused", "nodeB"), []);
+  assert.equal(listUntruths("vm:100\tstarted\tnodeA\tstarted", "paused", "nodeB").length, 1);
   assert.equal(listUntruths("no quorum", "waits for its peer", "nodeB").length, 1);
 });
 

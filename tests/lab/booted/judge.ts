@@ -36,14 +36,14 @@ export function countSetbacks(answers: readonly Answer[]): number {
 /** Returns what is untrue in the output of `pentad status`. `peer` is the other node. */
 export function listUntruths(screen: string, state: DegradedState, peer: string): string[] {
   const [headline = ""] = screen.split("\n");
-  const saysRunning = /members running|^\s*(?:group|systemd|vm|ocf):\S+ +(?:\S+ +)?started\b/m;
+  const saysRunning = /members running|^\s*(?:group|systemd|vm|ocf):\S+\s+started\b/m;
   const untruths = {
     "it calls the services protected": /survives? the loss of any one host/.test(headline),
     "it announces a takeover": /takeover within/.test(screen),
     "it calls a silent service running": state !== "serves alone" && saysRunning.test(screen),
     "it calls no service running": state === "serves alone" && !saysRunning.test(screen),
     "it calls a working service blocked": state === "serves alone" &&
-      /writes are blocked|\bpaused\b/.test(screen),
+      /writes are blocked|^\S+:\S+\s+(?:paused|blocked)\b/m.test(screen),
     "its first line lacks the missing host or the command": state === "waits for its peer" &&
       !(headline.includes(peer) && headline.includes("pentad ")),
   };

@@ -6,6 +6,7 @@
  */
 import assert from "node:assert/strict";
 import { MACHINE_NAMES, type MachineName } from "../../../scripts/lab/debian/machines.ts";
+import { NODE_NAMES } from "./site.ts";
 import type { Stage } from "./stage.ts";
 
 export interface BootedScene {
@@ -38,7 +39,7 @@ export const SCENES = {
   "backup": { moves: 0, play: saturateDisk },
   "wrong-clock": { moves: 1, play: bootWithWrongClock },
   "resync-cut": { moves: 1, play: cutDuringResynchronization },
-  "file-system-error": { moves: 0, play: damageFileSystem },
+  "file-system-error": { moves: 1, play: damageFileSystem },
 } as const satisfies Record<string, BootedScene>;
 
 export type SceneName = keyof typeof SCENES;
@@ -264,13 +265,13 @@ async function cutDuringResynchronization(stage: Stage): Promise<void> {
     await site.boot(active);
   });
 
-  assert.equal(await site.run(active, "cksum < /var/www/large; rm /var/www/large"), sum);
+  assert.equal(await runBesideNginx(stage, "cksum < /var/www/large; rm /var/www/large"), sum);
 }
 
 /** ext4 records an error, which `status` must report, and the next start must repair. */
 async function damageFileSystem(stage: Stage): Promise<void> {
   const { site, active } = stage;
-  const readState = () => site.run(active, "dumpe2fs -h /dev/drbd200 | grep state:");
+  const readState = () => runBesideNginx(stage, "dumpe2fs -h /dev/drbd200 | grep state:");
   await stage.measure(async () => {
     await site.run(active, "echo test > /sys/fs/ext4/drbd200/trigger_fs_error");
     await site.until("status reports the error", async () => {
@@ -282,6 +283,13 @@ async function damageFileSystem(stage: Stage): Promise<void> {
   });
 
   assert.match(await readState(), /clean$/);
+}
+
+/** Runs a script on the host that has nginx now, which may be either one after a start. */
+async function runBesideNginx({ site, active }: Stage, script: string): Promise<string> {
+  const { resources } = await site.nodes[active].mustStatus();
+  const node = resources.find(({ id }) => id === "disk:nginx")?.node;
+  return await site.run(NODE_NAMES.find((name) => name === node) ?? active, script);
 }
 
 function measureUnharmed(stage: Stage, fault: () => Promise<void>): Promise<void> {

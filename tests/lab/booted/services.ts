@@ -48,11 +48,11 @@ export const SERVICES: Readonly<Record<ServiceName, BootedService>> = {
   guest: {
     resource: "vm:100",
     install: "cp /mnt/guest.raw /root",
-    protect: `pentad disk add guest --size 16M --no-resource
-      until [ "$(drbdadm dstate guest)" = UpToDate/UpToDate ]; do sleep 1; done
-      drbdadm primary guest
-      dd if=/root/guest.raw of=$(drbdadm sh-dev guest) bs=1M oflag=direct
-      drbdadm secondary guest
+    protect: `pentad disk add guest --size 16M
+      until drbdadm role guest | grep -q Primary; do sleep 1; done
+      copy="dd if=/root/guest.raw of=$(drbdadm sh-dev guest) bs=1M oflag=direct"
+      case $(drbdadm role guest) in Primary*) $copy ;; *) ssh nodeB $copy ;; esac
+      pentad ha stop disk:guest --wait 120; pentad ha remove disk:guest
       mkdir -p /etc/pve/nodes/nodeA/qemu-server
       printf '%s\\n' 'memory: 32' 'kvm: 0' 'vga: none' 'virtio0: disk:guest' \\
         'args: -serial unix:${GUEST_SOCKET},server=on,wait=off' > /etc/pve/nodes/nodeA/qemu-server/100.conf

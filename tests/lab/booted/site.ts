@@ -92,6 +92,7 @@ export class BootedSite {
 
   /** Forms the cluster and protects these services, unless an earlier run has done that. */
   async protect(services: readonly ServiceName[]): Promise<void> {
+    await this.cutPower(...this.listResets());
     await this.#restore();
     const { cluster } = await this.nodes.nodeA.until("it answers", () => true, BEGIN_SECONDS);
     if (cluster === null) await this.#form();
