@@ -201,6 +201,7 @@ class AccidentRun {
     await this.writes();
     const what = "both copies are current, and have been compared";
     const record = await untilRecord(this.trio.nodes[0], { name: NAME, what }, (disk) => {
+      if (disk.sole !== undefined) return false;
       const isCompared = disk.unverified.length === 0 && disk.comparison?.ended !== null;
       return isCompared && disk.current.filter((node) => node in disk.generations).length === 2;
     });

@@ -62,9 +62,16 @@ export async function current(trio: Trio, wanted: string, name = "data"): Promis
   const path = `/v1/config/ha/disks/${name}`;
   await until(`current: ${wanted}`, 2 * LATE_SECONDS, async () => {
     const answer = await node.api("GET", path).catch(() => null);
-    const { current = [] } = answer?.ok ? await answer.json() : {};
+    const { current = [], sole } = answer?.ok ? await answer.json() : {};
+    if (current.length === 2 && (sole !== undefined || await hasSoleOwner(node))) return false;
     return (current.length === 2 ? "both" : `only ${current.join()}`) === wanted;
   });
+}
+
+/** A node stays the sole owner for a moment after a resynchronization, and is not taken over then. */
+async function hasSoleOwner(node: LabNode): Promise<boolean> {
+  const status = await node.ask("GET", "/v1/config/ha/manager_status").catch(() => null);
+  return Object.values(status?.nodes ?? {}).some((entry) => Object(entry).sole !== undefined);
 }
 
 /** Waits until the record of a disk, as this node has it, satisfies `wanted`, and returns it. */

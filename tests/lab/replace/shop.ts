@@ -165,7 +165,9 @@ function nodeOf({ resources }: StatusDocument, id: string): string | null {
 
 function isProtected(status: StatusDocument): boolean {
   const { disks = [], databases = [], resources } = status;
-  const mirrored = [...disks, ...databases].filter(({ current }) => current.length === 2);
+  const mirrored = [...disks, ...databases].filter(({ current, sole_owner: owner }) =>
+    current.length === 2 && owner === undefined
+  );
   return isWhole(status) && mirrored.length === Math.max(2, disks.length + databases.length) &&
     resources.every(({ state }) => state === "started");
 }
