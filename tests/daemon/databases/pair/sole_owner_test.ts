@@ -42,6 +42,7 @@ async function untilReplicated(shop: Shop, owner: number): Promise<void> {
 }
 
 async function killServers(shop: Shop): Promise<void> {
+  await shop.third.until("the majority is gone", ({ quorate }) => !quorate, LIMIT_MS);
   for (const { name, pidFile } of databases) {
     await shop.on(0, 'pid=$(head -n 1 "$1"); kill -KILL "$pid"', `/run/${name}/${pidFile}`);
   }
@@ -50,10 +51,7 @@ async function killServers(shop: Shop): Promise<void> {
 const SCENES: Readonly<Record<string, (shop: Shop) => Promise<void>>> = {
   async "the writer becomes the sole owner"(shop) {
     await shop.cluster.form(PROFILE);
-    for (const database of databases) {
-      await shop.add(database);
-      await shop.third.run("ha", "set", `ocf:${database.name}`, "--max-restart", "5");
-    }
+    for (const database of databases) await shop.add(database);
     await untilReplicated(shop, 0);
   },
   async "writes go on after the standby's death"(shop) {
@@ -61,10 +59,7 @@ const SCENES: Readonly<Record<string, (shop: Shop) => Promise<void>>> = {
     await untilOwner(shop, 0, 1);
     await writeToAll(shop);
   },
-  async "a restarted daemon restarts the servers without a majority"(shop) {
-    await shop.third.crash();
-    await shop.third.start();
-    await shop.untilWriter(0);
+  async "failed servers are restarted without a majority"(shop) {
     await killServers(shop);
     await writeToAll(shop);
   },
