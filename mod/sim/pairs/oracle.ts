@@ -56,6 +56,8 @@ export class PairOracle implements PairObserver {
   #winner: HostRole | null = null;
   /** The settled state from which the hosts parted; null if they parted in the middle of a change. */
   #partedFrom: PairTopology | null = null;
+  /** The hosts that were off since they parted. An absent witness would not show their removal. */
+  readonly #rebooted = new Set<HostRole>();
   /** The hosts whose daemon was too slow for its lease. */
   readonly #stalled = new Set<HostRole>();
   /** True while only safety and the return of a repaired pair are promised. */
@@ -101,6 +103,7 @@ export class PairOracle implements PairObserver {
       if (!next.isUp(host)) service.proc = null;
     }
 
+    for (const role of ROLES) if (!next.isUp(role)) this.#rebooted.add(role);
     const atWitness = ROLES.filter((role) => next.reachesWitness(role));
     if (!next.isApart) this.#partedFrom = null;
     if (!next.isApart && atWitness.length > 0) this.#winner = null;
@@ -169,6 +172,7 @@ export class PairOracle implements PairObserver {
     if (topology.isTogether) {
       this.#partedFrom = topology;
       this.#isMoving = false;
+      this.#rebooted.clear();
       this.#stalled.clear();
     }
 
@@ -231,7 +235,7 @@ export class PairOracle implements PairObserver {
   #isDue({ host, grounds }: WatchedService, quorate: readonly HostRole[]): boolean {
     if (this.#stage.topology.isTogether || grounds.length > 0) return true;
     if (this.#partedFrom === null || quorate.length === 0) return false;
-    return this.#partedFrom.isRedundant || quorate.includes(host);
+    return this.#partedFrom.isRedundant || (quorate.includes(host) && !this.#rebooted.has(host));
   }
 
   #processOf({ kind, host }: WatchedService): Proc | null {
@@ -244,6 +248,7 @@ export class PairOracle implements PairObserver {
   }
 
   onReset(role: HostRole): void {
+    this.#rebooted.add(role);
     if (this.#isWaived || this.#stalled.has(role)) return this.onStopOrdered(role);
     const why = this.#claimants.has(peerOf(role)) ? "may have been replaced" : "was not replaced";
     this.#stage.checks.fail("no host is reset", `the host ${why}`);

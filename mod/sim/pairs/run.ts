@@ -140,7 +140,6 @@ class PairRun {
       return world.now >= Math.max(earliest, busyAt + QUIET_MS);
     });
 
-    if (world.now - busyAt < QUIET_MS) stage.count("full waits");
     const debt = this.#oracle.findDebt();
     if (debt !== null) stage.checks.fail("what can run returns by itself", debt);
     else this.#oracle.onSettled();

@@ -11,7 +11,7 @@ function play(order: string, layout: Partial<PairPlan> = {}): PairResult {
 }
 
 Deno.test("a host that was removed while the witness was away starts nothing when both return", () => {
-  const { seen } = play("witness active force-single:0 confirm-dead active+witness:45000");
+  const { seen } = play("witness+active force-single:0 confirm-dead active+witness:45000");
   assert.equal(seen.get("force-single"), 1);
 });
 
