@@ -18,6 +18,8 @@ const FURTHER_SERIES: readonly Series[] = [
   { name: "reboots with replicated disks", command: "sim/copies.ts --reboots", count: 10 },
   { name: "early takeovers of replicated disks", command: "sim/copies.ts --recovery", count: 10 },
   { name: "databases", command: "sim/databases.ts", count: 15 },
+  { name: "orders in which a pair loses its parts", command: "sim/pairs.ts --orders", count: 15 },
+  { name: "pairs", command: "sim/pairs.ts", count: 20 },
   { name: "live migrations of volumes", command: "sim/volumes.ts", count: 500 },
   { name: "health checks", command: "sim/checks.ts", count: 10 },
   { name: "addresses that expire", command: "sim/addresses.ts", count: 14 },
@@ -40,6 +42,15 @@ export function usualSeeds(first: number, count: number): Step {
 /** Simulates all other kinds of clusters. */
 export function furtherSeeds(first: number): Step[] {
   return FURTHER_SERIES.map((series) => stepOf(series, first));
+}
+
+/** Plays every order in which a pair loses its parts, and a long series of seeds about pairs. */
+export function listPairSeries(first: number): Step[] {
+  const orders = {
+    name: "every order in which a pair loses its parts",
+    arguments: [...RUN_SEEDS, "scripts/sim/pairs.ts", "--orders", "--seed", String(first)],
+  };
+  return [orders, stepOf({ name: "pairs", command: "sim/pairs.ts", count: 3000 }, first)];
 }
 
 function stepOf({ name, command, count }: Series, first: number): Step {

@@ -1,4 +1,5 @@
 /** The run before a release, which has everything that CI has no time for. @module */
+import { listPairSeries } from "./seed_steps.ts";
 import { type Step, testStep } from "./steps.ts";
 import { fastTier, slowTier, type TierOptions, withRealClocks } from "./tiers.ts";
 
@@ -31,7 +32,7 @@ export function listSeries(options: TierOptions): Step[] {
     name: `the twin's drawn plan, ${at + 1} of ${TWIN_PLANS}`,
     arguments: ["task", "twin", "--seed", String(options.seed + 1 + at)],
   }));
-  const longest = [...plans, ...LONGEST]
+  const longest = [...plans, ...LONGEST, ...listPairSeries(options.seed)]
     .map((step) => withRealClocks({ minutesMax: 180, ...step, heavy: true, show: true }, options));
 
   return [...fastTier(options), ...slowTier(options, 1), ...longest];

@@ -25,6 +25,7 @@ export interface Mutant {
   readonly only?: string;
   /** The simulator that catches the mutant, as a path below `scripts/`; default `sim.ts`. */
   readonly simulator?:
+    | "sim/pairs.ts"
     | "sim/disks.ts"
     | "sim/copies.ts"
     | "sim/volumes.ts"

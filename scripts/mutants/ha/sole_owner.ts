@@ -7,6 +7,7 @@ const NODE = {
   seeds: 1,
 };
 const ODD = { shape: "tests/sim/scenario_rest_test.ts", seeds: 1 };
+const PAIR = { simulator: "sim/pairs.ts", seeds: 1 } as const;
 
 export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
   {
@@ -56,5 +57,21 @@ export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
     find: "?.unwitnessed) return false;",
     put: "?.unwitnessed && now < 0) return false;",
     only: "a-removed-host-wins-the-witness",
+  },
+  {
+    ...PAIR,
+    name: "sole owner: the survivor still depends on the witness",
+    file: NODE.file,
+    find: "if (!this.hasRight) return NEVER;",
+    put: "return NEVER;",
+    shape: ["--order", "standby witness"],
+  },
+  {
+    ...PAIR,
+    name: "sole owner: the witness elects a node that was removed by force",
+    file: "config/raft/election.ts",
+    find: "  if (raft.removedBy !== null) return false;\n",
+    put: "",
+    shape: ["--order", "witness+standby force-single:0 confirm-dead standby+witness:45000"],
   },
 ];
