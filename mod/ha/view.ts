@@ -121,8 +121,8 @@ export function busyOn(
 
 const IDLE: ReadonlySet<string> = new Set(["stopped", "error"]);
 
-/** Builds a read-only view of the HA state from the components of the HA core. */
-export function viewOf(parts: {
+/** The components of the HA core that its view is made from. */
+export interface HaViewParts {
   readonly gate: Gate;
   readonly members: readonly PoweredMember[];
   readonly sizes: () => Sizes | null;
@@ -138,7 +138,10 @@ export function viewOf(parts: {
   readonly restarts: Restarts;
   readonly retries: Retries;
   readonly reports: StatusReports;
-}): HaView {
+}
+
+/** Builds a read-only view of the HA state from the components of the HA core. */
+export function viewOf(parts: HaViewParts): HaView {
   const { files, guard, duty, arming, board, fencing, reports, sizes, members, gate } = parts;
   const { lock, mode, status, definitions, faults, misnamed, out } = files;
   const { held, suspended, until, left } = guard;
