@@ -473,6 +473,10 @@ function haFields() {
         description:
           "Nodes that keep their resources without a quorum; nothing is taken over from them",
       }),
+      unwitnessed: z.literal(true).optional().meta({
+        description:
+          "Present while the witness cannot show that the other node has not gone on alone",
+      }),
       dead: z.array(z.string()).meta({ description: "Members that are proven dead" }),
       out: z.array(z.string()).meta({
         description:

@@ -263,13 +263,14 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
 
 /** Names the nodes whose silence would prove nothing, by the reason for that. */
 function listUnguarded(
-  { spec, node }: StatusSource,
-): Pick<HaModeStatus, "unguarded" | "sole_owners"> {
+  { spec, node, self }: StatusSource,
+): Pick<HaModeStatus, "unguarded" | "sole_owners" | "unwitnessed"> {
   const living = node.ha.view().nodes.filter(({ state }) => state !== "dead");
   const owners = living.filter(({ sole }) => sole !== undefined);
   const others = living.filter((each) => each.sole === undefined && isUnguarded(each));
   return {
     unguarded: others.map((each) => nameOf(spec, each.node)),
+    ...(living.some((each) => each.node === self && each.unwitnessed) && { unwitnessed: true }),
     ...(owners.length > 0 && { sole_owners: owners.map((each) => nameOf(spec, each.node)) }),
   };
 }

@@ -296,6 +296,8 @@ export interface HaModeStatus {
    * them; absent if there are none.
    */
   readonly sole_owners?: readonly string[] | undefined;
+  /** Present while the witness cannot show that the other node has not gone on alone. */
+  readonly unwitnessed?: true | undefined;
   /** Members that are proven dead; their resources continue on other nodes. */
   readonly dead: readonly string[];
   /**

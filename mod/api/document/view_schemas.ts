@@ -116,6 +116,7 @@ function managedNode() {
     }).nullable(),
     unguarded: z.boolean(),
     sole: z.enum(["granted", "revoked"]).optional(),
+    unwitnessed: z.literal(true).optional(),
     restart: z.string().optional(),
     boot: z.string().optional(),
     why: z.strictObject({

@@ -48,6 +48,11 @@ export function findNodeWait(status: StatusDocument): NodeWait | null {
   }
 
   for (const node of nodes.filter(({ state }) => state === "down")) {
+    if (ha.unwitnessed) {
+      const awaited = `${node.name}, which may have gone on alone while the witness was away`;
+      return { ...waitForDeath(node.name, down), awaited };
+    }
+
     const isUnproven = needsConfirmation(node) && !ha.dead.includes(node.name);
     const resources = down.filter(({ node: host, state }) =>
       host === node.name && (state === "freeze" || (state === "fence" && isUnproven))

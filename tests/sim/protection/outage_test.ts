@@ -113,3 +113,17 @@ Deno.test("a service whose writes are blocked is not called running", () => {
   assert.match(groupStatus({ id: "group:shop" }, blocked).reason, /^its writes are blocked/);
   assert.match(formatFirstLine({ ...overview, resources }), /^shop is NOT running: its writes/);
 });
+
+Deno.test("a host that boots after the witness was away names the other", () => {
+  const stage = makePair("remote");
+  stage.cutWitness("nodeB");
+  stage.run(2 * SETTLE_MS);
+  stage.node("nodeB").host.powerCut(null);
+  stage.node("nodeA").host.powerCut(1000);
+  stage.run(SETTLE_MS);
+
+  assert.match(
+    formatFirstLine(stage.status("nodeA")),
+    /^exec:web is waiting for nodeB, which may have gone on alone .* confirm-dead nodeB --yes$/,
+  );
+});
