@@ -26,7 +26,8 @@ function hostileBytes(prng: Prng, samples: readonly Uint8Array[]): Uint8Array {
 function kept(status: StatusDocument) {
   const { cluster, node, quorate, votes, dc, dc_epoch, leader, resources, config } = status;
   const { crc32, term } = config;
-  const same = resources.map(({ running_s: _time, ...rest }) => rest);
+  // Both are measurements, which change by themselves.
+  const same = resources.map(({ running_s: _time, size: _size, ...rest }) => rest);
   return { cluster, node, quorate, votes, dc, dc_epoch, leader, resources: same, crc32, term };
 }
 
