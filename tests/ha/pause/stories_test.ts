@@ -1,5 +1,6 @@
 /** A simulated pair whose services pause: when they resume, when they end, and when the host is reset. */
 import assert from "node:assert/strict";
+import type { ReasonCode } from "../../../mod/base/reason.ts";
 import { findNodeWait, protectionSummary, warningsOf } from "../../../mod/explain/mod.ts";
 import { statusOf } from "../../../mod/sim/status.ts";
 import { drawLayout, type PairPlan } from "../../../mod/sim/pairs/plan.ts";
@@ -46,6 +47,10 @@ class Story {
 
   get wasReset(): boolean {
     return this.#log.some((line) => line.endsWith("host watchdog"));
+  }
+
+  hasLogged(code: ReasonCode): boolean {
+    return this.#log.some((line) => line.endsWith(`(${code})`));
   }
 
   toggle(...parts: readonly PairToggle[]): void {
@@ -158,6 +163,24 @@ Deno.test("the next daemon resumes what its predecessor has paused", () => {
   story.expect(story.hasResumed && !story.wasReset);
 });
 
+Deno.test("services stay paused if the keeper refuses to resume them, until the next lease", () => {
+  const story = new Story(4, { services: { disk: "active" } });
+  const { keeper } = story.active;
+  const { resume } = keeper;
+  story.toggle("switch");
+  story.pass(20_000);
+  story.expect(story.hasLogged("ha.paused"));
+
+  keeper.resume = (done) => done("the keeper is busy");
+  story.toggle("switch");
+  story.until(() => story.hasLogged("ha.resume-failed"));
+  story.expect(!story.hasResumed && !story.hasLogged("ha.resumed"));
+
+  keeper.resume = resume;
+  story.awaitWrites();
+  story.expect(story.hasResumed && story.hasLogged("ha.resumed") && !story.wasReset);
+});
+
 Deno.test("an unconfirmed pause is left to the watchdog", () => {
   const story = new Story(5, { services: { disk: "active" } });
   story.active.keeper.isFreezerStuck = true;
@@ -171,6 +194,7 @@ Deno.test("a paused writer makes way if DRBD stays connected", () => {
   story.pass(20_000);
   story.toggle("udp", "link");
   story.until(() => story.active.processes.all().length === 0, 20_000);
+  story.expect(story.hasLogged("ha.pause-ended"));
   story.toggle("udp");
   story.awaitWrites();
   story.expect(!story.wasReset);
