@@ -268,6 +268,11 @@ export const MARIADB: Readonly<Record<string, Row>> = {
       ),
     ),
     probes: [sees("select sum(n) from stock")],
+    caveat: {
+      subject: /stock has no index/,
+      isKept: true,
+      remedy: admin("alter table stock add row_id bigint auto_increment primary key invisible"),
+    },
   },
   "optimize-all": {
     manual: "mariadb-check",
