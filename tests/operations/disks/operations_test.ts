@@ -353,6 +353,7 @@ Deno.test("an accepted loss overrules a sole owner only after its death, or with
   assert.equal(await refusal(pair, `${DATA}/use`, { node: "nodeA" }), "storage.would-lose");
   assert.equal(await refusal(pair, `${DATA}/replace`, { node: "nodeB" }), "storage.copy-unready");
   decide({ state: "fence" });
+  assert.equal(await refusal(pair, `${DATA}/use`, use), "storage.sole-owner");
   const { why } = await ask(pair.nodeA, `${DATA}/use`, use);
   assert.match(
     why,
