@@ -23,6 +23,11 @@ async function statusOf(node: LocalNode): Promise<StatusDocument> {
   return await node.status() ?? assert.fail(`${node.name} does not answer:\n${node.log()}`);
 }
 
+/** True if both nodes reach the witness, and no trace of its absence is left. */
+function isWitnessed({ witness, ha }: StatusDocument): boolean {
+  return witness?.reached_by.length === 2 && !ha.unwitnessed && (ha.sole_owners ?? []).length === 0;
+}
+
 /**
  * Waits until `node` has renewed its lease `count` more times. It must hold the lease throughout, and
  * `peer` must hear it.
@@ -90,6 +95,9 @@ Deno.test({
     );
     assert.deepEqual(serviceOn(node), before);
     assert.doesNotMatch(await node.run("events"), /bug: /);
+
+    // The freeze has cut the node off from the witness. Nothing is taken over from a sole owner.
+    await Promise.all([node, peer].map((each) => each.until("it is whole", isWitnessed, 120_000)));
 
     // The service fails, and the decision to move it needs the frozen disk.
     await disk.freeze();
