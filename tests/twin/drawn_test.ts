@@ -3,7 +3,7 @@ import { testSeed } from "../support/seed.ts";
 import { drawPlan } from "./plan.ts";
 import { testStory } from "./stories/story.ts";
 
-/** The stories of the update and the upgrade have the other two services. */
+/** The story of the upgrade has the other two services. */
 const SERVICES = ["postgresql", "redis"] as const;
 const STEPS = 16;
 
