@@ -63,10 +63,7 @@ export function makeDrivers(parts: DriverParts): Drivers {
     parts;
   const { self, boot, clusterKey, otherKey = null, spec, bind, canWaitToBind: canWait } = options;
   const { clock, random, udp, tcp } = ports;
-  const onMissing = (why: string) => {
-    const text = `${why}; pentad will keep trying`;
-    options.onSaying?.({ stream: "heartbeat", text, routine: false, because: null });
-  };
+  const onMissing = (why: string) => logMissingAddress(options, why);
   const made: { close(): void }[] = [];
   const keep = <T extends { close(): void }>(driver: T): T => {
     made.push(driver);
@@ -91,7 +88,9 @@ export function makeDrivers(parts: DriverParts): Drivers {
         ...{ tcp, clock, random, clusterKey, otherKey, ticketKey },
         self: { node: self, boot },
         cluster: spec.id,
-        ...{ listen: peerWays(bind), onMissing, canWait },
+        listen: peerWays(bind),
+        onMissing,
+        canWait,
         members: peersOf(spec, self),
       }, {
         ...{ onFrame, onSend, onPeer },
@@ -126,6 +125,11 @@ export function makeDrivers(parts: DriverParts): Drivers {
     for (const driver of made) driver.close();
     throw error;
   }
+}
+
+function logMissingAddress(options: DriverParts["options"], why: string): void {
+  const text = `${why}; pentad will keep trying`;
+  options.onSaying?.({ stream: "heartbeat", text, routine: false, because: null });
 }
 
 /**

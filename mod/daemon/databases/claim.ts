@@ -108,7 +108,7 @@ async function survey(
   let asked = 0;
   await updateRecord(parts, `${self} compares its data with the others`, (database, version) => {
     if (!nodes.some((node) => canAnswer(database, node))) return null;
-    // A sole owner counts its versions anew in each daemon, so an old report may have this number.
+    // Each daemon of a sole owner restarts the version count, so an old report may have this number.
     const answered = nodes.map((node) => notesOf(database, node).report?.survey ?? 0);
     asked = Math.max(version, ...answered.map((number) => number + 1));
     return { ...database, survey: asked };

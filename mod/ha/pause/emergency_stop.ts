@@ -152,7 +152,7 @@ export class EmergencyStop {
   }
 
   #onResumed(failure: string | null): void {
-    // The addresses are back already, so the host must confirm the pause anew.
+    // The host has already restored the addresses, so it must confirm the pause again.
     if (failure !== null) return this.#lapse(reason("ha.resume-failed", { why: failure }));
 
     this.#context.say("resources have resumed", reason("ha.resumed", { ids: this.#names }));
