@@ -25,6 +25,7 @@ import { mustNotBeNeeded, releaseCopies } from "../members/records.ts";
 import { forgetKeys } from "../members/remove_ssh_keys.ts";
 import type { NodeRequests } from "../requests.ts";
 import { editFile, inText } from "../members/edit_tree_file.ts";
+import { completeOwnRemoval } from "./own_removal.ts";
 
 /**
  * How long resources may take to move away; a resource that hangs while stopping has a timeout of
@@ -158,9 +159,16 @@ export async function leaveCluster(
   });
   // A node that was already removed need not request its removal, and would get no answer.
   if (mayJustGo(runtime, isOut)) return;
-  await forgetKeys({ runtime, member }, self);
+
   const release = () => releaseCopies({ runtime, member }, nameOf(runtime.spec, self));
-  await member.changeSpec({ change: "remove", node: self }, release);
+  await completeOwnRemoval({
+    async request() {
+      await forgetKeys({ runtime, member }, self);
+      await member.changeSpec({ change: "remove", node: self }, release);
+    },
+    awaitContact: () => quorumOrTimeout(runtime),
+    isRemoved: () => runtime.node.config.view().removed,
+  });
 }
 
 /**
