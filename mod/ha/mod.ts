@@ -12,7 +12,7 @@ export {
   DATABASE_EVENTS,
   DATABASE_MONITOR,
   type DatabaseEvent,
-} from "./agents/ocf/database_events.ts";
+} from "../base/databases/database_events.ts";
 export { readNote } from "./agents/agent_driver.ts";
 export { FIND_ENGINES } from "./agents/container/engine.ts";
 export { RELOAD_MS, signalIn } from "./agents/reload.ts";

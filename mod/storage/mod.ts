@@ -116,6 +116,26 @@ export {
   WRITE_EXCLUSIVE_REGISTRANTS,
 } from "./reservation_keys.ts";
 export { REOPEN_BEATS } from "./disk/enrol.ts";
+export {
+  DOWN,
+  type Following,
+  type Instance,
+  type KeptConfig,
+  type KeptInstance,
+  type KeptServer,
+  type Moment,
+  type ReplicaConnection,
+  UNMARKED,
+} from "./databases/keeper/instance.ts";
+export { InstanceKeeper } from "./databases/keeper/keeper.ts";
+export {
+  type DatabaseParts,
+  type DatabaseQuestion,
+  type KeeperParts,
+  reasonOf,
+  updateRecord,
+} from "./databases/keeper/parts.ts";
+export { attempt, type Pending, perform, wait, type Work } from "./databases/keeper/work.ts";
 export { FollowerProgress } from "./databases/progress.ts";
 export {
   advanceMigration,

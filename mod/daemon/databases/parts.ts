@@ -1,64 +1,19 @@
 /** What the daemon's work on one database needs from its node and its host. @module */
 import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
-import type { DatabaseEvent } from "../../ha/mod.ts";
+import type { KeptConfig, Moment } from "../../storage/mod.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { DatabaseAgent } from "./agent.ts";
 import type { DatabaseServer } from "./server.ts";
 
-/**
- * Maximum number of attempts to update a database's record in the configuration tree when other
- * nodes change it concurrently.
- */
-export const TRIES_MAX = 16;
-
-/**
- * A database's record in the configuration tree, and the record's version (0 if there is no
- * record).
- */
-export interface KnownDatabase {
-  readonly database: ReplicatedDatabase | null;
-  readonly version: number;
-}
-
-/** A query from a resource driver that is waiting for the reply. */
-export interface DatabaseQuestion {
-  readonly id: string;
-  readonly event: DatabaseEvent;
-}
-
-/** What an instance needs from its node. */
-export interface DatabaseParts {
-  readonly self: string;
-  readonly read: () => KnownDatabase;
-  /**
-   * Updates the database's record in the configuration tree, provided that it still has the given
-   * version. Throws a ProblemError if there is no majority.
-   */
-  readonly change: (
-    next: ReplicatedDatabase,
-    version: number,
-    reason: string,
-  ) => Promise<boolean>;
-  /** Waits until this node has applied all changes committed so far. */
-  readonly barrier: () => Promise<void>;
-  /** True if any node receives signs of life from the given node. */
-  readonly isAlive: (node: string) => boolean;
-  readonly addressOf: (node: string) => string;
-  /** True while an administrator works on this node: it is in maintenance, or HA is disarmed. */
-  readonly isLeftAlone: () => boolean;
-  readonly questions: () => readonly DatabaseQuestion[];
-  readonly answer: (question: DatabaseQuestion, status: number) => void;
-  /** Logs an event. `code` is null for events that are part of normal operation. */
-  readonly say: (text: string, code: string | null) => void;
-}
-
-/** What the keeper is doing when it looks after the configuration. */
-export type Moment = "rest" | "hand-over" | "claim" | "request";
+export {
+  type DatabaseParts,
+  type DatabaseQuestion,
+  type Moment,
+  reasonOf,
+} from "../../storage/mod.ts";
 
 /** Keeps this host's configuration the same as the writer's (`shared_config.ts`). */
-export interface LocalConfig {
-  readonly warning: string | null;
-  readonly hasArrived: boolean;
+export interface LocalConfig extends KeptConfig {
   readonly settledRun?: string | null;
   reportSkippedUpdates?(isWriter: boolean): Promise<readonly Requirement[]>;
   keep(database: ReplicatedDatabase, moment: Moment): Promise<void>;
@@ -70,29 +25,4 @@ export interface LocalDatabase {
   readonly agent: DatabaseAgent;
   /** Absent if the administrator keeps the nodes' configurations the same. */
   readonly config?: LocalConfig | undefined;
-}
-
-/**
- * Applies `edit` to the newest record, and stores the result; returns false if there is no record,
- * or if `edit` returns null.
- */
-export async function updateRecord(
-  { read, change, barrier }: DatabaseParts,
-  reason: string,
-  edit: (database: ReplicatedDatabase, version: number) => ReplicatedDatabase | null,
-): Promise<boolean> {
-  for (let tries = 1; tries <= TRIES_MAX; tries++) {
-    const { database, version } = read();
-    const next = database === null ? null : edit(database, version);
-    if (next === null) return false;
-    if (await change(next, version, reason)) return true;
-    await barrier();
-  }
-  throw new Error("Other nodes keep changing the database's record");
-}
-
-/** Returns the message of an error as the second half of a sentence, without passwords. */
-export function reasonOf(error: unknown, { agent }: LocalDatabase): string {
-  const message = agent.masked(error instanceof Error ? error.message : String(error));
-  return message.replace(/^(A|Its?|Other|The|There)\b/, (word) => word.toLowerCase());
 }

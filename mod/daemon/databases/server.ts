@@ -9,57 +9,19 @@ import { offThread } from "../../host/linux/fs/off_thread.ts";
 import { readableText } from "../../host/linux/fs/readable.ts";
 import { readProcFile, UNREAD } from "../../host/linux/process/proc_file.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
-import type { Follower, InstanceIdentity, Marker } from "../../storage/mod.ts";
+import type { Following, Instance, KeptServer, Marker } from "../../storage/mod.ts";
 import type { Answer } from "../../streams.ts";
+
+export {
+  DOWN,
+  type Following,
+  type Instance,
+  type ReplicaConnection,
+  UNMARKED,
+} from "../../storage/mod.ts";
 
 /** Has another node of the database take a step of a comparison. */
 export type AskNode = (node: string, step: ComparisonStep) => Promise<Answer>;
-
-/** The state of a database instance, as its server reports it. */
-export interface Instance extends InstanceIdentity {
-  readonly role: "writer" | "follower" | "down";
-  /** How far its data has come; null while the server is down or still recovering. */
-  readonly position: Position | null;
-  /** An index of the position's epoch that the data keeps even if the host loses power. */
-  readonly savedIndex: number;
-  /** True if the writer's data needs a new marker. */
-  readonly isMarkDue: boolean;
-  /** True if the instance is a follower that is currently receiving transactions. */
-  readonly isFollowing: boolean;
-  /** The one address that a follower replicates from; null if it has none. */
-  readonly source: string | null;
-  /** The followers that must have a transaction before it is confirmed; null if unknown. */
-  readonly waitsFor: readonly string[] | null;
-  readonly followers: ReadonlyMap<string, Follower>;
-  /** On the writer: how its followers are connected. */
-  readonly connections?: readonly ReplicaConnection[];
-  /** The directory with the data; null if the server keeps it only in memory. */
-  readonly folder: string | null;
-  /** A setting that endangers confirmed transactions, with the remedy; null if there is none. */
-  readonly warning: string | null;
-}
-
-export interface ReplicaConnection {
-  /** Of one of its ends. */
-  readonly address: string;
-  readonly isEncrypted: boolean;
-}
-
-/** The state of an instance that is about to follow the writer. */
-export interface Following {
-  /** How long the instance has been trying to follow without success. */
-  readonly sinceMs: Millis;
-  /** The recorded epoch of the writer; null if the record has none. */
-  readonly epoch: number | null;
-  /** True if an administrator has given up the instance's data, so a new copy may replace it. */
-  readonly isDiscarded: boolean;
-  /** True if an earlier attempt to overwrite the data may not have finished. */
-  readonly isPartial: boolean;
-  /** Records that the data is unusable until the instance follows. Must precede any such change. */
-  readonly willOverwrite: () => Promise<void>;
-  /** Reports the directory that holds the data which a new copy has replaced. */
-  readonly onKept?: (folder: string) => void;
-}
 
 /** Why an instance cannot follow with the data that it has. */
 export interface Obstacle {
@@ -71,7 +33,7 @@ export interface Obstacle {
 /**
  * Controls a database server on this host. All methods throw an Error with the reason if they fail.
  */
-export interface DatabaseServer {
+export interface DatabaseServer extends KeptServer {
   /** False if the server confirms a transaction before its followers have it. */
   readonly isSynchronous: boolean;
   /** Returns the instance's current state. Throws if the server is running but does not respond. */
@@ -148,25 +110,6 @@ export interface DatabaseServer {
   /** Ends the role of writer. The server may stop. */
   demote(): Promise<void>;
 }
-
-/** An instance that is not running. */
-export const DOWN: Instance = {
-  role: "down",
-  run: "",
-  isDurable: true,
-  position: null,
-  savedIndex: 0,
-  isMarkDue: false,
-  isFollowing: false,
-  source: null,
-  waitsFor: null,
-  followers: new Map(),
-  folder: null,
-  warning: null,
-};
-
-/** The position of data without a marker. */
-export const UNMARKED: Position = { id: "", epoch: 0, origin: 0, index: 0 };
 
 /** How long a follower may fail to connect before that counts as a fault. */
 export const PATIENCE_MS: Millis = 20_000;

@@ -1,47 +1,45 @@
 /**
- * How one simulated daemon manages its host's instance of a database: the counterpart of
- * `mod/daemon/databases/`, with the same decisions. The daemon can be frozen or killed at each
- * `yield`, and a command that it has started runs all the same.
+ * Runs the daemon's keeper of a database (`mod/storage/databases/keeper/`) on a simulated node. The
+ * daemon can be frozen or killed wherever the keeper waits.
  *
  * @module
  */
-import { notesOf, withNotes } from "../../base/cluster/database_lineage.ts";
-import { type ReplicatedDatabase, withDiscarded } from "../../base/cluster/replicated_database.ts";
+import {
+  DATABASES_FOLDER,
+  type ReplicatedDatabase,
+  withDiscarded,
+} from "../../base/cluster/replicated_database.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
-import { DATABASE_ANSWERS, type DatabaseEvent } from "../../ha/mod.ts";
+import { touches } from "../../base/tree_paths.ts";
 import { openDatabaseRecords } from "../../runtime/mod.ts";
 import {
-  awaitsRelease,
-  type Claimant,
-  isAwaitedByWriter,
-  judgeClaim,
-  judgeFollowing,
+  attempt,
+  type DatabaseQuestion,
+  InstanceKeeper,
+  type KeeperParts,
+  type KeptInstance,
   LEAVE_MS,
-  nextOfFollower,
-  nextOfWriter,
+  perform,
   type RecordStore,
-  withSent,
-  type WriterStep,
+  updateRecord,
+  wait,
+  type Work,
 } from "../../storage/mod.ts";
 import type { Fact } from "../../streams.ts";
-import { type DaemonParts, RecordRequests, type Resume } from "../host/record_requests.ts";
-import { draw, type Range } from "../options.ts";
-import { claimOfRelease, openRecordsOfRelease, sentOfRelease } from "./release.ts";
-import { DATABASE, type Server, type SimServers } from "./servers.ts";
+import { RecordRequests, type Resume } from "../host/record_requests.ts";
+import { KeeperOfRelease, openRecordsOfRelease } from "./release.ts";
+import { ServerDriver, type ServerDriverParts } from "./server_driver.ts";
+import { DATABASE } from "./servers.ts";
 
 const TICK_MS: Millis = 100;
-const COMMAND_MS: Range = [2, 40];
-const TRIES_MAX = 16;
 
 /** A driver's request, whose process waits for the exit status. */
-export interface Question {
-  readonly event: DatabaseEvent;
+export interface Question extends DatabaseQuestion {
   readonly answer: (status: number) => void;
 }
 
-export interface DatabaseDaemonParts extends DaemonParts {
-  readonly servers: SimServers;
-  readonly server: Server;
+export interface DatabaseDaemonParts extends ServerDriverParts {
   /** The requests that are waiting on this host. They outlive a daemon. */
   readonly questions: Set<Question>;
   /** True if the daemon is of release 0.1.0. */
@@ -54,17 +52,13 @@ interface Known {
   readonly version: number;
 }
 
-/** Yields whatever it has to wait for. It is abandoned if a request finds no majority. */
-type Work<Result = void> = Generator<(resume: Resume) => void, Result, boolean>;
-
 export class DatabaseDaemon {
   readonly store: RecordStore<ReplicatedDatabase>;
   readonly #parts: DatabaseDaemonParts;
   readonly #requests: RecordRequests;
-  readonly #self: string;
-  #isUncertain = true;
-  #runs = "";
-  #isLeaving = false;
+  readonly #node: KeeperParts;
+  readonly #local: KeptInstance;
+  readonly #keeper: InstanceKeeper | KeeperOfRelease;
 
   constructor(parts: DatabaseDaemonParts) {
     this.#parts = parts;
@@ -73,13 +67,24 @@ export class DatabaseDaemon {
       parts.runtime,
       this.#requests,
     );
-    this.#self = parts.node.name;
-    this.#rest();
+
+    const server = new ServerDriver(parts);
+    const agent = { kill: () => server.demote(), masked: (text: string) => text };
+    this.#local = { server, agent, observe: () => server.look() };
+    this.#node = this.#describeNode();
+    this.#keeper = new (parts.isReleased ? KeeperOfRelease : InstanceKeeper)(this.#node);
+    this.#tick();
   }
 
   onFact(fact: Fact): void {
     this.#requests.onFact(fact);
     this.store.onFact(fact);
+    if (fact.fact === "config.applied" && touches(fact, DATABASES_FOLDER)) this.wake();
+  }
+
+  /** Lets the keeper work once the node has finished its present step. */
+  wake(): void {
+    this.#requests.defer(() => this.#work());
   }
 
   read(): Known | null {
@@ -89,258 +94,88 @@ export class DatabaseDaemon {
 
   /** Runs `pentad database overwrite` for this node, if its instance is set aside. */
   overwrite(): void {
-    const work = this.#update(
+    const { self } = this.#node;
+    const work = updateRecord(
+      this.#node,
       "an administrator overwrites it",
-      (database) =>
-        database.rejected.includes(this.#self) ? withDiscarded(database, this.#self) : null,
+      (database) => database.rejected.includes(self) ? withDiscarded(database, self) : null,
     );
-    this.#requests.after(0, () => carryOut(work, () => {}));
+    this.#requests.defer(() => launch(attempt(perform(work))));
   }
 
   /** Begins a shutdown, and calls `done` once that may go on. */
-  leave(done: () => void, leftMs = LEAVE_MS): void {
-    const { isAlive, isReleased } = this.#parts;
-    this.#isLeaving = !isReleased;
+  leave(done: () => void): void {
+    this.#keeper.leave();
     this.store.leave();
-    const known = this.read();
-    const isAwaited = known && isAwaitedByWriter(known.database, { self: this.#self, isAlive });
-    if ((!isAwaited && this.store.isSettled) || leftMs <= 0) return done();
-    this.#requests.after(TICK_MS, () => this.leave(done, leftMs - TICK_MS));
+    this.wake();
+    this.#awaitRelease(done, LEAVE_MS);
   }
 
-  #rest(): void {
-    const tickMs = TICK_MS * this.#parts.world.options.pollScale;
-    this.#requests.after(tickMs, () => carryOut(this.#work(), () => this.#rest()));
+  #awaitRelease(done: () => void, leftMs: Millis): void {
+    if ((!this.#keeper.isAwaited && this.store.isSettled) || leftMs <= 0) return done();
+    this.#requests.after(TICK_MS, () => this.#awaitRelease(done, leftMs - TICK_MS));
   }
 
-  *#work(): Work {
-    const { questions, server, isAlive } = this.#parts;
-    this.store.tendSoon();
-    if (this.read() === null || server.isFrozen) return;
-    for (const question of [...questions]) {
-      const mustWait = awaitsRelease(this.read()?.database ?? null, { self: this.#self, isAlive });
-      if (question.event === "claim" && mustWait) continue;
-      const isYes = yield* this.#judge(question.event);
-      if (questions.delete(question)) question.answer(DATABASE_ANSWERS[isYes ? "yes" : "no"]);
-    }
-    const known = this.read();
-    if (known === null) return;
-    if (!this.#parts.isReleased && !Object.hasOwn(known.database.instances ?? {}, this.#self)) {
-      yield* this.#change(withNotes(known.database, this.#self, {}), known, "it can run");
-    } else if (server.role === "writer" && known.database.writer === this.#self) {
-      yield* this.#write(known);
-    } else yield* this.#follow(known);
-  }
-
-  *#judge(event: DatabaseEvent): Work<boolean> {
-    if (event === "claim") return yield* this.#claim();
-    if (event === "begin") return yield* this.#begin();
-    if (event === "find") return this.#parts.server.role === "writer";
-    if (event === "flush" || event === "configure") return true;
-    yield* this.#handOver();
-    return true;
-  }
-
-  *#claim(): Work<boolean> {
-    const { server, isReleased, say } = this.#parts;
-    yield* this.#barrier();
-    if (server.role === "writer") yield* this.#command(() => server.stop());
-    yield* this.#prepare();
-    let reports: Claimant["reports"] = null;
-    for (let tries = 1; tries <= TRIES_MAX; tries++) {
-      const { run, position, role } = server;
-      const known = this.read();
-      if (known === null || role === "down") return false;
-      const self = this.#self;
-      const claimant: Claimant = {
-        self,
-        run,
-        position,
-        reports,
-        isDurable: true,
-        isSynchronous: true,
-      };
-      const claim = (isReleased ? claimOfRelease : judgeClaim)(known.database, claimant);
-      if (claim.verdict === "compare") reports = yield* this.#survey(claim.nodes);
-      else if (claim.verdict !== "grant") {
-        say(claim.why);
-        return false;
-      } else if (yield* this.#change(claim.next, known, `${self} becomes the writer`)) {
-        this.#isUncertain = false;
-        yield* this.#command(() => {
-          server.reserved = claim.next.claim?.epoch ?? 0;
-          server.waitFor(Object.keys(claim.next.current).filter((node) => node !== self));
-        });
-        return server.run === run;
-      } else yield* this.#barrier();
-    }
-    return false;
-  }
-
-  /** Takes the positions from the servers within reach, instead of asking through the record. */
-  *#survey(nodes: readonly string[]): Work<Claimant["reports"]> {
-    const { servers, server } = this.#parts;
-    yield* this.#barrier();
-    const reached = servers.all.filter((each) =>
-      nodes.includes(each.name) && each.role === "follower" && servers.canTalk(server, each)
-    );
-    return new Map(reached.map(({ name, position }) => [name, position]));
-  }
-
-  /** A follower of PostgreSQL stays attached until its promotion. */
-  *#prepare(): Work {
-    const { server, servers } = this.#parts;
-    yield* this.#command(() => {
-      server.start();
-      if (servers.engine === "mariadb") server.detach();
+  #tick(): void {
+    this.#requests.after(TICK_MS * this.#parts.world.options.pollScale, () => {
+      this.#work();
+      this.store.tendSoon();
+      this.#tick();
     });
   }
 
-  *#begin(): Work<boolean> {
-    for (;;) {
-      const known = this.read();
-      if (known === null || this.#parts.server.role !== "writer") return false;
-      const step = yield* this.#write(known);
-      if (step === "end") return false;
-      if (step === null || step === "wait-for") return true;
-    }
+  #work(): void {
+    if (this.#parts.server.isFrozen) this.#keeper.onPaused();
+    else if (this.read() !== null) launch(this.#keeper.work(this.#local));
   }
 
-  *#handOver(): Work {
-    const { server, servers, isReleased } = this.#parts;
-    if (server.role !== "writer") return;
-    const sent = [...servers.followersOf(server)].filter(([, { isComplete }]) => isComplete)
-      .map(([node]) => node);
-    yield* this.#command(() => {});
-    const scene = { self: this.#self, sent, now: 0 };
-    yield* this.#update(
-      `${this.#self} hands over`,
-      (database) => (isReleased ? sentOfRelease : withSent)(database, scene),
+  #describeNode(): KeeperParts {
+    const { world, node, questions, isAlive, say } = this.#parts;
+    return {
+      self: node.name,
+      read: () => this.read() ?? { database: null, version: 0 },
+      change: (next, version, reason) => perform(this.#change(next, version, reason)),
+      barrier: () => perform(this.#barrier()),
+      isAlive,
+      addressOf: (name) => name,
+      isLeftAlone: () => false,
+      questions: () => [...questions],
+      answer(question, status) {
+        const open = [...questions].find((each) => each === question);
+        if (open !== undefined && questions.delete(open)) open.answer(status);
+      },
+      say(text, code) {
+        // Each change of the record is logged anyway.
+        if (code !== "storage.database-current") say(text);
+      },
+      monotonicNow: () => world.now,
+      wallNow: () => Math.round(world.now),
+      pause: (ms) => ({ then: (resolve) => this.#requests.after(ms, resolve) }),
+    };
+  }
+
+  *#change(next: ReplicatedDatabase, version: number, reason: string): Work<boolean> {
+    const isStored = yield* awaitOutcome((done) =>
+      this.store.change(DATABASE, { next, version, reason }, done)
     );
-    yield* this.#command(() => server.stop());
-  }
-
-  *#write(known: Known): Work<WriterStep["step"] | null> {
-    const { server, say } = this.#parts;
-    const step = this.#nextOfWriter(known.database);
-    if (step?.step === "wait-for") {
-      yield* this.#command(() => server.waitFor(step.nodes));
-      this.#runs = step.runs;
-    } else if (step?.step === "end") {
-      say(step.why);
-      yield* this.#command(() => server.stop());
-    } else if (step !== null) {
-      const [next, why] = step.step === "store" ? [step.next, step.why] : [known.database, "renew"];
-      this.#isUncertain = true;
-      if (!(yield* this.#change(next, known, why))) yield* this.#barrier();
-      this.#isUncertain = false;
-    }
-    return step?.step ?? null;
-  }
-
-  #nextOfWriter(database: ReplicatedDatabase): WriterStep | null {
-    const { server, servers, isAlive, isReleased } = this.#parts;
-    const { run, position, waitsFor } = server;
-    return nextOfWriter(database, {
-      self: this.#self,
-      run,
-      isDurable: true,
-      now: 0,
-      saved: { ...position, id: isReleased ? "" : position.id, index: position.origin },
-      isMarkDue: false,
-      isPositionDue: false,
-      isUncertain: this.#isUncertain,
-      waitsFor,
-      runs: this.#runs,
-      followers: new Map([...servers.followersOf(server)].filter(([node]) => isAlive(node))),
-    });
-  }
-
-  *#follow(known: Known): Work {
-    const { server, servers, isAlive, isReleased } = this.#parts;
-    const { role, run, connection } = server;
-    const writer = known.database.writer ?? "";
-    // A follower of PostgreSQL does not tell whom it follows.
-    const isFollowing = connection !== null &&
-      (servers.engine === "postgresql" || connection.writer.name === writer);
-    const scene = { self: this.#self, role, run, isFollowing, isWriterAlive: isAlive(writer) };
-    const step = nextOfFollower(known.database, { ...scene, isLeaving: this.#isLeaving });
-    if (step?.step === "end") yield* this.#command(() => server.stop());
-    if (step?.step === "store" && !isReleased) yield* this.#change(step.next, known, step.why);
-    if (step?.step === "detach" && servers.engine === "mariadb") yield* this.#prepare();
-    if (step?.step === "follow") yield* this.#attach(known.database);
-  }
-
-  *#attach(database: ReplicatedDatabase): Work {
-    const { server, servers } = this.#parts;
-    const self = this.#self;
-    const { isDiscarded, isPartial } = notesOf(database, self);
-    const isSame = (newest?: ReplicatedDatabase) => newest?.generation === database.generation;
-    yield* this.#prepare();
-    const judged = { self, position: server.position };
-    if (!isDiscarded && !isPartial && judgeFollowing(database, judged) !== null) {
-      const aside = (newest: ReplicatedDatabase) =>
-        isSame(newest) ? judgeFollowing(newest, judged)?.next ?? null : null;
-      return void (yield* this.#update(`${self} is set aside`, aside));
-    }
-    yield* this.#barrier();
-    const writer = servers.writers.find(({ name }) => name === database.writer);
-    if (!isSame(this.read()?.database) || !writer || !servers.canTalk(server, writer)) return;
-    if (!server.isBehind(writer)) {
-      const { data } = writer;
-      const partial = (newest: ReplicatedDatabase) =>
-        isSame(newest) && !(self in newest.current)
-          ? withNotes(newest, self, { isPartial: true })
-          : null;
-      if (!(yield* this.#update(`${self} is being overwritten`, partial))) return;
-      yield* this.#command(() => server.data = data);
-    }
-    const sources = servers.engine === "postgresql" ? servers.all : [writer];
-    yield* this.#command(() => server.sources = sources.map(({ name }) => name));
-  }
-
-  *#update(
-    reason: string,
-    edit: (database: ReplicatedDatabase) => ReplicatedDatabase | null,
-  ): Work<boolean> {
-    for (let tries = 1; tries <= TRIES_MAX; tries++) {
-      const known = this.read();
-      const next = known && edit(known.database);
-      if (known === null || next === null) break;
-      if (yield* this.#change(next, known, reason)) return true;
-      yield* this.#barrier();
-    }
-    return false;
-  }
-
-  *#change(next: ReplicatedDatabase, { version }: Known, reason: string): Work<boolean> {
-    const isStored = yield (resume) =>
-      this.store.change(DATABASE, { next, version, reason }, resume);
     if (isStored) this.#parts.say(`${reason}; current: ${Object.keys(next.current).toSorted()}`);
     return isStored;
   }
 
   *#barrier(): Work {
-    yield (resume) => this.store.barrier(DATABASE, resume);
-  }
-
-  /** Runs a program of the database, which ends only with the host. */
-  *#command(effect: () => void): Work {
-    const { world, prng, node: { host } } = this.#parts;
-    const boot = host.hostBoot;
-    yield (resume) =>
-      world.after(draw(prng, COMMAND_MS), () => {
-        if (host.powered && host.hostBoot === boot) effect();
-        this.#requests.after(0, () => resume(true));
-      });
+    yield* awaitOutcome((done) => this.store.barrier(DATABASE, done));
   }
 }
 
-function carryOut(work: Work<unknown>, done: () => void): void {
-  const go: Resume = (result) => {
-    const next = result === null ? null : work.next(result);
-    if (next === null || next.done === true) return done();
-    next.value(go);
-  };
-  go(true);
+function* awaitOutcome(request: (done: Resume) => void): Work<boolean> {
+  const isDone = yield* wait<boolean | null>({ then: request });
+  if (isDone === null) throw new ProblemError("config.no-quorum", "no majority has answered");
+  return isDone;
+}
+
+/** Begins a procedure. An error that escapes from it is a bug, and ends the run. */
+function launch(work: Work): void {
+  perform(work).then(() => {}, (error) => {
+    throw error;
+  });
 }

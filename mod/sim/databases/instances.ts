@@ -99,8 +99,11 @@ export class DatabaseInstances {
         return () => {};
       }
       const event = DATABASE_EVENTS.find((each) => each === word) ?? "find";
-      const question = { event, answer };
+      const question = { id: `${event} ${world.now}`, event, answer };
       questions.add(question);
+      // The simulated daemon of another version finds the request at its next tick.
+      const daemon = this.find(this.#cluster.node(server.at));
+      if (daemon instanceof DatabaseDaemon) daemon.wake();
       this.onQuestion(server.at, event);
       return () => questions.delete(question);
     };

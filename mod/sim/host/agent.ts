@@ -19,7 +19,7 @@ import { DATABASE_COMMAND } from "../../base/cluster/replicated_database.ts";
 import { ProbeHistory, PROBES } from "../../base/probe_history.ts";
 import { instant } from "../../base/time.ts";
 import { roleOf } from "../../ha/agents/disk/drbd.ts";
-import { DATABASE_ANSWERS } from "../../ha/agents/ocf/database_events.ts";
+import { DATABASE_ANSWERS } from "../../base/databases/database_events.ts";
 
 /** Time from the change of a link until the daemon learns of it. */
 const NOTICE_MS = 1;

@@ -26,7 +26,11 @@ import {
   unchecked,
   undoHeld,
 } from "../agent_driver.ts";
-import { DATABASE_ANSWERS, DATABASE_MONITOR, type DatabaseEvent } from "./database_events.ts";
+import {
+  DATABASE_ANSWERS,
+  DATABASE_MONITOR,
+  type DatabaseEvent,
+} from "../../../base/databases/database_events.ts";
 import { type Failure, failureOf, ocfEnvironment } from "./ocf.ts";
 import { agentCommand, type Engine, killCommand } from "./promotable.ts";
 

@@ -4,16 +4,18 @@
  *
  * @module
  */
-import { notesOf, withNotes } from "../../base/cluster/database_lineage.ts";
-import type { ReplicatedDatabase } from "../../base/cluster/replicated_database.ts";
-import { judgeFollowing, judgeTail, nextOfFollower, refusalByRecord } from "../../storage/mod.ts";
-import { type DatabaseParts, type LocalDatabase, updateRecord } from "./parts.ts";
-import { type DatabaseServer, DOWN, type Instance } from "./server.ts";
+import { notesOf, withNotes } from "../../../base/cluster/database_lineage.ts";
+import type { ReplicatedDatabase } from "../../../base/cluster/replicated_database.ts";
+import { refusalByRecord } from "../claim.ts";
+import { judgeFollowing, judgeTail, nextOfFollower } from "../follower.ts";
+import { DOWN, type Instance, type KeptInstance, type KeptServer } from "./instance.ts";
+import { type KeeperParts, updateRecord } from "./parts.ts";
+import { perform, wait, type Work } from "./work.ts";
 
 export class FollowerWork {
   /** True once the node is shutting down. */
   isLeaving = false;
-  readonly #parts: DatabaseParts;
+  readonly #parts: KeeperParts;
   /**
    * The generation of the writer that the instance was told to follow after its data had been
    * judged, and when that was; null once it follows, so that it is judged again if it ever stops.
@@ -22,16 +24,16 @@ export class FollowerWork {
   /** The run of the server, and the nodes that it was last told to wait for after a promotion. */
   #awaited = "";
 
-  constructor(parts: DatabaseParts) {
+  constructor(parts: KeeperParts) {
     this.#parts = parts;
   }
 
   /** Runs the next step; returns true if another may be possible at once. */
-  async next(
+  *next(
     { database, version }: { readonly database: ReplicatedDatabase; readonly version: number },
     instance: Instance,
-    local: LocalDatabase,
-  ): Promise<boolean> {
+    local: KeptInstance,
+  ): Work<boolean> {
     const { self, isAlive, addressOf, change, barrier } = this.#parts;
     const { role, run, source } = instance;
     const writer = database.writer ?? "";
@@ -39,65 +41,63 @@ export class FollowerWork {
     if (isFollowing) this.#attached = null;
     const scene = { self, role, run, isFollowing, isWriterAlive: isAlive(writer) };
     const step = nextOfFollower(database, { ...scene, isLeaving: this.isLeaving });
-    if (step === null && isFollowing) await this.#waitAhead(database, run, local);
+    if (step === null && isFollowing) yield* this.#waitAhead(database, run, local);
     if (step === null) return false;
-    if (step.step === "follow") return await this.#follow(database, instance, local);
+    if (step.step === "follow") return yield* this.#follow(database, instance, local);
     if (step.step === "store") {
-      if (!await change(step.next, version, step.why)) await barrier();
+      if (!(yield* wait(change(step.next, version, step.why)))) yield* wait(barrier());
       return true;
     }
     this.#attached = null;
-    if (step.step === "end") await local.agent.kill();
-    if (step.step === "report") await this.#report(database, step.survey, instance, local);
-    if (step.step === "detach" && source !== null) await local.server.prepare(false);
+    if (step.step === "end") yield* wait(local.agent.kill());
+    if (step.step === "report") yield* this.#report(database, step.survey, instance, local);
+    if (step.step === "detach" && source !== null) yield* wait(local.server.prepare(false));
     return false;
   }
 
   /** Gives a current follower the setting that its claim would otherwise have to wait for. */
-  async #waitAhead(
+  *#waitAhead(
     { current }: ReplicatedDatabase,
     run: string,
-    { server }: LocalDatabase,
-  ): Promise<void> {
+    { server }: KeptInstance,
+  ): Work {
     const { self } = this.#parts;
     const others = Object.keys(current).filter((node) => node !== self);
     const awaited = `${run} ${others}`;
     if (!server.canWaitAhead || !Object.hasOwn(current, self) || awaited === this.#awaited) return;
     this.#awaited = awaited;
-    await server.waitFor(others);
+    yield* wait(server.waitFor(others));
   }
 
-  async #report(
+  *#report(
     database: ReplicatedDatabase,
     survey: number,
     { role }: Instance,
-    { server }: LocalDatabase,
-  ): Promise<void> {
+    { server }: KeptInstance,
+  ): Work {
     const { self, isLeftAlone } = this.#parts;
     const canTell = !notesOf(database, self).isPartial && !(role === "down" && isLeftAlone());
     // A claimant asks only after its own data has passed.
     const mayDiscard = judgeTail(database, { self, isCovered: true }) === "drop";
-    // The claimant is waiting. Why the server does not start is reported once it should follow.
-    const seen = !canTell ? DOWN : await server.prepare(mayDiscard)
-      .then(() => server.look()).catch(() => DOWN);
+    const seen = canTell ? yield* prepareAndLook(server, mayDiscard) : DOWN;
     // A restarted asynchronous writer can show only its last marker. An instance that cannot take
     // over must not stop it with the few writes since then.
     const isCoarse = !server.isSynchronous && refusalByRecord(database, self) !== null;
     const position = seen.position === null || !isCoarse
       ? seen.position
       : { ...seen.position, index: seen.savedIndex };
-    await updateRecord(
+    yield* updateRecord(
       this.#parts,
       `${self} reports its position`,
       (newest) => withNotes(newest, self, { report: { survey, position } }),
     );
   }
 
-  async #follow(
+  *#follow(
     database: ReplicatedDatabase,
     { role }: Instance,
-    local: LocalDatabase,
-  ): Promise<boolean> {
+    local: KeptInstance,
+  ): Work<boolean> {
     const { self, addressOf, isLeftAlone, barrier, read, say } = this.#parts;
     const { generation, writer, lineage } = database;
     const { isDiscarded = false, isPartial = false } = notesOf(database, self);
@@ -106,39 +106,41 @@ export class FollowerWork {
     }
     if (role === "down" || this.#attached?.generation !== generation) {
       this.#attached = null;
-      if (!isDiscarded && !isPartial && !await this.#mayFollow(database, role, local)) return true;
+      if (!isDiscarded && !isPartial && !(yield* this.#mayFollow(database, role, local))) {
+        return true;
+      }
       // The data was judged against a record that a node without a majority may not know to be old.
-      await barrier();
+      yield* wait(barrier());
       const { database: newest } = read();
       if (newest?.generation !== generation || newest.survey !== undefined) return true;
     }
-    const since = this.#attached?.since ?? performance.now();
+    const since = this.#attached?.since ?? this.#parts.monotonicNow();
     const isNew = this.#attached === null;
     this.#attached = { generation, since };
-    await local.server.follow(addressOf(writer ?? ""), {
-      sinceMs: performance.now() - since,
+    yield* wait(local.server.follow(addressOf(writer ?? ""), {
+      sinceMs: this.#parts.monotonicNow() - since,
       epoch: lineage?.epochs.at(-1)?.epoch ?? null,
       isDiscarded,
       isPartial,
-      willOverwrite: () => this.#willOverwrite(generation),
+      willOverwrite: () => perform(this.#willOverwrite(generation)),
       onKept: (folder) => say(`${self} gets a new copy; its old data is in "${folder}"`, null),
-    });
-    return isNew && (await local.server.look()).isFollowing;
+    }));
+    return isNew && (yield* wait(local.server.look())).isFollowing;
   }
 
   /** Examines the instance's data, and sets it aside if following would lose any of it. */
-  async #mayFollow(
+  *#mayFollow(
     database: ReplicatedDatabase,
     role: Instance["role"],
-    { server }: LocalDatabase,
-  ): Promise<boolean> {
+    { server }: KeptInstance,
+  ): Work<boolean> {
     const { self, say } = this.#parts;
-    await server.prepare(role === "down" && await this.#mayDiscard(database, server));
-    const { position } = await server.look();
+    yield* wait(server.prepare(role === "down" && (yield* this.#mayDiscard(database, server))));
+    const { position } = yield* wait(server.look());
     if (position === null) throw new Error("Its server has stopped");
     const aside = judgeFollowing(database, { self, position });
     if (aside === null) return true;
-    const isSetAside = await updateRecord(
+    const isSetAside = yield* updateRecord(
       this.#parts,
       `${aside.why}; it is set aside`,
       (newest) =>
@@ -151,10 +153,10 @@ export class FollowerWork {
   }
 
   /** Throws while the instance has to stay stopped. */
-  async #mayDiscard(database: ReplicatedDatabase, server: DatabaseServer): Promise<boolean> {
+  *#mayDiscard(database: ReplicatedDatabase, server: KeptServer): Work<boolean> {
     const { self, addressOf } = this.#parts;
     if (server.isWriterAt === undefined) return false;
-    const isCovered = await server.isWriterAt(addressOf(database.writer ?? ""));
+    const isCovered = yield* wait(server.isWriterAt(addressOf(database.writer ?? "")));
     const tail = judgeTail(database, { self, isCovered });
     if (tail === "wait") {
       throw new Error(`It stays stopped until it reaches a writer on ${database.writer}`);
@@ -162,13 +164,27 @@ export class FollowerWork {
     return tail === "drop";
   }
 
-  async #willOverwrite(generation: number): Promise<void> {
+  *#willOverwrite(generation: number): Work {
     const { self } = this.#parts;
-    const isRecorded = await updateRecord(this.#parts, `${self} is being overwritten`, (newest) => {
-      const isNeeded = Object.hasOwn(newest.current, self) || newest.rejected.includes(self);
-      if (isNeeded || newest.generation !== generation) return null;
-      return withNotes(newest, self, { isPartial: true });
-    });
+    const isRecorded = yield* updateRecord(
+      this.#parts,
+      `${self} is being overwritten`,
+      (newest) => {
+        const isNeeded = Object.hasOwn(newest.current, self) || newest.rejected.includes(self);
+        if (isNeeded || newest.generation !== generation) return null;
+        return withNotes(newest, self, { isPartial: true });
+      },
+    );
     if (!isRecorded) throw new Error("Its data may still be needed, so it is not overwritten");
+  }
+}
+
+function* prepareAndLook(server: KeptServer, mayDiscard: boolean): Work<Instance> {
+  try {
+    yield* wait(server.prepare(mayDiscard));
+    return yield* wait(server.look());
+  } catch {
+    // The claimant is waiting. Why the server does not start is reported once it should follow.
+    return DOWN;
   }
 }
