@@ -78,6 +78,8 @@ export interface InstanceNotes {
   readonly isUnmanaged?: boolean | undefined;
   /** The node has rebooted as the sole owner, so its data may be in an epoch that was never recorded. */
   readonly mayBeAhead?: boolean | undefined;
+  /** The node waits with following until the sole owner has committed all its epochs. */
+  readonly awaitsLineage?: boolean | undefined;
 }
 
 export interface DataRecord {
@@ -136,6 +138,7 @@ const isNotes = having({
   isLeaving: optional(isFlag),
   isUnmanaged: optional(isFlag),
   mayBeAhead: optional(isFlag),
+  awaitsLineage: optional(isFlag),
 });
 
 const FIELDS: Readonly<Record<keyof DataRecord, Check>> = {

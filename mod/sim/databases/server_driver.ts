@@ -47,6 +47,7 @@ export class ServerDriver implements KeptServer {
         role,
         run,
         position,
+        history: this.#isPostgreSql ? server.history : [],
         savedIndex: position.origin,
         isFollowing: connection !== null,
         // A follower of PostgreSQL does not tell whom it follows.

@@ -87,6 +87,12 @@ export class Server {
     return { id: DATABASE, epoch, origin, index: this.data.index };
   }
 
+  /** The earlier epochs, each with the index at which it ended. */
+  get history(): readonly Omit<Position, "id">[] {
+    const { epochs } = this.data;
+    return epochs.slice(0, -1).map((each, at) => ({ ...each, index: epochs[at + 1]?.origin ?? 0 }));
+  }
+
   /** A server always starts as a follower that connects to nobody. */
   start(): void {
     if (this.role !== "down") return;

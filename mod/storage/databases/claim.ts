@@ -17,13 +17,15 @@ import {
   withNotes,
 } from "../../base/cluster/database_lineage.ts";
 import { type ReplicatedDatabase, trustedNodes } from "../../base/cluster/replicated_database.ts";
-import { isAhead, isLater, shortfallOf } from "./lineage.ts";
+import { isAhead, isLater, isSameEpoch, shortfallOf } from "./lineage.ts";
 import { heldBy, type InstanceIdentity, isSame } from "./writer.ts";
 
 /** An instance that asks to become the writer. */
 export interface Claimant extends InstanceIdentity {
   readonly self: string;
   readonly position: Position;
+  /** Where the earlier epochs of the data ended, if the server keeps such a history. */
+  readonly history?: readonly Omit<Position, "id">[] | undefined;
   /** False if the server confirms a transaction before all current followers have it. */
   readonly isSynchronous: boolean;
   /** The answers to this claim's survey, by node; null until the other nodes have been asked. */
@@ -101,12 +103,20 @@ function hasUnrecordedEpoch(database: ReplicatedDatabase, { self, position }: Cl
   return isBeyond && notesOf(database, self).mayBeAhead === true;
 }
 
-/** Ends the newest recorded epoch where an unrecorded one began, so that its followers may catch up. */
+/**
+ * Ends the newest recorded epoch where the claimant's data left it, so that its followers may catch up.
+ * If the data cannot show that point, the recorded position stays: a restore may have gone back to it.
+ */
 function withUnrecordedEnd(database: ReplicatedDatabase, claimant: Claimant): Lineage | undefined {
   const { lineage } = database;
   const newest = lineage?.epochs.at(-1);
   if (!lineage || !newest || !hasUnrecordedEpoch(database, claimant)) return lineage;
-  const ended = { ...newest, index: claimant.position.origin };
+
+  const { position, history } = claimant;
+  const end = position.epoch === newest.epoch + 1
+    ? position.origin
+    : history?.find((epoch) => isSameEpoch(epoch, newest))?.index;
+  const ended = { ...newest, index: end ?? newest.index };
   return { ...lineage, epochs: lineage.epochs.with(-1, ended) };
 }
 
@@ -122,10 +132,13 @@ function hasEveryMarker(database: ReplicatedDatabase, claimant: Claimant): boole
 
 /** Returns the claim of this node that was granted earlier, if its data has not fallen back since. */
 function earlierClaim(
-  { writer, claim }: ReplicatedDatabase,
+  database: ReplicatedDatabase,
   { self, position }: Claimant,
 ): PendingClaim | null {
+  const { writer, claim } = database;
   if (writer !== self || claim === undefined || claim.position.id !== position.id) return null;
+  // A sole owner has replaced that claim in its lost note, perhaps after a restore.
+  if (notesOf(database, self).mayBeAhead && position.epoch > claim.epoch) return null;
   return isLater(claim.position, position) ? null : claim;
 }
 

@@ -36,7 +36,7 @@ export interface OwnableKind<R> {
   assumeChanged(stored: R, owner: string): R;
 }
 
-/** The owner of a disk may only strike the other copy from the list. */
+/** The owner of a disk may strike the other copy from the list, and then note its own generation. */
 export const OWNABLE_DISK: OwnableKind<ReplicatedDisk> = {
   noun: "disk",
   folder: DISKS_FOLDER,
@@ -44,10 +44,7 @@ export const OWNABLE_DISK: OwnableKind<ReplicatedDisk> = {
   print: printDisk,
   countCurrent: ({ current }) => current.length,
   isEligible: ({ current, isNew }, node) => !isNew && current.includes(node),
-  merge(stored, local, owner) {
-    const merged = local.current.join() === owner ? distrustOtherCopy(stored, owner) : stored;
-    return merged === stored ? stored : { ...merged, at: local.at };
-  },
+  merge: mergeDisk,
   assumeChanged: distrustOtherCopy,
 };
 
@@ -64,6 +61,16 @@ export const OWNABLE_DATABASE: OwnableKind<ReplicatedDatabase> = {
   assumeChanged: (stored, owner) =>
     withNotes(distrustOtherInstances(stored, owner), owner, { mayBeAhead: true }),
 };
+
+function mergeDisk(stored: ReplicatedDisk, local: ReplicatedDisk, owner: string): ReplicatedDisk {
+  if (local.current.join() !== owner) return stored;
+  const alone = distrustOtherCopy(stored, owner);
+  const merged = alone === stored ? stored : { ...alone, at: local.at };
+
+  const generation = local.generations[owner];
+  if (generation === undefined || merged.current.join() !== owner) return merged;
+  return { ...merged, generations: { ...merged.generations, [owner]: generation } };
+}
 
 function mergeDatabase(
   stored: ReplicatedDatabase,

@@ -3,6 +3,7 @@ import type { Mutant } from "../mutant.ts";
 
 const STORE = "tests/storage/sole_owner/store_test.ts";
 const RULES = "tests/storage/sole_owner/rules_test.ts";
+const KEEPERS = "tests/storage/sole_owner/keepers_test.ts";
 const DECISIONS = "tests/storage/copies/decisions_test.ts";
 const OPERATIONS = "tests/operations/disks/operations_test.ts";
 
@@ -134,6 +135,38 @@ export const SOLE_DATA_MUTANTS: readonly Mutant[] = [
     seeds: 1,
     find: " && !mayBeOutdated",
     put: "",
+  },
+  {
+    name: "owned data: a restored owner is followed before it has committed its note",
+    file: "storage/databases/keeper/follower.ts",
+    shape: KEEPERS,
+    seeds: 1,
+    find: "!notesOf(database, self).awaitsLineage",
+    put: "true",
+  },
+  {
+    name: "owned data: a restored owner hides behind a second lost epoch",
+    file: "storage/databases/claim.ts",
+    shape: RULES,
+    seeds: 1,
+    find: "position.epoch === newest.epoch + 1",
+    put: "true",
+  },
+  {
+    name: "owned data: a restored owner hides behind an earlier claim",
+    file: "storage/databases/claim.ts",
+    shape: RULES,
+    seeds: 1,
+    find: "position.epoch > claim.epoch",
+    put: "false",
+  },
+  {
+    name: "owned data: a restored owner is judged by an outdated generation",
+    file: "storage/sole_owner/kinds.ts",
+    shape: RULES,
+    seeds: 1,
+    find: ", [owner]: generation }",
+    put: " }",
   },
   {
     name: "owned data: an heir reuses an epoch",

@@ -19,7 +19,9 @@ import {
   nextOfFollower,
   nextOfWriter,
   OWNABLE_DATABASE,
+  OWNABLE_DISK,
 } from "../../../mod/storage/mod.ts";
+import { flawOf } from "../../../mod/storage/copies/disk_proofs.ts";
 import { replicatedDisk } from "../../support/replicated_disk.ts";
 import { OwnerBench } from "./bench.ts";
 
@@ -113,6 +115,37 @@ Deno.test("after a reboot, the owner's unrecorded epoch counts, and its follower
   const { promoted } = promote(committed, claimant);
   assert.deepEqual([50, 51].map((index) => mayFollow(promoted, index)), [true, false]);
   assert.equal(promoted.instances?.a?.mayBeAhead, undefined);
+});
+
+Deno.test("after several lost epochs, a follower follows only up to where the owner's data left its epoch", () => {
+  const position = { ...FIRST, epoch: 3, origin: 90, index: 95 };
+  const cases = [
+    { history: [{ epoch: 1, origin: 0, index: 50 }], end: 50 },
+    { history: [{ epoch: 1, origin: 0, index: 30 }], end: 30 },
+    { history: undefined, end: 10 },
+  ];
+  for (const recorded of [OWNED, promote(OWNED, CLAIMANT).claimed]) {
+    const rebooted = OWNABLE_DATABASE.assumeChanged(recorded, "a");
+    for (const { history, end } of cases) {
+      const { promoted } = promote(rebooted, { ...CLAIMANT, run: "a4", position, history });
+      assert.deepEqual([end, end + 1].map((index) => mayFollow(promoted, index)), [true, false]);
+    }
+  }
+});
+
+Deno.test("without a majority, an image of the owner's disk from before it went on alone is refused", () => {
+  const shared = "00000000000000a0";
+  const generations = { a: shared, b: shared };
+  const bench = new OwnerBench(OWNABLE_DISK, { ...replicatedDisk(["a", "b"]), generations })
+    .settle();
+  bench.isQuorate = false;
+  assert.ok(bench.change({ current: ["a"] }));
+  assert.ok(bench.change({ generations: { ...generations, a: "00000000000000b0" } }));
+
+  bench.restart();
+  for (const disk of [bench.view, bench.settle().committed]) {
+    assert.equal(flawOf(disk, "a", { generations: [shared], isWhole: true }), "rolled-back");
+  }
 });
 
 Deno.test("a follower of Redis that has outlived the owner's reboot follows if their markers agree", () => {

@@ -157,7 +157,7 @@ export class PostgreSql implements DatabaseServer {
         ? "its replay is far behind: run SELECT pg_wal_replay_resume() there, and end its long queries"
         : null;
       const isFollowing = replication.isStreaming && !this.#usesFormerLink(replication);
-      return { ...seen, role: "follower", position, isFollowing, warning };
+      return { ...seen, role: "follower", position, history: data.ended, isFollowing, warning };
     }
     const isKnown = this.#waits?.run === run && !replication.isWeak &&
       replication.waitsFor === listOf(this.#waits.nodes);

@@ -40,13 +40,14 @@ export function* claimWriter(parts: KeeperParts, local: KeptInstance): Work<bool
   }
   let surveyed: { readonly run: string; readonly reports: Claimant["reports"] } | null = null;
   for (let tries = 1; tries <= TRIES_MAX; tries++) {
-    const { role, run, isDurable, position } = yield* wait(server.look());
+    const { role, run, isDurable, position, history } = yield* wait(server.look());
     const { database, version } = read();
     if (database === null) return yield* refuse(parts, local, "its record cannot be read");
     if (position === null) throw new Error("The server has stopped");
     const reports: Claimant["reports"] = surveyed?.run === run ? surveyed.reports : null;
     const { isSynchronous } = server;
-    const claim = judgeClaim(database, { self, run, isDurable, position, isSynchronous, reports });
+    const claimant: Claimant = { self, run, isDurable, position, history, isSynchronous, reports };
+    const claim = judgeClaim(database, claimant);
     if (claim.verdict === "refuse") {
       yield* noteRefusal(parts, claim.why);
       return yield* refuse(parts, local, claim.why);

@@ -23,6 +23,8 @@ export class FollowerWork {
   #attached: { readonly generation: number; readonly since: number } | null = null;
   /** The run of the server, and the nodes that it was last told to wait for after a promotion. */
   #awaited = "";
+  /** True if the sole owner has been asked for its lineage during this attempt to follow. */
+  #hasAsked = false;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
@@ -41,6 +43,7 @@ export class FollowerWork {
     if (isFollowing) this.#attached = null;
     const scene = { self, role, run, isFollowing, isWriterAlive: isAlive(writer) };
     const step = nextOfFollower(database, { ...scene, isLeaving: this.isLeaving });
+    if (step?.step !== "follow") this.#hasAsked = false;
     if (step === null && isFollowing) yield* this.#waitAhead(database, run, local);
     if (step === null) return false;
     if (step.step === "follow") return yield* this.#follow(database, instance, local);
@@ -113,6 +116,7 @@ export class FollowerWork {
       yield* wait(barrier());
       const { database: newest } = read();
       if (newest?.generation !== generation || newest.survey !== undefined) return true;
+      if (!isDiscarded && !isPartial && !(yield* this.#knowsLineage(newest))) return false;
     }
     const since = this.#attached?.since ?? this.#parts.monotonicNow();
     const isNew = this.#attached === null;
@@ -126,6 +130,23 @@ export class FollowerWork {
       onKept: (folder) => say(`${self} gets a new copy; its old data is in "${folder}"`, null),
     }));
     return isNew && (yield* wait(local.server.look())).isFollowing;
+  }
+
+  /**
+   * True if the record has all the writer's epochs. A barrier does not show those that a sole owner has
+   * begun alone, perhaps on restored data, so that owner is asked to commit them.
+   */
+  *#knowsLineage(database: ReplicatedDatabase): Work<boolean> {
+    const { self } = this.#parts;
+    if (database.sole === undefined) return true;
+    if (this.#hasAsked) return !notesOf(database, self).awaitsLineage;
+
+    this.#hasAsked = yield* updateRecord(
+      this.#parts,
+      `${self} asks the sole owner for its lineage`,
+      (newest) => withNotes(newest, self, { awaitsLineage: true }),
+    );
+    return false;
   }
 
   /** Examines the instance's data, and sets it aside if following would lose any of it. */

@@ -10,6 +10,8 @@ export interface Instance extends InstanceIdentity {
   readonly role: "writer" | "follower" | "down";
   /** How far its data has come; null while the server is down or still recovering. */
   readonly position: Position | null;
+  /** On a follower: where the earlier epochs of its data ended, if the server keeps that. */
+  readonly history?: readonly Omit<Position, "id">[];
   /** An index of the position's epoch that the data keeps even if the host loses power. */
   readonly savedIndex: number;
   /** True if the writer's data needs a new marker. */

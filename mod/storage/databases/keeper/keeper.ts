@@ -368,6 +368,7 @@ export class InstanceKeeper {
         ? yield* this.#write({ database, version }, instance, local)
         : yield* this.#follower.next({ database, version }, instance, local);
       this.#failures = 0;
+      if (!goesOn && isWriter) yield* this.#confirmLineage();
       const warning = instance.warning ?? local.config?.warning;
       if (!goesOn) {
         yield* this.#check(warning ?? (yield* wait(local.lackOfRoom?.(instance.folder))) ?? "");
@@ -381,6 +382,20 @@ export class InstanceKeeper {
       if (this.#failures >= FAILURES_TOLD || check === null) yield* this.#check(why);
       return false;
     }
+  }
+
+  /**
+   * Answers a follower that awaits the lineage. A sole owner cannot remove that note alone, so the
+   * change commits all its epochs. It comes last, because no other step may wait for a majority.
+   */
+  *#confirmLineage(): Work {
+    const { self, isAlive } = this.#parts;
+    yield* updateRecord(this.#parts, `${self} confirms its lineage`, (database) => {
+      const asking = Object.keys(database.checks)
+        .find((node) => notesOf(database, node).awaitsLineage && isAlive(node));
+      if (asking === undefined || database.writer !== self) return null;
+      return withNotes(database, asking, { awaitsLineage: undefined });
+    });
   }
 
   /**
