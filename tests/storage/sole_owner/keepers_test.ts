@@ -124,3 +124,20 @@ Deno.test("a follower waits for the epoch in the owner's note, and is set aside 
     assert.deepEqual(bench.committed.rejected, isRestored ? ["b"] : []);
   }
 });
+
+Deno.test("once its follower is down, the owner confirms alone before any other work or wait", async () => {
+  const current = { a: DURABLE, b: DURABLE };
+  const bench = new OwnerBench(OWNABLE_DATABASE, { ...ALONE, current }).settle();
+  const followers = new Map([["b", { run: "", isDurable: true, isComplete: true, index: 50 }]]);
+  const owner = keepOwner(bench, { followers });
+  await owner.work();
+  bench.settle();
+  await owner.work();
+
+  owner.calls.length = 0;
+  owner.isPeerAlive = false;
+  bench.answersBarriers = false;
+  await owner.work();
+  assert.equal(owner.calls[0], "wait for []");
+  assert.deepEqual(bench.committed.current, current);
+});

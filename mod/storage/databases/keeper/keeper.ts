@@ -77,6 +77,8 @@ export class InstanceKeeper {
   #isDemoted = false;
   /** The runs of the followers that the server was last told to wait for. */
   #runs = "";
+  /** The followers that the writer's server was last seen to wait for. */
+  #waitsFor: readonly string[] = [];
   #storedAt: Millis;
   #isClosed = false;
 
@@ -160,7 +162,7 @@ export class InstanceKeeper {
       yield* wait(local.tendRestarts?.());
       const now = this.#parts.monotonicNow();
       const { database, version } = this.#parts.read();
-      if (now < this.#lookAt && version === this.#seen) return;
+      if (now < this.#lookAt && version === this.#seen && !this.#isBlocked) return;
       const situation = this.#situationOf(database);
       if (now < this.#againAt && situation === this.#situation) return;
       [this.#lookAt, this.#seen, this.#situation] = [now + LOOK_MS, version, situation];
@@ -175,6 +177,11 @@ export class InstanceKeeper {
       // a majority is restored.
       if (!(error instanceof ProblemError)) throw error;
     }
+  }
+
+  /** True if commits wait for a node that is down. Releasing them comes before all other work. */
+  get #isBlocked(): boolean {
+    return this.#waitsFor.some((node) => !this.#parts.isAlive(node));
   }
 
   #situationOf(database: ReplicatedDatabase | null): string {
@@ -338,8 +345,10 @@ export class InstanceKeeper {
     const { database, version } = read();
     const check = database?.checks[self];
     if (database === null || check === undefined) return false;
+    const isBlocked = this.#isBlocked;
+    this.#waitsFor = [];
     try {
-      if (!(yield* this.#configure(database, local, "rest"))) {
+      if (!isBlocked && !(yield* this.#configure(database, local, "rest"))) {
         if (local.config?.warning) yield* this.#check(local.config.warning);
         return false;
       }
@@ -360,6 +369,7 @@ export class InstanceKeeper {
       }
       const instance = yield* wait(local.observe());
       const isWriter = instance.role === "writer";
+      if (isWriter) this.#waitsFor = instance.waitsFor ?? [];
       // The server was already running when its resource was added, or the record was replaced.
       if (isWriter && database.writer === null && this.#isInCharge) {
         return yield* this.#claim(local);
