@@ -5,7 +5,9 @@ import {
   newDatabase,
   type ReplicatedDatabase,
 } from "../../../mod/base/cluster/replicated_database.ts";
+import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import {
+  type DatabaseQuestion,
   DOWN,
   type Instance,
   InstanceKeeper,
@@ -33,6 +35,7 @@ type Bench = OwnerBench<ReplicatedDatabase>;
 /** A keeper whose server only notes what it is told. */
 class KeptHost {
   readonly calls: string[] = [];
+  readonly questions: DatabaseQuestion[] = [];
   isPeerAlive = true;
   readonly #keeper: InstanceKeeper;
   #instance: Instance;
@@ -45,8 +48,8 @@ class KeptHost {
       isAlive: (other) => other === node.self || this.isPeerAlive,
       addressOf: (other) => other,
       isLeftAlone: () => false,
-      questions: () => [],
-      answer() {},
+      questions: () => this.questions,
+      answer: ({ event }, status) => void this.calls.push(`${event}: ${status}`),
       say() {},
       monotonicNow: () => 0,
       wallNow: () => 0,
@@ -85,10 +88,12 @@ function keepOwner(bench: Bench, instance: Partial<Instance>): KeptHost {
     self: "a",
     read: () => ({ database: bench.view, version: bench.store.read(NAME).version }),
     change(next, version) {
-      if (!bench.change(next, version)) bench.settle();
+      if (bench.change(next, version)) return Promise.resolve(true);
+      if (!bench.isQuorate) return Promise.reject(new ProblemError("config.no-quorum", ""));
+      bench.settle();
       return Promise.resolve(true);
     },
-  }, { ...instance, role: "writer" });
+  }, { role: "writer", ...instance });
 }
 
 function keepFollower(bench: Bench): KeptHost {
@@ -140,4 +145,13 @@ Deno.test("once its follower is down, the owner confirms alone before any other 
   await owner.work();
   assert.equal(owner.calls[0], "wait for []");
   assert.deepEqual(bench.committed.current, current);
+});
+
+Deno.test("without a majority, the owner restarts its server although it still hears its peer", async () => {
+  const bench = new OwnerBench(OWNABLE_DATABASE, ALONE).settle();
+  bench.isQuorate = false;
+  const owner = keepOwner(bench, { role: "follower", run: "a2" });
+  owner.questions.push({ id: "1", event: "claim" });
+  await owner.work();
+  assert.ok(owner.calls.includes("claim: 0"));
 });

@@ -6,6 +6,7 @@
  */
 import { notesOf, type Position, withNotes } from "../../../base/cluster/database_lineage.ts";
 import type { ReplicatedDatabase } from "../../../base/cluster/replicated_database.ts";
+import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Millis } from "../../../base/time.ts";
 import { type Claimant, judgeClaim, refusalByRecord } from "../claim.ts";
 import { markerOf } from "../writer.ts";
@@ -57,7 +58,7 @@ export function* claimWriter(parts: KeeperParts, local: KeptInstance): Work<bool
       return yield* refuse(parts, local, claim.why);
     }
     if (claim.verdict === "compare") {
-      surveyed = { run, reports: yield* survey(parts, claim.nodes) };
+      surveyed = { run, reports: yield* collectReports(parts, claim.nodes) };
     } else if (yield* wait(change(claim.next, version, `${self} becomes the writer`))) {
       // The other instances are still current, so nothing may be confirmed without them.
       const others = Object.keys(claim.next.current).filter((node) => node !== self);
@@ -96,6 +97,17 @@ function* endSurvey(parts: KeeperParts, why: string): Work {
     why,
     (database) => database.survey === undefined ? null : { ...database, survey: undefined },
   );
+}
+
+/** A sole owner without a majority cannot ask a peer that it still hears, which then counts as silent. */
+function* collectReports(parts: KeeperParts, nodes: readonly string[]): Work<Claimant["reports"]> {
+  try {
+    return yield* survey(parts, nodes);
+  } catch (error) {
+    const isOwner = parts.read().database?.sole?.node === parts.self;
+    if (error instanceof ProblemError && isOwner) return new Map();
+    throw error;
+  }
 }
 
 /** Returns the positions of those nodes that answer in time. */
