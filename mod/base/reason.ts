@@ -108,9 +108,9 @@ export const REASONS = {
     "{node} went silent as sole owner, and may still be serving, so only an administrator can confirm " +
     "its death",
   "ha.guard-lapsed":
-    "no majority has received this node's heartbeats for {ms} ms; any resources on it are being killed",
+    "no majority has received this node's heartbeats for {ms} ms; nothing may run on it now",
   "ha.guard-storage-lost":
-    "this node is no longer registered on the shared disk; any resources on it are being killed",
+    "this node is no longer registered on the shared disk; nothing may run on it now",
   "ha.paused": "{ids} will resume when this node is back in contact, unless another has taken over",
   "ha.resumed": "no other node has taken over {ids}",
   "ha.resume-failed": "the paused resources could not resume yet: {why}",
