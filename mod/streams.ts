@@ -291,6 +291,8 @@ export type ConfigFact =
     readonly fact: "config.forced";
     readonly tag: Tag;
     readonly report: ForceReport;
+    /** Set if the witness has recorded that it may elect only this node. */
+    readonly isWitnessed?: true;
     readonly index: number | null;
     readonly problem: Problem | null;
   };

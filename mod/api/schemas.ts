@@ -477,6 +477,9 @@ function haFields() {
         description:
           "Present while the witness cannot show that the other node has not gone on alone",
       }),
+      still_electable: z.string().optional().meta({
+        description: "A node that was removed by force, and that its witness would still elect",
+      }),
       dead: z.array(z.string()).meta({ description: "Members that are proven dead" }),
       out: z.array(z.string()).meta({
         description:

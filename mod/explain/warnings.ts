@@ -52,6 +52,7 @@ import { warningsOfRecords } from "./record_warnings.ts";
 import { noteGuestsOutsideHa, noteSoleOwners, warningsOfHost } from "./host_warnings.ts";
 import { awaitedBy, awaitsStop, startsOf, startsUnderWay } from "./starts.ts";
 import { warnOfFileSystem } from "./services/file_system_warnings.ts";
+import { warnOfElectable } from "./services/removed_node.ts";
 import { describeTakeover } from "./services/waiting.ts";
 import type { Warning } from "./warning.ts";
 import { FORMER, wordOf } from "./outlook.ts";
@@ -284,6 +285,7 @@ function warnOfMember(status: StatusDocument): Warning[] {
     ...ofDatabase(status),
     ...ofSpace(status),
     ...warningsOfRecords(status),
+    ...warnOfElectable(status),
     ...warningsOfHost(status),
     ...warningsOfDisks(status),
     ...warningsOfScheduled(status),

@@ -103,6 +103,7 @@ function judged(verdict: Verdict, lossS?: number): Judged {
       outage_s: outageMs === null ? null : Math.ceil(outageMs / 100) / 10,
       ...(lossS !== undefined && { loss_s: lossS }),
       ...(obstacles.length > 0 && { obstacles }),
+      ...(verdict.stranded !== undefined && { stranded: verdict.stranded }),
     },
   };
 }

@@ -4,6 +4,8 @@
  * @module
  */
 import { buildName, THIS_BUILD } from "../base/build/build.ts";
+import { ELECTABLE_FILE, findElectable } from "../base/cluster/force.ts";
+import { decodeText } from "../base/codec/bytes.ts";
 import { formatCrc } from "../base/codec/checksum.ts";
 import { hasPadding, hasShortWatchdog } from "../base/padding.ts";
 import { type ProofAhead, proofsAhead } from "../base/cluster/death_outlook.ts";
@@ -248,6 +250,7 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
     ha: {
       mode: ha.mode,
       ...listUnguarded(source),
+      ...readElectable(source),
       dead: ha.nodes.filter(({ state }) => state === "dead").map(({ node }) => nameOf(spec, node)),
       out: ha.out.map(({ node, name }) => formerName(spec, node, name).split(" ")[0] ?? name),
       faults: someOf(ha.faults),
@@ -259,6 +262,12 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
     starting_ms: startingMs(source, view),
     interfaces,
   };
+}
+
+function readElectable({ spec, node }: StatusSource): Pick<HaModeStatus, "still_electable"> {
+  const bytes = node.config.read(ELECTABLE_FILE);
+  const name = bytes && findElectable(decodeText(bytes) ?? "", spec);
+  return name === null ? {} : { still_electable: name };
 }
 
 /** Names the nodes whose silence would prove nothing, by the reason for that. */

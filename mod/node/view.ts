@@ -298,6 +298,8 @@ export interface HaModeStatus {
   readonly sole_owners?: readonly string[] | undefined;
   /** Present while the witness cannot show that the other node has not gone on alone. */
   readonly unwitnessed?: true | undefined;
+  /** A node that was removed by force, and that its witness would still elect; absent if none. */
+  readonly still_electable?: string | undefined;
   /** Members that are proven dead; their resources continue on other nodes. */
   readonly dead: readonly string[];
   /**
@@ -670,6 +672,8 @@ export interface Protection {
   readonly outage_s: number | null;
   /** The age of the copy from which a takeover would start; absent if it would lose nothing. */
   readonly loss_s?: number | undefined;
+  /** Why no other node could start it; present only while it waits for a silent node. */
+  readonly stranded?: string | undefined;
   /** What other nodes lack to run it with its group; absent if nothing. */
   readonly obstacles?:
     | readonly ({ readonly node: string } & Pick<Protection, "cause" | "reason" | "remedy">)[]

@@ -26,6 +26,9 @@ const PROTECTION = z.lazy(() =>
     loss_s: z.number().optional().meta({
       description: "The age of the replica from which a takeover would start a Proxmox VE guest",
     }),
+    stranded: z.string().optional().meta({
+      description: "Why no other node could start it, while it waits for a silent node",
+    }),
     obstacles: z.array(z.strictObject({ node: z.string(), ...gapFields() })).readonly().optional()
       .meta({ description: "What other nodes lack to run it with its group; at most 8" }),
   }).meta({ id: "Protection" })

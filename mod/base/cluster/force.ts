@@ -4,7 +4,8 @@
  *
  * @module
  */
-import type { NodeId, RequestId } from "../id.ts";
+import { isNodeName, type NodeId, type RequestId } from "../id.ts";
+import { type ClusterSpec, witnessVotes } from "./cluster.ts";
 
 /** An administrator's request to let one node continue alone. */
 export interface ForceOptions {
@@ -41,4 +42,17 @@ export interface ForceReport {
   readonly register: { readonly term: number; readonly set: readonly NodeId[] } | null;
   /** Sentences for the administrator, the most serious first. */
   readonly warnings: readonly string[];
+}
+
+/** Names a node that was removed by force, and the ID of the witness that has not recorded that. */
+export const ELECTABLE_FILE = "ha/still_electable";
+
+/**
+ * Returns the node in that file. Once its witness votes in this cluster again, the leader replaces
+ * the register, and the danger is over.
+ */
+export function findElectable(text: string, spec: ClusterSpec): string | null {
+  const [name = "", witness] = text.trim().split(/\s+/, 2);
+  const isReplaced = witnessVotes(spec) && spec.witness?.disk === witness;
+  return isNodeName(name) && !isReplaced ? name : null;
 }

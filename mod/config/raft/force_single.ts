@@ -67,6 +67,7 @@ export class Force {
   readonly #without = new Set<NodeId>();
   #swaps = 0;
   #swapTag = "";
+  #isWitnessed = false;
   #index = 0;
   /**
    * The report on the risks of continuing alone, created once the voters have had time to answer;
@@ -91,6 +92,7 @@ export class Force {
     const raft = this.#raft;
     this.#ask = ask;
     this.#report = null;
+    this.#isWitnessed = false;
     this.#answered.clear();
     this.#against.clear();
     this.#recovering.clear();
@@ -141,6 +143,7 @@ export class Force {
     }
     if (this.#phase !== "claiming" || tag !== this.#swapTag) return false;
     if (register !== null) this.#raft.witness.register = register;
+    this.#isWitnessed = ok;
     if (!ok && register !== null && this.#swaps < SWAPS_MAX) this.#swap(register);
     else this.#write();
     return true;
@@ -297,7 +300,8 @@ export class Force {
 
   #tell({ tag }: ForceSingleRequest, refused: Problem | null, index: number | null = null): void {
     const report = this.#report ?? reportOf(this.#raft, this.#answered);
-    this.#raft.tell({ fact: "config.forced", tag, report, index, problem: refused });
+    const witnessed = this.#isWitnessed && { isWitnessed: true } as const;
+    this.#raft.tell({ fact: "config.forced", tag, report, index, problem: refused, ...witnessed });
   }
 }
 
@@ -330,6 +334,13 @@ function reportOf(raft: Raft, answered: ReadonlySet<NodeId>): ForceReport {
     warnings.push(
       "this node cannot read the witness: another node that can reach the witness may also " +
         "keep running",
+    );
+  }
+  if (raft.hasWitness) {
+    warnings.push(
+      `unless the witness answers now, it can still elect ${names.join(" or ")}, which would ` +
+        "start every service a second time: keep that host off the network until you have " +
+        "erased it, or run pentad leave --removed on it",
     );
   }
   warnings.push(

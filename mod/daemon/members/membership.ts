@@ -23,7 +23,7 @@ import type { NodeRuntime } from "../../runtime/mod.ts";
 import type { MemberAddressBook } from "./addresses.ts";
 import { forgetKeys } from "./remove_ssh_keys.ts";
 import type { NodeRequests } from "../requests.ts";
-import { forgetFormerCopies, mustNotBeNeeded, releaseCopies } from "./records.ts";
+import { forgetFormerCopies, mustNotBeNeeded, noteElectable, releaseCopies } from "./records.ts";
 import { renameMember } from "./rename.ts";
 import { needsOfSuccessor, passCopiesOn } from "./successor.ts";
 
@@ -183,7 +183,9 @@ export class Membership implements MembershipNode {
     const { problem, report, index } = fact;
     if (problem !== null) throw new ProblemError(problem.code, problem.why);
     if (index !== null) {
-      await forgetFormerCopies({ runtime: this.#runtime, member: this.#member }).catch((error) => {
+      const parts = { runtime: this.#runtime, member: this.#member };
+      if (!fact.isWitnessed) await noteElectable(parts, spec);
+      await forgetFormerCopies(parts).catch((error) => {
         // The node does continue alone. The next ticket repeats this before any machine can join.
         if (!(error instanceof ProblemError)) throw error;
       });

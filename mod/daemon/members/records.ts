@@ -5,6 +5,9 @@
  * @module
  */
 import { writeWhole } from "../../api/transact.ts";
+import { type ClusterSpec, voters, witnessVotes } from "../../base/cluster/cluster.ts";
+import { ELECTABLE_FILE } from "../../base/cluster/force.ts";
+import { encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { type RecordChange, whyNeeded, withoutNodes } from "../../operations/records.ts";
 import type { TreeParts } from "./edit_tree_file.ts";
@@ -38,6 +41,23 @@ export function forgetFormerCopies(parts: TreeParts): Promise<void> {
     "a node with a copy is no longer a member",
     () => withoutNodes(runtime.node.config, isGone, Date.now()),
   );
+}
+
+/**
+ * Records that the witness of the pair `before` has missed the other node's removal. If the tree is
+ * full, the warning of `force-single` itself remains the only one.
+ */
+export async function noteElectable(
+  { runtime, member }: TreeParts,
+  before: ClusterSpec,
+): Promise<void> {
+  const removed = voters(before).find(({ id }) => id !== runtime.self);
+  if (removed === undefined || !witnessVotes(before)) return;
+
+  const bytes = encodeText(`${removed.name} ${before.witness?.disk}\n`);
+  const operations = writeWhole(ELECTABLE_FILE, bytes, member.entry(ELECTABLE_FILE) !== null);
+  const reason = `the witness missed the removal of ${removed.name}`;
+  await member.change({ expect: [], operations, author: "root", reason });
 }
 
 /** Changes several records in one transaction. `plan` runs before each attempt, and may throw. */

@@ -68,7 +68,8 @@ export function findNodeWait(status: StatusDocument): NodeWait | null {
 export function describeTakeover(node: NodeStatus, status: StatusDocument): string {
   const { ha, quorate, resources } = status;
   const hosted = perNode(resources)
-    .filter((each) => each.node === node.name && !AT_REST.includes(each.state));
+    .filter((each) => each.node === node.name && !AT_REST.includes(each.state))
+    .filter(({ wanted }) => wanted === "started");
   if (hosted.length === 0 || ha.dead.includes(node.name)) return "";
   if (!quorate) return "takeover only once there is a quorum";
   if (ha.mode === "disarmed") return "takeover only after pentad ha arm";
@@ -78,7 +79,20 @@ export function describeTakeover(node: NodeStatus, status: StatusDocument): stri
   );
   const count = hosted.filter(({ id }) => stranded.has(id)).length;
   if (count === hosted.length) return "no takeover, because no other copy is known to be current";
-  return `takeover ${whenTaken(node)}${count === 0 ? "" : ", except where the other copy is old"}`;
+
+  const reasons = hosted.filter(({ id }) => !stranded.has(id))
+    .flatMap(({ protection }) => protection?.stranded ?? []);
+  if (count + reasons.length === hosted.length) return `no takeover, because ${reasons[0]}`;
+
+  const exception = count > 0 ? "the other copy is old" : reasons[0];
+  return `takeover ${whenStarted(node, status)}${exception ? `, except where ${exception}` : ""}`;
+}
+
+/** Says when a takeover begins. A proof of death is not enough while this node starts nothing. */
+function whenStarted(node: NodeStatus, { ha }: StatusDocument): string {
+  const awaited = ha.out[0] ?? (ha.unwitnessed ? node.name : undefined);
+  if (awaited === undefined || needsConfirmation(node)) return whenTaken(node);
+  return `only after the death of ${awaited} is confirmed`;
 }
 
 function isDown({ wanted, state, standstill }: ResourceStatus): boolean {

@@ -42,6 +42,8 @@ export interface Verdict extends Pick<Gap, "cause" | "reason" | "remedy"> {
   readonly outageMs: Millis | null;
   /** What the other nodes lack, even if one of them lacks nothing. */
   readonly obstacles: readonly NodeGap[];
+  /** Why no other node could start it; present only while it waits for a silent node. */
+  readonly stranded?: string;
 }
 
 /** What the other streams know. */

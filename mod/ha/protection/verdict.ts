@@ -23,6 +23,7 @@ import { hostOf, instanceHosts } from "./hosts.ts";
 import { shortagesOf } from "./needs.ts";
 import { Survivors } from "./ratings.ts";
 import { obstaclesIn } from "./standby.ts";
+import { whyStranded } from "./stranded.ts";
 
 /** Maximum number of nodes that a reason names. */
 const NAMED_MAX = 8;
@@ -102,10 +103,21 @@ function ownVerdictsOf(grounds: Grounds): (id: ResourceId) => Verdict {
       for (const id of service.members) verdicts.set(id, verdict);
     }
   };
+  const strandings = new Map<string, string | null>();
+  const judgeHostless = (id: ResourceId): Verdict => {
+    const service = serviceOf(id);
+    const verdict = { ...withoutHost(grounds, id), service };
+    if (status.services.get(id)?.state !== "fence") return verdict;
+
+    draft ??= new Draft(rules, new Map(status.nodes), status.services, sizes);
+    if (!strandings.has(service)) strandings.set(service, whyStranded(grounds, draft, id));
+    const stranded = strandings.get(service);
+    return stranded ? { ...verdict, stranded } : verdict;
+  };
   return (id) => {
     const host = verdicts.has(id) ? null : hostOf(grounds, id);
     if (host !== null) judgeHost(host);
-    return verdicts.get(id) ?? { ...withoutHost(grounds, id), service: serviceOf(id) };
+    return verdicts.get(id) ?? judgeHostless(id);
   };
 }
 

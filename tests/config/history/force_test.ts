@@ -206,7 +206,9 @@ Deno.test("forcing claims the register, so that no other node can win with the w
     report.warnings.join("\n"),
     /according to the witness, only node2 has all committed/,
   );
-  assert.notEqual(force(desk, 1, true).index, null);
+  const done = force(desk, 1, true);
+  assert.notEqual(done.index, null);
+  assert.ok(done.isWitnessed);
   assert.deepEqual([...desk.register.set], [1]);
   assert.ok(desk.register.term > 40);
   assert.equal(written(desk, 1, 1), true);
@@ -237,6 +239,8 @@ Deno.test("an unresponsive disk does not block forcing, but causes a warning", (
   const done = run(true);
   assert.equal(done?.problem, null);
   assert.notEqual(done?.index, null);
+  assert.equal(done?.isWitnessed, undefined);
+  assert.match(done?.report.warnings.join("\n") ?? "", /can still elect node2/);
   const swaps = lone.asked.flatMap((each) =>
     each.request === "storage.swap" ? [each.register.set.join()] : []
   );

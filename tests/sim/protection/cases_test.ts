@@ -6,7 +6,7 @@ import {
   newDatabase,
 } from "../../../mod/base/cluster/replicated_database.ts";
 import { resourceId } from "../../../mod/base/id.ts";
-import { warningsOf } from "../../../mod/explain/mod.ts";
+import { describeTakeover, warningsOf } from "../../../mod/explain/mod.ts";
 import { whenTaken } from "../../../mod/explain/outlook.ts";
 import { takeoverTimes } from "../../../mod/node/mod.ts";
 import { ABSENT_MS } from "../../../mod/storage/tie_break/witness_reachability.ts";
@@ -426,4 +426,50 @@ Deno.test("a node that keeps being cut off does not blame the others", () => {
   for (const { name } of stage.cluster.nodes) {
     assert.equal(stage.status(name).resources[0]?.protection?.takeover_node, "nodeB", name);
   }
+});
+
+Deno.test("no takeover is announced for a resource that no other node would get", () => {
+  const announce = (setup: Partial<Setup>, order?: string) => {
+    const resources = { [WEB]: {} };
+    const stage = new Stage(1, {
+      nodes: 3,
+      resources,
+      rules: only(WEB, "nodeA:2,nodeB:1"),
+      ...setup,
+    });
+    if (order !== undefined) stage.admin.order(order);
+    stage.run(SETTLE_MS);
+    stage.node("nodeA").host.powerCut(null);
+    stage.run(3000);
+    const status = stage.status("nodeB");
+    return describeTakeover(status.nodes[0] ?? assert.fail(), status);
+  };
+
+  assert.match(announce({}), /^takeover within \d s$/);
+  assert.match(
+    announce({ rules: only(WEB, "nodeA") }),
+    /^no takeover, because rule .* only on nodeA/,
+  );
+  assert.equal(
+    announce({}, "maintenance nodeB on"),
+    "no takeover, because nodeB is in maintenance",
+  );
+  const rules = only(WEB, "nodeA") + only("exec:db", "nodeA:2,nodeB:1");
+  assert.match(announce({ resources: BOTH, rules }), /^takeover within \d s, except where rule/);
+});
+
+Deno.test("the status warns of a removed node until its witness votes here again", () => {
+  const stage = new Stage(1, {
+    nodes: 2,
+    witness: "remote",
+    resources: { [WEB]: {} },
+    rules: PREFERENCE,
+  });
+  const warnsOf = (witness: string | undefined) => {
+    stage.admin.write("ha/still_electable", `nodeC ${witness}\n`);
+    stage.run(1000);
+    return warningsOf(stage.status("nodeA")).some(({ what }) => what.includes("removal of nodeC"));
+  };
+  assert.ok(warnsOf("another"));
+  assert.ok(!warnsOf(stage.node("nodeA").runtime?.spec.witness?.disk));
 });
