@@ -39,6 +39,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "replication: a writer stops waiting for a follower without asking a majority",
+    from: 65,
     file: WRITER,
     find: "  if (lost.length > 0) {\n",
     put: "  if (lost.length > 0) {\n" +
@@ -47,9 +48,11 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "replication: an instance that the writer no longer waits for takes over",
+    from: 2288,
     file: CLAIM,
     find: "const own = refusalByRecord(database, self) ?? refusalByData(database, claimant);",
     put: "const own = null;",
+    aids: [{ file: CLAIM, find: "if (Object.hasOwn(database.current, node))", put: "if (true)" }],
   },
   {
     ...TEST,

@@ -48,7 +48,7 @@ export interface DatabasePlan {
 }
 
 /** Faults begin after this time, when all instances are current. */
-const CALM_MS: Millis = 3000;
+const CALM_MS: Millis = 4500;
 const LONGEST_MS: Millis = 5000;
 /** Time between two faults of the writer. The second may hit the heir while its predecessor runs. */
 const APART_MS = [2500, 7000] as const;
