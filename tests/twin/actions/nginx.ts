@@ -38,7 +38,7 @@ export const NGINX: Readonly<Record<string, Row>> = {
   "cache-validators": {
     manual: "ngx_http_core_module: etag",
     isEarly: true,
-    run: shell(`echo 'p {}' > ${HTML}/site.css; touch -d 2020-02-02 ${HTML}/site.css`),
+    run: shell(`echo 'p {}' > ${HTML}/site.css; touch -d 2020-02-02T00:00Z ${HTML}/site.css`),
     probes: [sees("GET /site.css", { show: "ETag" })],
   },
   "virtual-host": {
