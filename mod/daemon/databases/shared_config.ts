@@ -62,7 +62,7 @@ export interface SharedConfigParts {
   readonly backups: string;
   readonly server: DatabaseServer;
   readonly agent: DatabaseAgent;
-  readonly environment?: ServerEnvironment | undefined;
+  readonly environment?: Pick<ServerEnvironment, "refresh" | "adopt" | "isManaged"> | undefined;
   /** Returns the version of the file in the tree; 0 if there is none. */
   readonly version: () => number;
   readonly read: () => Uint8Array | null;
@@ -82,6 +82,10 @@ export class SharedConfig implements LocalConfig {
   #had: Version | null = null;
   /** The run of a server that started before its files changed. */
   #outdated: string | null = null;
+  /** The value of the environment at the last look. */
+  #environment: string | undefined;
+  /** The run of a server that started with another value, which no reload can change. */
+  #unreloadable: string | null = null;
   /** An installation that left the files different, so that another would only restart the server. */
   #futile = "";
   readonly #skips = new SkipWatch();
@@ -115,6 +119,7 @@ export class SharedConfig implements LocalConfig {
     const mustCompare = isDue || version() !== this.#seen;
     if (moment === "request") this.settledRun = null;
     try {
+      if (moment === "admission") return await this.#prepareFirstStart();
       if (mustCompare) {
         this.#seen = version();
         this.#lookAt = performance.now() + (moment === "hand-over" ? 0 : LOOK_MS);
@@ -136,6 +141,28 @@ export class SharedConfig implements LocalConfig {
     }
   }
 
+  /** A new host keeps its files until it is admitted, but the check for that may start its server. */
+  async #prepareFirstStart(): Promise<void> {
+    const { read, environment } = this.#parts;
+    const value = parseStored(read())?.environment;
+    if (value && await environment?.isManaged()) await this.#adoptEnvironment(value);
+  }
+
+  /** Returns the value of the environment. If that has changed, the running server is outdated. */
+  async #noteEnvironment(): Promise<string | undefined> {
+    const value = await this.#parts.environment?.refresh();
+    if (value !== (this.#environment ?? value)) {
+      this.#outdated = this.#unreloadable = await this.#runOfServer();
+    }
+    return this.#environment = value;
+  }
+
+  async #adoptEnvironment(value: string): Promise<void> {
+    await this.#noteEnvironment();
+    await this.#parts.environment?.adopt(value);
+    await this.#noteEnvironment();
+  }
+
   async #compare({ writer, generation, current }: ReplicatedDatabase): Promise<void> {
     const { read, server, agent: { parts: { node } } } = this.#parts;
     const stored = parseStored(read());
@@ -143,7 +170,7 @@ export class SharedConfig implements LocalConfig {
     const own = {
       digest: await this.#run(DIGEST),
       settings: await server.storedSettings?.() ?? "",
-      environment: await this.#parts.environment?.refresh(),
+      environment: await this.#noteEnvironment(),
     };
     if (stored === null) return isSource ? await this.#store(own) : undefined;
     if (isSame(own, stored)) {
@@ -174,7 +201,7 @@ export class SharedConfig implements LocalConfig {
   async #install(stored: Stored, own: Version): Promise<void> {
     const { folder, server, say, agent } = this.#parts;
     if (own.settings !== stored.settings) await server.storeSettings?.(stored.settings);
-    if (stored.environment) await this.#parts.environment?.adopt(stored.environment);
+    if (stored.environment) await this.#adoptEnvironment(stored.environment);
     let { digest } = own;
     if (digest === stored.digest) this.#outdated = await this.#runOfServer();
     else if (this.#futile !== `${digest} ${stored.digest}`) {
@@ -200,7 +227,7 @@ export class SharedConfig implements LocalConfig {
     if (role === "writer" || (!isDurable && !isFollowing)) return;
     const isOutdated = role === "follower" && run === this.#outdated;
     this.#outdated = null;
-    if (!isOutdated || await server.reload?.()) return;
+    if (!isOutdated || (run !== this.#unreloadable && await server.reload?.())) return;
     // On SIGTERM, PostgreSQL waits for its clients to leave.
     const signal = engine === "postgresql" ? "INT" : "TERM";
     const words = [pidFile(action, engine), ENGINES[engine].process, signal];

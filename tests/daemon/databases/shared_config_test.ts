@@ -20,6 +20,7 @@ interface Stored {
 class Node {
   instance: Instance = { ...DOWN, role: "follower", run: "first" };
   reloads = 0;
+  locale = "C";
   #config: SharedConfig;
 
   constructor(readonly name: string, readonly folder: string, readonly stored: Stored) {
@@ -47,7 +48,7 @@ class Node {
 
   #start(): SharedConfig {
     const { name: node, folder, stored } = this;
-    const action = { parameters: {} } as OcfAction;
+    const action = { parameters: { pid: `${folder}.pid` } } as unknown as OcfAction;
     const places = { ocf: "", path: "" };
     const log = `${folder}.log`;
     const server: Partial<DatabaseServer> = {
@@ -59,6 +60,11 @@ class Node {
       backups: `${folder}.backups`,
       server: server as DatabaseServer,
       agent: new DatabaseAgent({ id: ID, action, engine: "mariadb", node, places, log }),
+      environment: {
+        refresh: () => Promise.resolve(this.locale),
+        adopt: (value) => Promise.resolve(void (this.locale = value)),
+        isManaged: () => Promise.resolve(true),
+      },
       version: () => stored.version,
       read: () => stored.bytes,
       write: (bytes, version) => {
@@ -145,4 +151,33 @@ Deno.test("neither the writer nor the last server with data in memory is restart
       await a.keep("nodeA", "claim");
       assert.equal(a.reloads, reloads);
     }
+  }));
+
+Deno.test("a follower is restarted for the writer's locale, which no reload can give it", {
+  ignore,
+}, () =>
+  withNodes(async (a, b) => {
+    Deno.symlinkSync("/bin/cat", `${b.folder}/../mariadbd`);
+    const server = new Deno.Command(`${b.folder}/../mariadbd`, { stdin: "piped" }).spawn();
+    Deno.writeTextFileSync(`${b.folder}.pid`, `${server.pid}\n`);
+    b.locale = "de_DE.UTF-8";
+
+    try {
+      for (const node of [a, b]) await node.keep("nodeA", "rest");
+    } finally {
+      await server.stdin.close();
+    }
+    assert.deepEqual([b.locale, b.reloads, (await server.status).signal], ["C", 0, "SIGTERM"]);
+  }));
+
+Deno.test("a new host gets the writer's locale before its admission, but keeps its files", {
+  ignore,
+}, () =>
+  withNodes(async (a, b) => {
+    await a.keep("nodeA");
+    await b.sh("echo mine >file");
+    b.locale = "de_DE.UTF-8";
+
+    await b.keep("nodeA", "admission");
+    assert.deepEqual([b.locale, await b.sh("cat file")], ["C", "mine\n"]);
   }));

@@ -22,7 +22,7 @@ import {
 } from "../../../host/linux/fs/off_thread.ts";
 import { hasLocale } from "../../requirements/host_check.ts";
 import type { DatabaseAgent } from "../agent.ts";
-import { ADMIN_UNITS, canUseUnits } from "./server_unit.ts";
+import { ADMIN_UNITS, canUseUnits, isMasked } from "./server_unit.ts";
 
 const VALUE = /^[\w.,:/<>@+-]{1,100}$/;
 const OVERRIDE = /^X-Database=(?<value>.+)\nX-Host=(?<host>.+)$/m;
@@ -30,11 +30,13 @@ const OVERRIDE = /^X-Database=(?<value>.+)\nX-Host=(?<host>.+)$/m;
 /** The one environment variable of a server that has to be the same on all of its hosts. */
 export class ServerEnvironment {
   readonly #variable: "TZ" | "LC_COLLATE";
+  readonly #unit: string;
   readonly #path: string;
 
   constructor(unit: "mariadb" | "redis-server") {
     this.#variable = unit === "mariadb" ? "TZ" : "LC_COLLATE";
-    this.#path = `${ADMIN_UNITS}/${unit}.service.d/${ENVIRONMENT_DROP_IN}`;
+    this.#unit = `${unit}.service`;
+    this.#path = `${ADMIN_UNITS}/${this.#unit}.d/${ENVIRONMENT_DROP_IN}`;
   }
 
   /** Returns the database's value on this host, and brings the override up to date. */
@@ -63,6 +65,11 @@ export class ServerEnvironment {
     if (await readSmallText(this.#path) === text) return;
     await makeFolder(folderOf(this.#path), 0o755);
     await writeDurably(this.#path, text, 0o644);
+  }
+
+  /** False while the package's unit may still start a server of this host's own. */
+  isManaged(): Promise<boolean> {
+    return isMasked(this.#unit);
   }
 
   /** True if this host's own value is not the database's. */

@@ -93,7 +93,7 @@ export interface KeptServer {
 }
 
 /** What the keeper is doing when it looks after the configuration. */
-export type Moment = "rest" | "hand-over" | "claim" | "request";
+export type Moment = "admission" | "rest" | "hand-over" | "claim" | "request";
 
 /** Keeps this host's configuration the same as the writer's. */
 export interface KeptConfig {

@@ -331,7 +331,10 @@ export class InstanceKeeper {
     const { self, isLeftAlone } = this.#parts;
     const { isNew = false } = notesOf(database, self);
     // A new host may have a server of its own, whose configuration must stay.
-    if (isNew && !(yield* wait(server.isEmpty?.()))) return true;
+    if (isNew && !(yield* wait(server.isEmpty?.()))) {
+      yield* wait(config.keep(database, "admission"));
+      return true;
+    }
     const isFirst = isNew || database.generation === 0;
     if (isFirst || database.writer === self || !isLeftAlone()) {
       yield* wait(config.keep(database, moment));
