@@ -64,9 +64,9 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "replication: a replaced writer of a disk continues alone",
-    simulator: "sim/copies.ts",
-    shape: ["--recovery"],
-    seeds: 200,
+    shape: "tests/storage/copies/judge_test.ts",
+    only: "a replaced writer",
+    seeds: 1,
     file: "storage/copies/judge.ts",
     find: "if (copies?.current.includes(self)) {",
     put: "if (copies?.current.includes(self) || (copies && isWriter)) {",

@@ -1,6 +1,7 @@
 /** Which copy of a replicated disk may be used without the other one. */
 import assert from "node:assert/strict";
 import { Prng } from "../../../mod/base/prng.ts";
+import { judgeAlone } from "../../../mod/storage/copies/judge.ts";
 import { WeakCluster } from "./weak_cluster.ts";
 
 const SEEDS = 2400;
@@ -38,4 +39,10 @@ Deno.test("no writer continues without all acknowledged writes, and one nearly a
 
 Deno.test("no writer lacks acknowledged writes even if DRBD commands are run outside pentad", () => {
   play(true);
+});
+
+Deno.test("a replaced writer gets no permission to continue alone", () => {
+  const copies = { nodes: ["nodeA", "nodeB"], current: ["nodeB"], at: 0 };
+  const judgement = judgeAlone(copies, { self: "nodeA", isWriter: true, now: 1 });
+  assert.deepEqual(judgement, { first: null, answer: null });
 });
