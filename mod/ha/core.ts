@@ -946,6 +946,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     return {
       start: fresh && may && this.#predecessor.hasEnded(this.#heardByMajority),
       alone: this.#lease.held && !this.#heardByMajority && !hold && may && known,
+      lacksManager: () => this.isSoleOwner && this.#position?.writable === false,
       stop: fresh && self !== undefined && self.state !== "fence",
       drain: this.#departure.draining && this.#agent.ready,
       hold,

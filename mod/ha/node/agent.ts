@@ -94,6 +94,8 @@ export interface Permit {
    * here. The agent therefore restarts failed resources locally, ignoring their restart limit.
    */
   readonly alone: boolean;
+  /** Tells whether this is a sole owner that cannot commit, and so is about to be {@link alone}. */
+  readonly lacksManager?: () => boolean;
   /**
    * True if this node's copy of the manager's decisions is recent enough to justify stopping
    * resources.
@@ -162,7 +164,7 @@ export class Agent {
    * True if, at the last call to {@link Agent.tend}, this node held its lease but no node was in
    * contact with a majority ({@link Permit.alone}).
    */
-  #isAlone = false;
+  #isAlone = (): boolean => false;
 
   constructor(context: HaContext, checks: OwnChecks, restarts: Restarts) {
     this.#context = context;
@@ -581,7 +583,7 @@ export class Agent {
     // Check all resources when HA is armed again: failures were not handled while it was disarmed.
     if (this.#holds && !permit.hold) this.#lookAtAll();
     this.#holds = permit.hold;
-    this.#isAlone = permit.alone;
+    this.#isAlone = () => permit.alone || permit.lacksManager?.() === true;
     this.#services = permit.protectedResources;
     this.#hooks.tend(permit.definitions, permit.stop);
     const { services } = permit.status;
@@ -867,7 +869,7 @@ export class Agent {
     const isLoop = mayRestart && resource !== undefined && isCrashLoop(local.crashes, resource);
     this.#restarts.onFailure(local.id, local.isUp ? resource : undefined);
     if (isLoop) this.#sayLoop(local);
-    const again = (mayRestart && !isLoop) || (scope === "once" && this.#isAlone);
+    const again = (mayRestart && !isLoop) || (scope === "once" && this.#isAlone());
     if (!again && resource !== undefined) this.#restarts.onGivenUp(resource);
     local.state = "stopping";
     local.then = again ? "waiting" : scope === "everywhere" ? "invalid" : "failed";

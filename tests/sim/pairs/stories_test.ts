@@ -34,6 +34,10 @@ Deno.test("a daemon that starts cut off pauses before its predecessor's watchdog
   play("crash-active:0 switch:20000 switch");
 });
 
+Deno.test("a service that uses up its restarts just after the standby's death is restarted", () => {
+  play("fail standby:6300 fail", { hasWitness: false });
+});
+
 Deno.test("a plan always gives the same history", () => {
   assert.equal(play("switch@8").trace, play("switch@8").trace);
 });
