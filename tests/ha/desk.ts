@@ -362,7 +362,7 @@ export class Desk {
     const view = { epoch: 1, online, installed: true, ...votes };
     this.fact(node, { fact: "heartbeat.view", view, because });
     const at = { term: 1, committed: this.log.length, applied: node.applied, crc32: 0 };
-    const leads = { leader: this.leader, writable: node.id === this.leader };
+    const leads = { leader: this.leader, writable: node.id === this.leader || votes.quorate };
     this.fact(node, { fact: "config.position", position: { ...at, ...leads }, because });
     if (!votes.quorate) return;
     this.fact(node, { fact: "heartbeat.lease", majority: true, provenAt: instant(this.now) });
