@@ -57,7 +57,9 @@ function differing({ spec, node }: StatusSource): string {
 function haOf(source: StatusSource): StreamStatus {
   const { spec, node } = source;
   const { resources, guard, mode, faults, out } = node.ha.view();
-  const running = resources.filter((each) => each.state === "started").length;
+  const started = resources.filter((each) => each.state === "started");
+  const running = started.filter(({ id }) => !guard.paused.includes(id)).length;
+  const paused = guard.paused.length === 0 ? "" : `${guard.paused.length} paused, `;
   const isWhole = mode === "armed" && faults.length === 0 && out.length === 0 &&
     !resources.some(({ state }) => state === "error" || state === "fence");
   const held = guard.held
@@ -74,7 +76,7 @@ function haOf(source: StatusSource): StreamStatus {
     state: !guard.held && !guard.suspended ? "failed" : isWhole ? "ok" : "degraded",
     now: out.length > 0
       ? `nothing will start until ${names} is confirmed dead`
-      : `${disarmed}${running}/${resources.length} started, ${held}`,
+      : `${disarmed}${running}/${resources.length} started, ${paused}${held}`,
   };
 }
 

@@ -108,6 +108,7 @@ Deno.test("the status calls a paused service paused", () => {
   assert.match(summary, /NOT running: it is paused/);
   assert.deepEqual(new Set(status.resources.map((each) => each.standstill)), new Set(["paused"]));
   assert.equal(warningsOf(status)[0]?.code, "ha.paused");
+  assert.match(JSON.stringify(status.streams), /"0\/(\d+) started, \1 paused, lease expired"/);
   assert.doesNotMatch(JSON.stringify([status.resources, warningsOf(status)]), /killed|takeover /);
 });
 
