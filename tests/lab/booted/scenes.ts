@@ -190,12 +190,16 @@ async function bootInTurn(stage: Stage): Promise<void> {
   }
 }
 
-/** A program grows until the kernel kills it, again and again. */
+/** Programs grow until the kernel kills one. There are many, because a lab host cannot map a large one. */
 function exhaustMemory(stage: Stage): Promise<void> {
+  const hogs = `${"head -c 192M /dev/zero | tail | sleep infinity & ".repeat(8)} wait`;
   return measureUnharmed(stage, async () => {
-    await runNeighbour(stage, "tail /dev/zero", async () => {
-      const before = await countOomKills(stage);
-      do await stage.last(STRESS_SECONDS); while (await countOomKills(stage) === before);
+    const before = await countOomKills(stage);
+    await runNeighbour(stage, hogs, async () => {
+      await stage.site.until("the kernel kills a program", async () => {
+        await stage.last(STRESS_SECONDS);
+        return await countOomKills(stage) > before;
+      });
     });
   });
 }
