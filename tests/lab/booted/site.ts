@@ -128,7 +128,7 @@ export class BootedSite {
   }
 
   async boot(name: MachineName): Promise<void> {
-    await this.host(name).boot();
+    await (name === "witness" ? this.host(name) : this.nodes[name]).boot();
     this.#switchedOff.delete(name);
   }
 
