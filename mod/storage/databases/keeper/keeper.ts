@@ -12,7 +12,7 @@ import type { Millis } from "../../../base/time.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../../base/databases/database_events.ts";
 import { awaitsRelease, refusalByRecord } from "../claim.ts";
 import { isAwaitedByWriter } from "../follower.ts";
-import { FollowerProgress } from "../progress.ts";
+import { FollowerProgress, STALL_MS } from "../progress.ts";
 import {
   expectsFollower,
   FOLLOWER_RETURN_MS,
@@ -170,7 +170,7 @@ export class InstanceKeeper {
       let steps = 0;
       while (!this.#isClosed && (yield* this.#doNext(local))) steps++;
       const end = this.#parts.monotonicNow();
-      const rest = steps > 0 || this.#pausedAt > now ? 0 : Math.min(2 * (end - now), REST_MS_MAX);
+      const rest = steps > 0 || this.#hasJustResumed ? 0 : Math.min(2 * (end - now), REST_MS_MAX);
       this.#lookAt = Math.max(this.#lookAt, end + rest);
     } catch (error) {
       // A ProblemError means that the cluster has no majority. Ignore it: the work is retried until
@@ -182,6 +182,11 @@ export class InstanceKeeper {
   /** True if commits wait for a node that is down. Releasing them comes before all other work. */
   get #isBlocked(): boolean {
     return this.#waitsFor.some((node) => !this.#parts.isAlive(node));
+  }
+
+  /** True while commits may wait for a connection that has stood still since a pause. */
+  get #hasJustResumed(): boolean {
+    return this.#parts.monotonicNow() - this.#pausedAt < STALL_MS;
   }
 
   #situationOf(database: ReplicatedDatabase | null): string {
@@ -348,10 +353,10 @@ export class InstanceKeeper {
     const { database, version } = read();
     const check = database?.checks[self];
     if (database === null || check === undefined) return false;
-    const isBlocked = this.#isBlocked;
+    const isUrgent = this.#isBlocked || this.#hasJustResumed;
     this.#waitsFor = [];
     try {
-      if (!isBlocked && !(yield* this.#configure(database, local, "rest"))) {
+      if (!isUrgent && !(yield* this.#configure(database, local, "rest"))) {
         if (local.config?.warning) yield* this.#check(local.config.warning);
         return false;
       }
