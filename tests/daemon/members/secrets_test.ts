@@ -235,7 +235,8 @@ Deno.test("the key of a departed or removed node is deleted from the tree; lines
   });
   const [a, b, c] = [cluster.node(0), cluster.node(1), cluster.node(2)];
   try {
-    await cluster.form();
+    // With `fast`, a stall of this process, which carries the cables, unseats the leader.
+    await cluster.form("standard");
     const person = `${publicKey(9)} me@desk`;
     const names = ["nodeA", "nodeB", "nodeC", "before-renaming"];
     const keys = [person, ...names.map((name, at) => `${publicKey(at)} pentad:${name}`)];
