@@ -137,7 +137,9 @@ export class Attendance {
     this.#watchingSince = isWatching ? earliest(this.#watchingSince, now) : NEVER;
 
     const unseenMs = now - latest(this.#watchingSince, home.pulse.movedAt(partner));
-    const isPartnerMissing = unseenMs > Math.max(FAILING_MS, LOOKS_MAX * home.idleMs);
+    // A partner that has died must be DOWN first, or it would be made sole owner after its death.
+    const limitMs = Math.max(FAILING_MS, LOOKS_MAX * home.idleMs) + this.#context.timing.deadMs;
+    const isPartnerMissing = unseenMs > limitMs;
     return now - this.#failingSince >= FAILING_MS || isPartnerMissing ? "absent" : "reached";
   }
 

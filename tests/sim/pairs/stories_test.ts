@@ -38,6 +38,11 @@ Deno.test("a service that uses up its restarts just after the standby's death is
   play("fail standby:6300 fail", { hasWitness: false });
 });
 
+Deno.test("a host that dies long after its last visit to the witness is still taken over", () => {
+  const { outcome } = play("active", drawLayout(804));
+  assert.equal(outcome.services.disk, "is taken over");
+});
+
 Deno.test("a plan always gives the same history", () => {
   assert.equal(play("switch@8").trace, play("switch@8").trace);
 });
