@@ -18,7 +18,7 @@ Deno.test("a renewed key is on every disk, lets the next machine in, and the old
   const [a, b, c] = [cluster.node(0), cluster.node(1), cluster.node(2)];
   try {
     await Promise.all(cluster.nodes.map((node) => node.start()));
-    await a.run("init", "prod", "--profile", "fast");
+    await a.run("init", "prod");
     await b.run("join", "--ticket", await a.run("join", "ticket", "new"));
     const all = (node: LocalNode, count: number) =>
       node.until(
