@@ -161,8 +161,8 @@ export class Agent {
   /** True if HA was disarmed at the last call to {@link Agent.tend}. */
   #holds = false;
   /**
-   * True if, at the last call to {@link Agent.tend}, this node held its lease but no node was in
-   * contact with a majority ({@link Permit.alone}).
+   * Tells whether no manager could move a resource that fails now: see {@link Permit.alone} and
+   * {@link Permit.lacksManager}.
    */
   #isAlone = (): boolean => false;
 
