@@ -7,7 +7,7 @@ import { SYSTEMCTL } from "../../../mod/ha/agents/systemd/unit.ts";
 import { FORMER_PROTOCOL } from "../../../mod/host/linux/keeper/protocol.ts";
 import { isBehindHost } from "../../../mod/host/linux/pause/containers.ts";
 import { isStillFrozen, thawGroup } from "../../../mod/host/linux/pause/freezer.ts";
-import { whyUnitCannotPause, whyUnitOutlivesKill } from "../../../mod/host/linux/pause/units.ts";
+import { whyUnitCannotPause } from "../../../mod/host/linux/pause/units.ts";
 import { ControlGroups, readControl } from "../../../mod/host/linux/process/cgroup.ts";
 import { findKilledUnit, rankStep } from "../../../mod/host/linux/process/cleanup_steps.ts";
 import type { ProcessName } from "../../../mod/host/linux/process/proc.ts";
@@ -134,24 +134,6 @@ Deno.test("a unit pauses only if freezing it stops its work", () => {
   assert.ok(!canPause("WatchdogUSec=30s"));
   assert.ok(!canPause(stop("/usr/bin/docker stop web")));
   assert.ok(!canPause(`ConsistsOf=a.service\n${stop("wg-quick down wg0")}`, false));
-});
-
-Deno.test("a disk is abandoned only under units that a kill silences", () => {
-  const isSilenced = (text: string) => whyUnitOutlivesKill(`Id=a.service\n${text}`) === null;
-  assert.ok(isSilenced("ActiveState=deactivating\nWatchdogUSec=30s"));
-  assert.ok(isSilenced("ActiveState=inactive\nRemainAfterExit=yes"));
-  assert.ok(!isSilenced("ActiveState=failed\nRemainAfterExit=yes"));
-  assert.ok(!isSilenced("ActiveState=active\nExecStop={ argv[]=targetctl clear }"));
-});
-
-test("a disk is abandoned only after a kill, and never for a finished one", async (world, main) => {
-  const { blockedKill } = world.port().pause;
-  const targets = new Map([[KEPT, { by: "processes" } as const]]);
-  await Promise.all([blockedKill.unblock([], targets), blockedKill.finish()]);
-  assert.ok(isAlive(main));
-
-  await blockedKill.unblock([], targets);
-  await until("it is gone", 30, () => !isAlive(main));
 });
 
 Deno.test("a container pauses only on a private bridge", () => {

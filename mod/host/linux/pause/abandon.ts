@@ -21,24 +21,15 @@ const DRBD_MAJOR_HEX = "93";
 
 /** Kills the device's users apart from the `daemon`, and fails its requests. Throws if it must not. */
 export async function abandonDisk(minor: number, daemon: number): Promise<void> {
-  await killDiskUsers(minor, daemon);
-  await detachDisk(minor);
-}
-
-/** Kills the device's users apart from this process and `spared`. Throws if one cannot be killed. */
-export async function killDiskUsers(minor: number, spared: number): Promise<void> {
   if (Number(readableText("/proc/fs/nfsd/threads") ?? 0) > 0) {
     throw new Error("The kernel's NFS server might confirm a blocked write");
   }
 
   for (const process of (await lookAtAll()).stats) {
-    if ([1, Deno.pid, spared].includes(process.pid) || process.session === 0) continue;
+    if ([1, Deno.pid, daemon].includes(process.pid) || process.session === 0) continue;
     if (await usesDisk(process.pid, minor)) await signal(process, SIGKILL);
   }
-}
 
-/** Fails the requests of a device whose users have been killed. */
-export async function detachDisk(minor: number): Promise<void> {
   await runDrbdsetup("detach", String(minor), "--force");
   await runDrbdsetup("resume-io", String(minor));
 }

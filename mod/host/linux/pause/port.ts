@@ -1,11 +1,8 @@
 /** The daemon's side of a pause. The keeper does the work, so that it also happens without a daemon. @module */
 import type { ResourceId } from "../../../base/id.ts";
-import { messageOf } from "../../../base/problem/message_of.ts";
-import type { FreezeTarget, PausePlan, PausePort, PauseRecord } from "../../ports.ts";
+import type { PausePlan, PausePort, PauseRecord } from "../../ports.ts";
 import type { Keeper } from "../keeper/client.ts";
-import type { ProcessHunt } from "../process/process_tracker.ts";
 import { runPaths } from "../process/run_directory.ts";
-import { BlockedKill } from "./blocked_kill.ts";
 import { readPause, type StoredPause, writePause } from "./pause_files.ts";
 
 /** Passes the plan and the orders of a pause on to the keeper. */
@@ -13,14 +10,12 @@ export class LinuxPause implements PausePort {
   readonly begin: PausePort["begin"];
   /** True if this daemon has a plan, of which each new keeper must be told. */
   isPlanned = false;
-  readonly blockedKill: BlockedKill;
   readonly #keeper: Keeper;
 
   /** `begin` belongs to the process port, because it also kills what does not pause. */
-  constructor(keeper: Keeper, hunt: ProcessHunt, begin: PausePort["begin"]) {
+  constructor(keeper: Keeper, begin: PausePort["begin"]) {
     this.#keeper = keeper;
     this.begin = begin;
-    this.blockedKill = new BlockedKill({ hunt, findKeeper: () => keeper.process?.pid ?? 0 });
   }
 
   /** The resources that are paused, or planned to be. */
@@ -53,13 +48,5 @@ export class LinuxPause implements PausePort {
 
   abandon(minor: number): void {
     if (this.#keeper.canPause) this.#keeper.tell({ verb: "abandon", minor });
-  }
-
-  unblockKill(
-    minors: readonly number[],
-    targets: ReadonlyMap<ResourceId, FreezeTarget>,
-    done: (failure: string | null) => void,
-  ): void {
-    this.blockedKill.unblock(minors, targets).then(() => null, messageOf).then(done);
   }
 }

@@ -113,7 +113,7 @@ export class LinuxProcessPort implements ProcessPort {
       lease: this.#lease,
     }));
     this.mounts = new LinuxMounts(this.#holdings);
-    this.pause = new LinuxPause(keeper, this.#hunt, (done) => void this.#killAll(true).then(done));
+    this.pause = new LinuxPause(keeper, (done) => void this.#killAll(true).then(done));
     this.places = agentPlaces(this.#paths.standIns, options.ocf);
     inMemory(this.#paths.logs, (logs) => Deno.mkdirSync(logs, { recursive: true, mode: 0o700 }));
     this.#adopted = this.#adopt();
@@ -455,7 +455,6 @@ export class LinuxProcessPort implements ProcessPort {
     this.#killing++;
     this.#holdings.callOff();
     const failure = await (mayPause ? this.#pauseOrSweep() : this.#sweep());
-    if (failure === null) await this.pause.blockedKill.finish();
     this.#killing--;
     return failure;
   }
