@@ -70,6 +70,8 @@ export class Server {
   blockedAt: number | null = null;
   /** The number of the epoch that a promotion would begin. */
   reserved = 0;
+  /** True if this run of the server has received transactions from a writer. */
+  hasFollowed = false;
   #runs = 0;
 
   constructor(name: string, at: number, data: Data) {
@@ -97,6 +99,7 @@ export class Server {
   start(): void {
     if (this.role !== "down") return;
     this.role = "follower";
+    this.hasFollowed = false;
     this.#runs++;
   }
 
@@ -213,6 +216,7 @@ export class SimServers {
     if (isOver || now - heardAt > TIMEOUT_MS) return void (follower.connection = null);
     if (this.#prng.chance(LAG / options.pollScale) || !this.#canSend(writer, follower)) return;
     follower.data = writer.data;
+    follower.hasFollowed = true;
     if (!this.#canSend(follower, writer)) return;
     connection.acknowledged = follower.data.index;
     connection.heardAt = now;

@@ -8,7 +8,7 @@
 import { requestId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
-import { DATABASE_USE } from "../../operations/databases/use.ts";
+import { DATABASE_OVERWRITE, DATABASE_USE } from "../../operations/databases/use.ts";
 import { DISK_USE } from "../../operations/disks/use.ts";
 import { Draft } from "../../operations/draft.ts";
 import type { AnyOperation } from "../../operations/operation.ts";
@@ -20,7 +20,7 @@ import { DATABASE } from "../databases/servers.ts";
 import { statusOf } from "../status.ts";
 import type { PairOracle } from "./oracle.ts";
 import type { Overruling } from "./plan.ts";
-import type { PairStage } from "./stage.ts";
+import { type PairStage, SERVICE_IDS } from "./stage.ts";
 import { type HostRole, peerOf, ROLES } from "./topology.ts";
 
 const COMMAND_MS: Millis = 2000;
@@ -36,12 +36,17 @@ export class Overrulings {
   #heir: HostRole | null = null;
   #isLossAccepted = false;
   #isDeathConfirmed = false;
+  /** The former writer that was ahead, and out of reach, when a restarted follower took over. */
+  #disputed: HostRole | null = null;
   /** The daemons that have not yet read where the new witness is. */
   readonly #uninformed = new Set<NodeRuntime>();
 
   constructor(stage: PairStage, oracle: PairOracle) {
     this.#stage = stage;
     this.#oracle = oracle;
+    stage.cluster.site.plant.onChange((id, index, runs) => {
+      if (id === SERVICE_IDS.database && runs) this.#onPromotion(stage.roleAt(index));
+    });
   }
 
   /** Returns false if the command is impossible or refused. */
@@ -68,6 +73,29 @@ export class Overrulings {
       runtime.setHome(null);
       runtime.setHome(this.#stage.cluster.home);
     }
+  }
+
+  /** Runs `database overwrite` on a former writer whose last transactions no host can judge. */
+  overwriteDisputed(): void {
+    const stage = this.#stage;
+    if (this.#disputed === null || !stage.topology.isTogether) return;
+    const { name: node, runtime } = stage.node(this.#disputed);
+    if (runtime === null || !stage.hasQuorum(this.#disputed)) return;
+
+    const { server } = stage.copiesOn(this.#disputed);
+    if (server.role === "follower" && server.hasFollowed) this.#disputed = null;
+    else if (stage.instances.record()?.rejected.includes(node)) {
+      const input = { name: DATABASE, node, accept_loss: true };
+      if (this.#runOperation(runtime, DATABASE_OVERWRITE, input)) stage.count("overwrite");
+    }
+  }
+
+  #onPromotion(heir: HostRole): void {
+    const stage = this.#stage;
+    const { hasFollowed, position } = stage.copiesOn(heir).server;
+    const other = stage.copiesOn(peerOf(heir)).server.position;
+    const isBehind = other.epoch === position.epoch && other.index > position.index;
+    if (isBehind && !hasFollowed && !stage.topology.isTogether) this.#disputed = peerOf(heir);
   }
 
   #replaceWitness(): boolean {

@@ -136,6 +136,7 @@ class PairRun {
     let busyAt = world.now;
     stage.pass(SETTLE_MAX_MS, () => {
       this.#actions.overrulings.announceWitness();
+      this.#actions.overrulings.overwriteDisputed();
       if (this.#oracle.findDebt() !== null || !this.#hasReacted()) busyAt = world.now;
       return world.now >= Math.max(earliest, busyAt + QUIET_MS);
     });

@@ -35,6 +35,11 @@ Deno.test("a host that dies long after its last visit to the witness is still ta
   assert.equal(outcome.services.disk, "is taken over");
 });
 
+Deno.test("a writer that is ahead of its rebooted heir follows only after an overwrite", () => {
+  const { seen } = play("site active+witness", drawLayout(435));
+  assert.equal(seen.get("overwrite"), 1);
+});
+
 Deno.test("a plan always gives the same history", () => {
   assert.equal(play("switch@8").trace, play("switch@8").trace);
 });
