@@ -50,4 +50,10 @@ export interface PausePort {
   attend(): void;
   /** Fails the blocked requests of a disk whose service is ending, as a power cut would. */
   abandon(minor: number): void;
+  /** Does the same for a kill in progress, unless one of its `targets` would go on answering. */
+  unblockKill(
+    minors: readonly number[],
+    targets: ReadonlyMap<ResourceId, FreezeTarget>,
+    done: (failure: string | null) => void,
+  ): void;
 }

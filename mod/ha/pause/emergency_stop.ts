@@ -7,6 +7,7 @@
 import { type Reason, reason } from "../../base/reason.ts";
 import { firstOf } from "../../base/text/first_of.ts";
 import type { Instant, Millis } from "../../base/time.ts";
+import { RESTART_MS } from "../../base/timing.ts";
 import type { PauseRecord } from "../../host/ports.ts";
 import { type HaContext, isTold } from "../context.ts";
 import type { StatusReports } from "../node/reports.ts";
@@ -17,6 +18,8 @@ import type { PauseEvent } from "./pause_driver.ts";
 
 /** If paused services survive their kill for this long, only a reset makes the host useful again. */
 const RESET_AFTER_MS: Millis = 60_000;
+/** A new daemon that has found no quorum in this many rounds pauses what it has inherited. */
+const CUT_OFF_ROUNDS = 2;
 const NAMES_MAX = 4;
 
 /** The parts of the HA core that the end of a lease concerns. */
@@ -38,6 +41,7 @@ export class EmergencyStop {
   /** The order in progress. A newer one replaces it, and its result is then ignored. */
   #order: { readonly kind: OrderKind; readonly tag: number } | null = null;
   #stuckSince: Instant | null = null;
+  #cutOffRounds = 0;
 
   constructor(context: HaContext, parts: EmergencyStopParts) {
     this.#context = context;
@@ -70,6 +74,7 @@ export class EmergencyStop {
     if (this.#order?.kind === kind) return;
     this.#parts.standing.onKill();
     this.#give(kind);
+    if (this.#parts.lease.dirty) this.pause.checkKill();
   }
 
   awaits(tag: number): boolean {
@@ -91,7 +96,9 @@ export class EmergencyStop {
   round(isQuorate: boolean): void {
     const { lease, standing, departure, arming } = this.#parts;
     const { pause } = this;
+    if (lease.dirty && this.#order !== null) pause.checkKill();
     if (lease.dirty || standing.isClosing) this.stopAll();
+    if (lease.tenure === 0 && !isQuorate) this.#pauseInherited();
     pause.check(departure.draining && !isQuorate);
 
     // A node that is cut off waits: its disks may go on when the network returns.
@@ -102,9 +109,26 @@ export class EmergencyStop {
     if (now - (this.#stuckSince ?? now) >= RESET_AFTER_MS) arming.follow(true);
   }
 
+  /**
+   * A daemon without a lease sends no keepalive, so its predecessor's watchdog would fire before the
+   * keeper pauses anything. This counts rounds, because a slow start is no sign of a cut network.
+   */
+  #pauseInherited(): void {
+    const { files, isSoleOwner } = this.#parts;
+    const { self, timing } = this.#context;
+    const ms = this.#cutOffRounds++ * timing.haRoundMs;
+    if (!this.pause.isPlanned || files.mode !== "armed" || isSoleOwner()) return;
+
+    const isAnnounced = files.status.nodes.get(self)?.restart !== undefined;
+    const limitMs = isAnnounced ? RESTART_MS / 2 : CUT_OFF_ROUNDS * timing.haRoundMs;
+    if (ms >= limitMs) this.pauseOrKill(reason("ha.guard-lapsed", { ms }));
+  }
+
   onEvent(event: PauseEvent): void {
     if (event.kind === "pause-checked") return this.pause.onChecked(event.isConnected);
     if (event.kind === "pause-changed") return this.onRecord(event.record);
+    if (event.kind === "kill-blocked") return this.pause.onKillBlocked(event.disks);
+    if (event.kind === "kill-unblocked") return this.pause.onKillUnblocked(event.failure);
     if (!this.awaits(event.tag)) return;
 
     const wasResuming = this.#order?.kind === "pause-resume";
@@ -164,6 +188,7 @@ export class EmergencyStop {
     const { agent, standing, lease } = this.#parts;
     agent.onKilled();
     standing.onKilled();
+    this.pause.onKillFinished();
     lease.clean();
   }
 

@@ -8,12 +8,12 @@ import { voters } from "../../base/cluster/cluster.ts";
 import type { ResourceId } from "../../base/id.ts";
 import { reason } from "../../base/reason.ts";
 import { after, type Instant } from "../../base/time.ts";
-import type { PausePlan, PauseRecord, ProcessHealth } from "../../host/ports.ts";
+import type { PausableService, PausePlan, PauseRecord, ProcessHealth } from "../../host/ports.ts";
 import type { HaContext } from "../context.ts";
 import type { Agent } from "../node/agent.ts";
 import type { DutyParts } from "../node/lease_suspension.ts";
 import { Assignments } from "./assignments.ts";
-import { listPausableServices, ownsData } from "./services.ts";
+import { listDisks, listPausableServices, ownsData } from "./services.ts";
 
 /** A lease that has missed this many renewals is probably about to end. */
 const STALE_BEATS = 3;
@@ -42,6 +42,9 @@ export class Pause {
   /** Since when DRBD has been connected to the other copy of a paused disk. */
   #connectedSince: Instant | null = null;
   readonly #abandoned = new Set<string>();
+  /** The disks that are abandoned so that a kill can finish. */
+  readonly #unblocked = new Set<string>();
+  #isUnblocking = false;
 
   constructor(context: HaContext, parts: PauseParts) {
     this.#context = context;
@@ -52,6 +55,11 @@ export class Pause {
   /** The resources that are paused, or were and are being killed. */
   get members(): readonly ResourceId[] {
     return listMembers(this.#paused);
+  }
+
+  /** True if something would pause if the lease ended now. */
+  get isPlanned(): boolean {
+    return this.#plan !== null && !this.isActive;
   }
 
   get isActive(): boolean {
@@ -80,7 +88,7 @@ export class Pause {
 
   /** True while this node's copy of the disk must stay detached. */
   isAbandoning(disk: string): boolean {
-    return this.#abandoned.has(disk);
+    return this.#abandoned.has(disk) || this.#unblocked.has(disk);
   }
 
   onApplied(isSnapshot: boolean): void {
@@ -176,6 +184,35 @@ export class Pause {
     else this.#connectedSince ??= this.#context.now;
   }
 
+  /** Looks for disks that keep a kill from finishing. Without a watchdog, the kill can wait. */
+  checkKill(): void {
+    const { files, arming } = this.#parts;
+    if (!this.#isPair || arming.isMissing) return;
+    const disks = listDisks(files, this.#running);
+    if (disks.length > 0) this.#context.do({ kind: "kill-check", disks });
+  }
+
+  /** Abandons the disks for which a kill waits. A reset would do the same to them. */
+  onKillBlocked(disks: PausableService["disks"]): void {
+    if (this.#isUnblocking || !this.#parts.lease.dirty) return;
+    this.#isUnblocking = true;
+    for (const { name } of disks) this.#unblocked.add(name);
+    this.#context.do({ kind: "kill-unblock", disks, running: this.#running });
+  }
+
+  onKillUnblocked(failure: string | null): void {
+    this.#isUnblocking = false;
+    const text = failure === null
+      ? "killed resources no longer wait for their suspended disk"
+      : `killed resources wait for their suspended disk: ${failure}`;
+    this.#context.say(text, null);
+  }
+
+  /** Called when all that is not paused is gone, so that its disks may be attached again. */
+  onKillFinished(): void {
+    this.#unblocked.clear();
+  }
+
   onResumed(): void {
     const { now, timing } = this.#context;
     this.#parts.agent.paused.onResumed(after(now, timing.deadMs));
@@ -190,6 +227,10 @@ export class Pause {
     this.#isEnding = false;
     this.#connectedSince = null;
     this.#abandoned.clear();
+  }
+
+  get #running(): readonly ResourceId[] {
+    return [...this.#parts.agent.busy(), ...this.members];
   }
 
   get #isPair(): boolean {

@@ -1,5 +1,5 @@
 /** Carries out the HA core's orders about a pause, through the keeper and the kinds' drivers. @module */
-import type { ResourceId } from "../../base/id.ts";
+import { type ResourceId, resourceId } from "../../base/id.ts";
 import type {
   FreezeTarget,
   PausableService,
@@ -11,6 +11,8 @@ import { type KindDriver, readNote } from "../agents/agent_driver.ts";
 import { Drbd, LOOK_MS } from "../agents/disk/drbd.ts";
 import { kindOf, kindOfAction } from "../kinds.ts";
 
+const BLOCKED = / role:Primary suspended:(?!no\b(?!-))/;
+
 /** What the HA core asks of the host about a pause. */
 export type PauseEffect =
   | { readonly kind: "pause-plan"; readonly plan: PausePlan | null }
@@ -21,12 +23,22 @@ export type PauseEffect =
     readonly disks: PausableService["disks"];
     /** The disks whose blocked requests are to fail. */
     readonly abandoned: readonly string[];
+  }
+  /** Asks which disks a kill waits for; `kill-blocked` answers. */
+  | { readonly kind: "kill-check"; readonly disks: PausableService["disks"] }
+  /** Abandons these disks. `running` lists all resources that are paused or being killed. */
+  | {
+    readonly kind: "kill-unblock";
+    readonly disks: PausableService["disks"];
+    readonly running: readonly ResourceId[];
   };
 
 /** What the host tells the HA core about a pause. */
 export type PauseEvent =
   | { readonly kind: "pause-changed"; readonly record: PauseRecord | null }
   | { readonly kind: "pause-checked"; readonly isConnected: boolean }
+  | { readonly kind: "kill-blocked"; readonly disks: PausableService["disks"] }
+  | { readonly kind: "kill-unblocked"; readonly failure: string | null }
   | {
     readonly kind: "pause-done";
     readonly tag: number;
@@ -61,6 +73,8 @@ export class PauseDriver {
   perform(effect: PauseEffect): void {
     if (effect.kind === "pause-plan") return this.#plan(effect.plan);
     if (effect.kind === "pause-check") return this.#check(effect);
+    if (effect.kind === "kill-check") return this.#checkKill(effect.disks);
+    if (effect.kind === "kill-unblock") return this.#unblockKill(effect.disks, effect.running);
 
     const { processes, drivers, feed, callOff } = this.#parts;
     const done = (failure: string | null) =>
@@ -111,19 +125,51 @@ export class PauseDriver {
     if (id === undefined || disks.length === 0 || this.#isChecking) return;
 
     this.#isChecking = true;
-    const command = ["drbdsetup", "events2", "--now"];
-    new Drbd(processes).run({ id, command, timeoutMs: LOOK_MS, role: "look" }, ({ output }) => {
+    this.#readDrbd(id, (shows) => {
       this.#isChecking = false;
-      const lines = output.split("\n");
-      const shows = (name: string, state: RegExp) =>
-        lines.some((line) => line.includes(` name:${name} `) && state.test(line));
-
       for (const { name, minor } of disks) {
-        const isBlocked = shows(name, / role:Primary suspended:(?!no\b(?!-))/);
-        if (isBlocked && abandoned.includes(name)) processes.pause?.abandon(minor);
+        if (shows(name, BLOCKED) && abandoned.includes(name)) processes.pause?.abandon(minor);
       }
       const isConnected = disks.some(({ name }) => shows(name, / connection:Connected/));
       feed({ kind: "pause-checked", isConnected });
+    });
+  }
+
+  /** Goes by the keeper's record, because the keeper also kills what it has failed to freeze. */
+  #checkKill(all: PausableService["disks"]): void {
+    const paused = this.read()?.plan.services.flatMap(({ disks }) => disks) ?? [];
+    const killed = all.filter(({ name }) => !paused.some((disk) => disk.name === name));
+    const [first] = killed;
+    if (first === undefined) return;
+
+    this.#readDrbd(resourceId(`disk:${first.name}`), (shows) => {
+      const disks = killed.filter(({ name }) => shows(name, BLOCKED));
+      if (disks.length > 0) this.#parts.feed({ kind: "kill-blocked", disks });
+    });
+  }
+
+  #unblockKill(disks: PausableService["disks"], running: readonly ResourceId[]): void {
+    const { processes, feed } = this.#parts;
+    const done = (failure: string | null) => feed({ kind: "kill-unblocked", failure });
+    const paused = this.#listMembers();
+
+    const targets = new Map<ResourceId, FreezeTarget>();
+    for (const id of running.filter((each) => !paused.includes(each))) {
+      const target = this.#findTarget(id);
+      if (target === null) return done(`${id} might confirm a blocked write`);
+      targets.set(id, target);
+    }
+    processes.pause?.unblockKill(disks.map(({ minor }) => minor), targets, done);
+  }
+
+  #readDrbd(id: ResourceId, done: (shows: (disk: string, state: RegExp) => boolean) => void): void {
+    const command = ["drbdsetup", "events2", "--now"];
+    const drbd = new Drbd(this.#parts.processes);
+    drbd.run({ id, command, timeoutMs: LOOK_MS, role: "look" }, ({ output }) => {
+      const lines = output.split("\n");
+      done((disk, state) =>
+        lines.some((line) => line.includes(` name:${disk} `) && state.test(line))
+      );
     });
   }
 }

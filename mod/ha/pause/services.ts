@@ -62,6 +62,20 @@ function describeService(
   return hasData && ownsData(records, node, service) ? service : null;
 }
 
+/** Returns the replicated disks that these resources write to. */
+export function listDisks(
+  { definitions, machines, records }: HaFiles,
+  ids: readonly ResourceId[],
+): PausableService["disks"] {
+  const actions = ids.flatMap((id) => definitions.resources.get(id)?.action ?? [])
+    .map((action) => machines.complete(action));
+  const names = new Set(actions.flatMap((action) => kindOfAction(action).disks?.(action) ?? []));
+  return [...names].flatMap((name) => {
+    const mirror = records.mirror(name);
+    return mirror === undefined ? [] : [{ name, minor: mirror.minor }];
+  });
+}
+
 /** True unless the records say that the service's data has moved on without this node. */
 export function ownsData(
   records: HaFiles["records"],

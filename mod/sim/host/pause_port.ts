@@ -41,4 +41,9 @@ export class SimPause implements PausePort {
   abandon(minor: number): void {
     if (this.#incarnation.act()) this.#keeper.onAbandon(minor);
   }
+
+  unblockKill(minors: readonly number[], _targets: unknown, done: Done): void {
+    for (const minor of minors) this.abandon(minor);
+    this.#incarnation.deliver(() => done(null));
+  }
 }

@@ -98,6 +98,18 @@ const CONDITIONS = [
     find: 'resource.recoverOn === "storage"',
     put: "false",
   },
+  {
+    name: "a disk is abandoned under an unknown agent",
+    file: "ha/pause/pause_driver.ts",
+    find: "if (target === null) return done(",
+    put: "if (target === null) void (",
+  },
+  {
+    name: "a replaced database writer resumes",
+    file: "ha/pause/services.ts",
+    find: "writer === node",
+    put: "writer !== null",
+  },
 ].map((mutant) => ({ ...mutant, shape: "tests/ha/pause/pause_test.ts" }));
 
 const STORIES = [
@@ -121,6 +133,13 @@ const STORIES = [
     find: "if (lapse === null) return EPOCH;",
     put: "return EPOCH;",
     only: "a little earlier",
+  },
+  {
+    name: "a kill waits for its suspended disk",
+    file: "ha/pause/pause.ts",
+    find: "!this.#isPair || arming.isMissing",
+    put: "true",
+    only: "is restarting",
   },
 ].map((mutant) => ({ ...mutant, shape: "tests/ha/pause/stories_test.ts" }));
 
@@ -201,6 +220,34 @@ const HOST = [
     find: "isDemotion ? 2 * DEPTH_MAX : 0",
     put: "0",
     only: "emergency stop",
+  },
+  {
+    name: "a disk is abandoned under a server in the kernel",
+    file: "host/linux/pause/units.ts",
+    find: 'valueOf(properties, "RemainAfterExit") !== "yes"',
+    put: "true",
+    only: "only under units",
+  },
+  {
+    name: "a disk is abandoned under a living process",
+    file: "host/linux/pause/blocked_kill.ts",
+    find: "this.#hunt.killAll({ id }, 0)",
+    put: "id",
+    only: "only after a kill",
+  },
+  {
+    name: "a disk is abandoned after the kill has finished",
+    file: "host/linux/pause/blocked_kill.ts",
+    find: "kill !== this.#kill",
+    put: "false",
+    only: "only after a kill",
+  },
+  {
+    name: "a pause freezes nothing",
+    file: "host/linux/pause/freezer.ts",
+    find: 'writeControl(group, "freeze", "1")',
+    put: "true",
+    only: "only under a lease",
   },
 ].map((mutant) => ({ ...mutant, shape: "tests/host/keeper/pause_test.ts" }));
 

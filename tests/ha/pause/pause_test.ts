@@ -12,7 +12,10 @@ import { Guard } from "../../../mod/ha/node/lease.ts";
 import { Arming } from "../../../mod/ha/node/watchdog.ts";
 import { EmergencyStop, type EmergencyStopParts } from "../../../mod/ha/pause/emergency_stop.ts";
 import type { Pause } from "../../../mod/ha/pause/pause.ts";
+import { PauseDriver, type PauseEvent } from "../../../mod/ha/pause/pause_driver.ts";
+import { ownsData } from "../../../mod/ha/pause/services.ts";
 import { Restarts } from "../../../mod/ha/policy/restarts.ts";
+import type { ProcessPort } from "../../../mod/host/ports.ts";
 import { recordOf } from "../../../mod/sim/copies/records.ts";
 import type { Change } from "../../../mod/streams.ts";
 import { specOf } from "../desk.ts";
@@ -134,6 +137,13 @@ for (const [fate, cases] of Object.entries(FATES)) {
   }
 }
 
+Deno.test("a database resumes only on its recorded writer", () => {
+  const records = { database: () => ({ writer: "nodeB" }) } as unknown as HaFiles["records"];
+  const service = { members: [resourceId("ocf:shop")], disks: [] };
+  assert.ok(ownsData(records, "nodeB", service));
+  assert.ok(!ownsData(records, "nodeA", service));
+});
+
 Deno.test("nothing resumes before the watchdog runs", () => {
   const node = new PausedNode();
   for (const isGuarded of [false, true]) {
@@ -149,6 +159,16 @@ Deno.test("a node whose pause has failed gets no new lease", () => {
   assert.ok(tag !== undefined);
   node.stop.onEvent({ kind: "pause-done", tag, failure: "an address stays", record: null });
   assert.ok(node.lease.dirty);
+});
+
+Deno.test("no disk is abandoned beside a resource that a kill may not silence", () => {
+  const events: PauseEvent[] = [];
+  const processes = { note: () => "unreadable" } as unknown as ProcessPort;
+  const feed = (event: PauseEvent) => events.push(event);
+  new PauseDriver({ processes, drivers: new Map(), feed, callOff() {} })
+    .perform({ kind: "kill-unblock", disks: [], running: [resourceId("ocf:target")] });
+  const failure = "ocf:target might confirm a blocked write";
+  assert.deepEqual(events, [{ kind: "kill-unblocked", failure }]);
 });
 
 Deno.test("a sole owner needs no barrier, until it gives that right up", () => {

@@ -182,6 +182,25 @@ Deno.test("services stay paused if the keeper refuses to resume them, until the 
   story.expect(story.hasResumed && story.hasLogged("ha.resumed") && !story.wasReset);
 });
 
+Deno.test("a service that is restarting on a suspended disk ends without a reset", () => {
+  const story = new Story(1);
+  const database = story.active.processes.get(SERVICE_IDS.database);
+  story.toggle("switch");
+  story.pass(2000);
+  story.stage.node("active").runtime?.request({
+    request: "ha.restart-resources",
+    tag: "restart",
+    ids: [SERVICE_IDS.disk],
+    key: "1",
+  });
+  story.pass(30_000);
+  story.expect(story.active.processes.get(SERVICE_IDS.disk) === null && !story.wasReset);
+
+  story.toggle("switch");
+  story.awaitWrites();
+  story.expect(story.active.processes.get(SERVICE_IDS.database) === database && !story.wasReset);
+});
+
 Deno.test("an unconfirmed pause is left to the watchdog", () => {
   const story = new Story(5, { services: { disk: "active" } });
   story.active.keeper.isFreezerStuck = true;

@@ -1,19 +1,21 @@
 /** The real keeper pauses real processes with the kernel's freezer. */
 import assert from "node:assert/strict";
-import { resourceId } from "../../../mod/base/id.ts";
+import { type ResourceId, resourceId } from "../../../mod/base/id.ts";
 import { after } from "../../../mod/base/time.ts";
 import { changeOf } from "../../../mod/ha/agents/disk/drbd.ts";
 import { SYSTEMCTL } from "../../../mod/ha/agents/systemd/unit.ts";
-import { FORMER_PROTOCOL } from "../../../mod/host/linux/keeper/protocol.ts";
+import { FORMER_PROTOCOL, parseAsk, printAsk } from "../../../mod/host/linux/keeper/protocol.ts";
+import { BlockedKill } from "../../../mod/host/linux/pause/blocked_kill.ts";
 import { isBehindHost } from "../../../mod/host/linux/pause/containers.ts";
 import { isStillFrozen, thawGroup } from "../../../mod/host/linux/pause/freezer.ts";
-import { whyUnitCannotPause } from "../../../mod/host/linux/pause/units.ts";
+import { whyUnitCannotPause, whyUnitOutlivesKill } from "../../../mod/host/linux/pause/units.ts";
 import { ControlGroups, readControl } from "../../../mod/host/linux/process/cgroup.ts";
 import { findKilledUnit, rankStep } from "../../../mod/host/linux/process/cleanup_steps.ts";
 import type { ProcessName } from "../../../mod/host/linux/process/proc.ts";
+import { ProcessHunt } from "../../../mod/host/linux/process/process_tracker.ts";
 import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
-import type { Undo } from "../../../mod/host/ports.ts";
+import type { FreezeTarget, Undo } from "../../../mod/host/ports.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { isAlive, kill } from "../../support/processes.ts";
 import { isSkipped, ROOT_MISSING } from "../../support/skip.ts";
@@ -21,6 +23,9 @@ import { LinuxProcessWorld, nameOf } from "../process_world.ts";
 
 const KEPT = resourceId("exec:kept");
 const LONG_MS = 600_000;
+const TARGETS = new Map([[KEPT, { by: "processes" } as const]]);
+/** No host has a device with this minor number. */
+const NO_MINOR = 2 ** 20;
 const hasGroups = Deno.readTextFileSync("/proc/mounts").includes(" cgroup2 rw");
 const ignore = isSkipped("the freezer", ROOT_MISSING ?? (hasGroups ? null : "no cgroup2"));
 
@@ -134,6 +139,49 @@ Deno.test("a unit pauses only if freezing it stops its work", () => {
   assert.ok(!canPause("WatchdogUSec=30s"));
   assert.ok(!canPause(stop("/usr/bin/docker stop web")));
   assert.ok(!canPause(`ConsistsOf=a.service\n${stop("wg-quick down wg0")}`, false));
+});
+
+Deno.test("a disk is abandoned only under units that a kill silences", () => {
+  const isSilenced = (text: string) => whyUnitOutlivesKill(`Id=a.service\n${text}`) === null;
+  assert.ok(isSilenced("ActiveState=deactivating\nWatchdogUSec=30s"));
+  assert.ok(isSilenced("ActiveState=inactive\nRemainAfterExit=yes"));
+  assert.ok(!isSilenced("ActiveState=failed\nRemainAfterExit=yes"));
+  assert.ok(!isSilenced("ActiveState=active\nExecStop={ argv[]=targetctl clear }"));
+});
+
+test("a disk is abandoned only after a kill, and never for a finished one", async (world, main) => {
+  const hunt = new ProcessHunt("resource", world.token);
+  const blockedKill = new BlockedKill(hunt, () => until("it is gone", 10, () => !isAlive(main)));
+  blockedKill.begin();
+  await Promise.all([blockedKill.unblock([0], TARGETS), blockedKill.finish()]);
+  assert.ok(isAlive(main));
+
+  blockedKill.begin();
+  assert.equal(await blockedKill.unblock([0], TARGETS), null);
+  assert.ok(!isAlive(main));
+});
+
+test("the keeper abandons no disk once its kill is confirmed", async (world, main) => {
+  await world.plan();
+  await world.lapse();
+  world.renew();
+  await until("it resumes", 60, async () => await world.resume() === null);
+
+  const why = await new Promise((done) =>
+    world.port().pause.unblockKill([NO_MINOR], TARGETS, done)
+  );
+  assert.deepEqual([why, isAlive(main)], ["Nothing is being killed", true]);
+});
+
+Deno.test("the keeper reads all targets of a blocked kill, or none", () => {
+  const targets = new Map<ResourceId, FreezeTarget>(TARGETS)
+    .set(resourceId("systemd:a"), { by: "unit", unit: "a@b:c\\x2d.service" })
+    .set(resourceId("exec:b"), { by: "containers", filter: "label=a=b &c" });
+  const ask = { verb: "unblock", minors: [0, 200], targets } as const;
+  assert.deepEqual(parseAsk(`1 ${printAsk(ask)}`)?.ask, ask);
+  for (const words of ["0", "x exec:a=nothing", "0 a=nothing", "0 exec:a=unit:"]) {
+    assert.equal(parseAsk(`1 unblock ${words}`), null, words);
+  }
 });
 
 Deno.test("a container pauses only on a private bridge", () => {

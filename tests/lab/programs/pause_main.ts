@@ -147,6 +147,30 @@ async function playEmergencyStop(): Promise<void> {
   assert.match(await shell("drbdsetup role 0"), /^Secondary/);
 }
 
+/** Kills the service while it waits for its disk. Nobody takes over, so its copy stays in use. */
+async function playBlockedKill(): Promise<void> {
+  await startService();
+  await setLink("cut");
+  await awaitDrbd(/0: cs:WFConnection.* s-.*1: cs:WFConnection/s);
+  const confirmed = countConfirmed();
+
+  assert.notEqual(await new Promise((done) => processes.killAll(done)), null, "the kill waits");
+  driver.perform({ kind: "kill-unblock", disks: DISKS, running: [DISK, FILES, BIND, WRITER] });
+  await until(
+    "the service has ended",
+    SECONDS,
+    async () => await new Promise((done) => processes.killAll(done)) === null,
+  );
+  assert.equal(countConfirmed(), confirmed);
+
+  await shell(`${attach(0)} --c-plan-ahead=0 --resync-rate=50M`);
+  await setLink("whole");
+  await awaitDrbd(/0: cs:Connected ro:Secondary\/Secondary ds:UpToDate\/UpToDate/);
+  await shell("drbdsetup primary 0; mount /dev/drbd0 /mnt");
+  assert.ok(Deno.statSync("/mnt/lost+found/own").size >= confirmed);
+  await shell("rm /mnt/lost+found/own; umount /mnt");
+}
+
 async function playReturn(): Promise<void> {
   await startService();
   const services = [{ members: [DISK, FILES, BIND, WRITER], disks: DISKS }];
@@ -191,7 +215,7 @@ async function playTakeover(): Promise<void> {
   assert.doesNotMatch(await shell("dmesg"), /Split-Brain/);
 }
 
-for (const scene of [setUp, playEmergencyStop, playReturn, playTakeover]) {
+for (const scene of [setUp, playEmergencyStop, playBlockedKill, playReturn, playTakeover]) {
   await scene();
   console.log(`${scene.name} has passed`);
 }

@@ -26,6 +26,14 @@ Deno.test("the image of a sole owner starts nothing", () => {
   assert.equal(seen.get("restore"), 1);
 });
 
+Deno.test("a host that shuts down on a suspended disk is not reset", () => {
+  play("link+active-link:2000 shutdown-active:30000");
+});
+
+Deno.test("a daemon that starts cut off pauses before its predecessor's watchdog fires", () => {
+  play("crash-active:0 switch:20000 switch");
+});
+
 Deno.test("a service that uses up its restarts just after the standby's death is restarted", () => {
   play("fail standby:6300 fail", { hasWitness: false });
 });

@@ -16,8 +16,11 @@ import { ControlGroups } from "../process/cgroup.ts";
 import { HeldList, UNDO_LIMIT_MS, UNLISTED } from "../process/cleanup_records.ts";
 import { KeeperDuty } from "./deadlines.ts";
 import { watchForHangs } from "./hang_watch.ts";
+import { listenAlone, PRIVATE_MODE } from "./listener.ts";
 import { KEEPER_ARGUMENT, KEEPER_PROTOCOL, KEEPER_READY, type KeeperRequest } from "./protocol.ts";
 import { FORMER_PROTOCOL, LineReader, NOTICE_TAG, parseAsk } from "./protocol.ts";
+import { abandonDisk } from "../pause/abandon.ts";
+import { BlockedKill } from "../pause/blocked_kill.ts";
 import { KeeperPause } from "../pause/keeper_pause.ts";
 import { nodeToken, runPaths } from "../process/run_directory.ts";
 import { readStat } from "../process/proc.ts";
@@ -51,8 +54,6 @@ const FAILED = 1;
 const NOT_ALONE = 3;
 /** The log of what was killed and why is truncated at this size. */
 const LOG_BYTES_MAX = 64 * 1024;
-/** Mode of the keeper's files in the run directory. */
-const PRIVATE_MODE = 0o600;
 const ENCODER = new TextEncoder();
 
 /** Runs the keeper for the run directory given in `args`; returns the exit code. */
@@ -88,30 +89,6 @@ export async function keeperMain(args: readonly string[]): Promise<number> {
   Deno.exit(code);
 }
 
-/** Locks the run directory and listens there; null if another keeper holds the lock. */
-function listenAlone(folder: string, self: string): Deno.Listener<Deno.UnixConn> | null {
-  const paths = runPaths(folder);
-  const lock = Deno.openSync(paths.keeperLock, {
-    ...{ create: true, read: true, write: true },
-    mode: PRIVATE_MODE,
-  });
-  if (!lock.tryLockSync(true)) return null;
-  Deno.writeTextFileSync(paths.keeperPid, `${self}\n`, { mode: PRIVATE_MODE });
-  try {
-    Deno.removeSync(paths.keeperSocket);
-  } catch {
-    // There is no old socket to remove.
-  }
-  // Set the socket's mode through the umask rather than afterwards, so that there is no window in
-  // which another user could connect.
-  const umask = Deno.umask(0o777 & ~PRIVATE_MODE);
-  try {
-    return Deno.listen({ transport: "unix", path: paths.keeperSocket });
-  } finally {
-    Deno.umask(umask);
-  }
-}
-
 function ignore(): void {}
 
 /**
@@ -123,6 +100,7 @@ class Keeper {
   readonly #hunt: ProcessHunt;
   readonly #held: HeldList;
   readonly #pause: KeeperPause;
+  readonly #blockedKill: BlockedKill;
   readonly #token: string;
   readonly #log: string;
   readonly #self: string;
@@ -159,8 +137,10 @@ class Keeper {
     this.#self = options.self;
     const log = (text: string) => this.#write(text);
     void watchForHangs({ run: options.folder, heardAt: () => this.#heardAt, log });
+    const paths = runPaths(options.folder);
+    this.#blockedKill = new BlockedKill(this.#hunt, (minor) => abandonDisk(minor, paths));
     this.#pause = new KeeperPause({
-      paths: runPaths(options.folder),
+      paths,
       hunt: this.#hunt,
       held: this.#held,
       log: (text) => this.#writeOnce(text),
@@ -220,11 +200,16 @@ class Keeper {
     const answer = (words: string) => {
       connection.write(ENCODER.encode(`${parsed.tag} ${words}\n`)).catch(() => {});
     };
+    const done = (why: string | null) => answer(why === null ? "ok" : `no ${why}`);
+    if (parsed.ask.verb === "unblock") {
+      return void this.#blockedKill.unblock(parsed.ask.minors, parsed.ask.targets).then(done);
+    }
+
     const { verb } = parsed.ask;
     if (verb !== "kill-all" && verb !== "pause-all") return answer(this.#answer(parsed.ask));
     if (verb === "kill-all") this.#endPause();
     this.#duty.want();
-    this.#waiting.push((why) => answer(why === null ? "ok" : `no ${why}`));
+    this.#waiting.push(done);
   }
 
   #answer(ask: KeeperRequest): string {
@@ -324,6 +309,7 @@ class Keeper {
   async #sweep(): Promise<void> {
     if (this.#sweeping || this.#biting) return;
     this.#sweeping = true;
+    this.#blockedKill.begin();
     const wanted = this.#duty.begin(boottime());
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -338,6 +324,7 @@ class Keeper {
     await freezing;
 
     const why = await this.#killAndUndo() ?? answering;
+    if (why === null) await this.#blockedKill.finish();
     if (why === null && isEnding) this.#pause.onAllGone();
     this.#sweeping = false;
     if (why === null) {
@@ -434,6 +421,7 @@ class Keeper {
       // deno-lint-ignore no-await-in-loop -- one attempt after the other
       await pause(IDLE_MS);
     }
+    await this.#blockedKill.finish();
     this.#pause.onAllGone();
     this.#ended.resolve(DONE);
   }

@@ -12,6 +12,7 @@
  * | `resume` | none: thaw what is paused |
  * | `attend` | none: the daemon still watches over the pause |
  * | `abandon` | minor number of a replicated disk whose blocked requests are to fail |
+ * | `unblock` | minor numbers of the disks for which a kill waits, its targets (as a query string) |
  * | `add` | resource: it is about to be started |
  * | `main` | resource, pid, start time: it was started |
  * | `made` | resource: what it holds besides processes, such as an address, exists now |
@@ -25,6 +26,7 @@
  */
 import { isResourceId, type ResourceId } from "../../../base/id.ts";
 import { type Instant, instant, type Millis } from "../../../base/time.ts";
+import type { FreezeTarget } from "../../ports.ts";
 import type { ProcessName } from "../process/proc.ts";
 
 /**
@@ -53,6 +55,11 @@ export type KeeperRequest =
   | { readonly verb: "guard"; readonly until: Instant; readonly sentAt: Instant }
   | { readonly verb: "kill-all" | "disarm" | "plan" | "pause-all" | "resume" | "attend" }
   | { readonly verb: "abandon"; readonly minor: number }
+  | {
+    readonly verb: "unblock";
+    readonly minors: readonly number[];
+    readonly targets: ReadonlyMap<ResourceId, FreezeTarget>;
+  }
   | { readonly verb: "add" | "made" | "gone"; readonly id: ResourceId }
   | { readonly verb: "main"; readonly id: ResourceId; readonly main: ProcessName }
   | {
@@ -81,6 +88,10 @@ export function printAsk(ask: KeeperRequest): string {
       return `arm ${ask.timeoutMs} ${ask.sentAt} ${ask.daemon.pid} ${ask.daemon.start}`;
     case "abandon":
       return `abandon ${ask.minor}`;
+    case "unblock": {
+      const targets = [...ask.targets].map(([id, target]) => [id, printTarget(target)]);
+      return `unblock ${ask.minors.join(",")} ${new URLSearchParams(targets)}`;
+    }
     case "pet":
       return `pet ${ask.sentAt}`;
     case "mount":
@@ -88,6 +99,16 @@ export function printAsk(ask: KeeperRequest): string {
     default:
       return ask.verb;
   }
+}
+
+/** False if the request is so long that the keeper would close the connection. */
+export function fitsOnLine(ask: KeeperRequest): boolean {
+  return `${Number.MAX_SAFE_INTEGER} ${printAsk(ask)}`.length <= KEEPER_LINE_MAX;
+}
+
+function printTarget(target: FreezeTarget): string {
+  if (target.by === "unit") return `unit:${target.unit}`;
+  return target.by === "containers" ? `containers:${target.filter}` : target.by;
 }
 
 /** Parses a line from the daemon; null if it is invalid. */
@@ -123,6 +144,8 @@ function parseWords(verb: string, words: readonly string[]): KeeperRequest | nul
       const minor = whole(first);
       return minor === null ? null : { verb, minor };
     }
+    case "unblock":
+      return second === undefined ? null : parseUnblock(first, second);
     case "add":
     case "made":
     case "gone":
@@ -147,6 +170,26 @@ function parseWords(verb: string, words: readonly string[]): KeeperRequest | nul
     default:
       return null;
   }
+}
+
+function parseUnblock(numbers: string, query: string): KeeperRequest | null {
+  const minors = numbers.split(",").map(whole);
+  if (!minors.every((minor) => minor !== null)) return null;
+
+  const targets = new Map<ResourceId, FreezeTarget>();
+  for (const [id, text] of new URLSearchParams(query)) {
+    const target = parseTarget(text);
+    if (!isResourceId(id) || target === null) return null;
+    targets.set(id, target);
+  }
+  return { verb: "unblock", minors, targets };
+}
+
+function parseTarget(text: string): FreezeTarget | null {
+  if (text === "nothing" || text === "processes") return { by: text };
+  const [, by, name = ""] = /^(\w+):(.+)$/.exec(text) ?? [];
+  if (by === "unit") return { by, unit: name };
+  return by === "containers" ? { by, filter: name } : null;
 }
 
 function plain(word: string | undefined): string | null {

@@ -15,16 +15,18 @@ import { readableText } from "../fs/readable.ts";
 import { lookAtAll } from "../process/proc.ts";
 import { readProcFile } from "../process/proc_file.ts";
 import { signal } from "../process/process_tracker.ts";
+import type { RunPaths } from "../process/run_directory.ts";
 import { outputOf } from "../system/command.ts";
 
 const DRBD_MAJOR_HEX = "93";
 
-/** Kills the device's users apart from the `daemon`, and fails its requests. Throws if it must not. */
-export async function abandonDisk(minor: number, daemon: number): Promise<void> {
+/** Kills the device's users apart from the daemon, and fails its requests. Throws if it must not. */
+export async function abandonDisk(minor: number, paths: RunPaths): Promise<void> {
   if (Number(readableText("/proc/fs/nfsd/threads") ?? 0) > 0) {
     throw new Error("The kernel's NFS server might confirm a blocked write");
   }
 
+  const daemon = parseInt(readableText(paths.daemonPid) ?? "");
   for (const process of (await lookAtAll()).stats) {
     if ([1, Deno.pid, daemon].includes(process.pid) || process.session === 0) continue;
     if (await usesDisk(process.pid, minor)) await signal(process, SIGKILL);

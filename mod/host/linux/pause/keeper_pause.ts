@@ -10,7 +10,6 @@ import { messageOf } from "../../../base/problem/message_of.ts";
 import type { Instant, Millis } from "../../../base/time.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import type { FreezeTarget } from "../../ports.ts";
-import { readableText } from "../fs/readable.ts";
 import { listTasks } from "../process/cgroup.ts";
 import type { HeldList } from "../process/cleanup_records.ts";
 import type { ProcessHunt } from "../process/process_tracker.ts";
@@ -141,8 +140,7 @@ export class KeeperPause {
     if (disk === undefined || this.#abandoning.has(minor)) return;
 
     this.#abandoning.add(minor);
-    const daemon = parseInt(readableText(this.#parts.paths.daemonPid) ?? "");
-    await abandonDisk(minor, daemon).catch((error) => {
+    await abandonDisk(minor, this.#parts.paths).catch((error) => {
       this.#parts.log(`cannot let go of disk ${disk.name}: ${messageOf(error)}`);
     });
     this.#abandoning.delete(minor);

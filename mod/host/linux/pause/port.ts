@@ -1,9 +1,14 @@
 /** The daemon's side of a pause. The keeper does the work, so that it also happens without a daemon. @module */
 import type { ResourceId } from "../../../base/id.ts";
-import type { PausePlan, PausePort, PauseRecord } from "../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { FreezeTarget, PausePlan, PausePort, PauseRecord } from "../../ports.ts";
 import type { Keeper } from "../keeper/client.ts";
+import { fitsOnLine } from "../keeper/protocol.ts";
 import { runPaths } from "../process/run_directory.ts";
 import { readPause, type StoredPause, writePause } from "./pause_files.ts";
+
+/** A keeper of an older version never answers `unblock`. */
+const UNBLOCK_MS: Millis = 15_000;
 
 /** Passes the plan and the orders of a pause on to the keeper. */
 export class LinuxPause implements PausePort {
@@ -48,5 +53,15 @@ export class LinuxPause implements PausePort {
 
   abandon(minor: number): void {
     if (this.#keeper.canPause) this.#keeper.tell({ verb: "abandon", minor });
+  }
+
+  unblockKill(
+    minors: readonly number[],
+    targets: ReadonlyMap<ResourceId, FreezeTarget>,
+    done: (failure: string | null) => void,
+  ): void {
+    const request = { verb: "unblock", minors, targets } as const;
+    if (fitsOnLine(request)) this.#keeper.ask(request, UNBLOCK_MS).then(done);
+    else queueMicrotask(() => done("Too many resources are being killed"));
   }
 }

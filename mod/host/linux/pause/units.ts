@@ -9,7 +9,7 @@ import { resultOf } from "../system/command.ts";
 import { isPopulated } from "./freezer.ts";
 
 const PROPERTIES =
-  "Id,ActiveState,Job,ConsistsOf,WatchdogUSec,RuntimeMaxUSec,ExecStop,ExecStopPost";
+  "Id,ActiveState,Job,ConsistsOf,WatchdogUSec,RuntimeMaxUSec,ExecStop,ExecStopPost,RemainAfterExit";
 /** A unit that is stopped with one of these programs has a part outside its control group. */
 const DELEGATES =
   /\b(docker|podman|nerdctl|virsh|lxc|machinectl|systemctl|exportfs|nfsd|nfsdctl|ksmbd|targetctl|ip)\b/;
@@ -19,14 +19,26 @@ const UNLIMITED: readonly string[] = ["", "0", "infinity"];
 export const QUERY_BOUNDS = { limitMs: 5000, bytesMax: 1024 * 1024 } as const;
 
 /** Returns the control groups of the units and their parts. Throws if one of them cannot pause. */
-export async function findUnitGroups(units: readonly string[]): Promise<readonly string[]> {
+export function findUnitGroups(units: readonly string[]): Promise<readonly string[]> {
+  return findGroups(units, whyUnitCannotPause);
+}
+
+/** Returns the control groups of a unit and its parts. Throws if their work would outlive a kill. */
+export function findKillableGroups(unit: string): Promise<readonly string[]> {
+  return findGroups([unit], whyUnitOutlivesKill);
+}
+
+async function findGroups(
+  units: readonly string[],
+  findObjection: (properties: string, hasProcesses: boolean) => string | null,
+): Promise<readonly string[]> {
   const shown = await showUnits(units);
   const parts = await showUnits(shown.flatMap(listParts));
 
   return [...shown, ...parts.filter((part) => !isDown(part))].flatMap((properties) => {
     const unit = valueOf(properties, "Id");
     const groups = findNamedGroups(unit);
-    const why = whyUnitCannotPause(properties, groups.length > 0);
+    const why = findObjection(properties, groups.length > 0);
     if (why !== null) throw new Error(`${unit} ${why}`);
     return groups;
   });
@@ -47,6 +59,18 @@ export function whyUnitCannotPause(properties: string, hasProcesses: boolean): s
     return "has a time limit, after which systemd would restart it";
   }
 
+  return whyWorkIsElsewhere(properties, hasProcesses);
+}
+
+/** Judges a unit that may have lost its processes already; null if killing its group ends its work. */
+export function whyUnitOutlivesKill(properties: string): string | null {
+  const livesByProcesses = /\.(service|scope)$/.test(valueOf(properties, "Id")) &&
+    valueOf(properties, "RemainAfterExit") !== "yes";
+  const isStopped = isDown(properties) && valueOf(properties, "ActiveState") === "inactive";
+  return isStopped ? null : whyWorkIsElsewhere(properties, livesByProcesses);
+}
+
+function whyWorkIsElsewhere(properties: string, hasProcesses: boolean): string | null {
   const stops = properties.split("\n").filter((line) => /^ExecStop(Post)?=./.test(line));
   if (stops.some((line) => DELEGATES.test(line))) return "does its work outside its control group";
 
