@@ -29,6 +29,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("daemon", "demo", "readiness/truth", "failures/full_disk"),
   ...nameTests("daemon", "monitoring/console", "monitoring/causes", "network/database_link"),
   ...nameTests("daemon/members", "members", "deploy", "ssh_cut", "ssh_rounds", "renewal_rounds"),
+  ...nameTests("daemon", "members/forced"),
   ...nameTests("daemon/shadow", "adopt", "adopt_units", "proxmox_host"),
   ...nameTests("daemon/proxmox", "moves", "hand_over", "adoption"),
   ...nameTests("cli", "install_cut"),
