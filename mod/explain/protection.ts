@@ -115,7 +115,16 @@ function outageOf({ resources }: Resources): Case | null {
     return [{ ...protection, code: "ha.not-running", cause: state, reason, remedy }];
   }).sort((a, b) => rankOf(a) - rankOf(b));
   const [protection] = down;
-  return protection === undefined ? null : { protection, names: [...new Set(down.map(nameOf))] };
+  if (protection === undefined) return null;
+
+  const names = [...new Set(down.map(nameOf))];
+  const alike = [...new Set(down.filter(({ reason }) => reason === protection.reason).map(nameOf))];
+  if (alike.length === names.length) return { protection, names };
+
+  // A pronoun would also stand for the services that are down for another reason.
+  const reason = protection.reason.replace(/^it is\b/, () => subjectOf(alike))
+    .replace(/^its\b/, () => `${nameOf(protection)}'s`);
+  return { protection: { ...protection, reason }, names };
 }
 
 /** A failure comes before a start, and that before a resource that may only be waiting for it. */
@@ -188,8 +197,12 @@ function casesOf(services: readonly Protection[], code: Protection["code"]): rea
   return [...cases.values()];
 }
 
-function sentenceOf({ protection: { code, reason }, names }: Case): string {
+function sentenceOf({ protection, names }: Case): string {
+  const { code } = protection;
   const subject = subjectOf(names);
+  const reason = names.length === 1
+    ? protection.reason
+    : protection.reason.replace(/^it is\b/, "they are").replace(/^its\b/, "their");
   if (code === "ha.protection-unknown") return `${subject} not known to be protected: ${reason}`;
   return `${subject} NOT ${code === "ha.not-running" ? "running" : "protected"}: ${reason}`;
 }

@@ -17,7 +17,8 @@ export interface Standstill extends Gap {
 const PAUSE: Standstill = {
   cause: "paused",
   reason: "it is paused until this node knows that no other has taken over",
-  remedy: "restore contact with the other node or the witness; it then resumes or moves by itself",
+  remedy:
+    "restore contact with the other node or the witness; a paused service then resumes or moves by itself",
 };
 
 const BLOCKAGE: Standstill = {

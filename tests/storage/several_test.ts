@@ -145,7 +145,7 @@ Deno.test("three disks: a node that is registered on only one disk claims nothin
   assert.ok(a.said.includes("claim lost: 1 of 3 witness disks are responding, but 2 are needed"));
   assert.match(
     a.core.view().verdict,
-    /^nodeA cannot continue alone: 1 of 3 witness disks are responding/,
+    /^nodeA cannot win a tie-break: 1 of 3 witness disks are responding/,
   );
 });
 

@@ -16,7 +16,7 @@ Deno.test("a foreign key that makes a disk unwinnable is reported before any tie
   ]);
   assert.equal(
     verdict,
-    "nodeA cannot continue alone: the key 0xdeadbeef00010001 on /lun does not belong to a member",
+    "nodeA cannot win a tie-break: the key 0xdeadbeef00010001 on /lun does not belong to a member",
   );
   b.dead = true;
   world.run(TIMING.deadMs);

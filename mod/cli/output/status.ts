@@ -247,7 +247,7 @@ function armedText(print: Printer, status: StatusDocument): string {
   const name = status.watchdog === "Software Watchdog" ? "softdog (software)" : status.watchdog;
   if (status.armed) return print.paint(`armed: ${safeText(name)}`, "good");
   if (status.nodes.some(({ self, arming }) => self && arming)) {
-    return print.paint("not armed yet", "warn");
+    return print.paint(status.guard.state === "lapsed" ? "lease expired" : "not armed yet", "warn");
   }
   return print.paint(`disarmed: ${safeText(status.watchdog)}`, "bad");
 }

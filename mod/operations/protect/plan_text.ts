@@ -111,9 +111,8 @@ function diskLines(plan: Plan): string[] {
   const target = plan.before === undefined
     ? `a new replicated disk of ${formatBytes(disk.size)}: ${places.join(", ")}`
     : "its replicated disk";
-  const copy = `${counted(disk.files, "file")} (${
-    formatBytes(disk.bytes)
-  }) are copied to ${target}`;
+  const files = `${counted(disk.files, "file")} (${formatBytes(disk.bytes)})`;
+  const copy = `${files} ${disk.files === 1 ? "is" : "are"} copied to ${target}`;
   return [
     ...isGrowing(plan) ? [`its disk and the file system grow to ${formatBytes(disk.size)}`] : [],
     ...plan.service.directories.length === 0 ? [] : [copy],

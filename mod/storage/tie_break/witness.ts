@@ -350,14 +350,14 @@ export class Witness {
     const live = seated.filter(({ liveKey }) => liveKey !== null);
     if (live.length < panel.needed) {
       if (panel.order.length > 1) {
-        return `${name} cannot continue alone: ${shortText(live.length, panel)}`;
+        return `${name} cannot win a tie-break: ${shortText(live.length, panel)}`;
       }
       const path = seated[0]?.path ?? "the witness disk";
-      return `${name} cannot continue alone: it is not registered on ${path}`;
+      return `${name} cannot win a tie-break: it is not registered on ${path}`;
     }
     const strangers = live.flatMap((lun) => this.#context.strangerOn(lun) ?? []);
     if (live.length - strangers.length < panel.needed) {
-      return `${name} cannot continue alone: ${strangers[0]}`;
+      return `${name} cannot win a tie-break: ${strangers[0]}`;
     }
     const slow = live.find(({ aborts }) => !aborts);
     const text = verdictText(scales, { self: name, peer: this.#context.name(scales.peer) }) +

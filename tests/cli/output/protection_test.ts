@@ -52,8 +52,9 @@ Deno.test("protectionSummary() gives one sentence, and counts a group as one ser
     [[PROTECTED, FAILED], "exec:2 is NOT running: it is in state error"],
     [
       [NOT_READY, { ...FAILED, cause: "request_start", reason: "it is starting" }, FAILED],
-      "exec:3, exec:2 are NOT running: it is in state error (1 more is not protected)",
+      "exec:3, exec:2 are NOT running: exec:3 is in state error (1 more is not protected)",
     ],
+    [all(2, FAILED), "exec:1, exec:2 are NOT running: they are in state error"],
     [[shop(NOT_READY), shop(FAILED)], "shop is NOT running: it is in state error"],
   ];
   for (const [verdicts, sentence] of table) {

@@ -105,7 +105,7 @@ Deno.test("the status calls a paused service paused", () => {
 
   const status = statusOf(story.stage.node("active").runtime ?? assert.fail());
   const { summary = "" } = protectionSummary(status, findNodeWait(status)) ?? {};
-  assert.match(summary, /NOT running: it is paused/);
+  assert.match(summary, /are NOT running: they are paused/);
   assert.deepEqual(new Set(status.resources.map((each) => each.standstill)), new Set(["paused"]));
   assert.equal(warningsOf(status)[0]?.code, "ha.paused");
   assert.match(JSON.stringify(status.streams), /"0\/(\d+) started, \1 paused, lease expired"/);
