@@ -1,0 +1,68 @@
+/**
+ * The data worker's verbs for a source: the machine from which a server is copied, and to which it
+ * returns. Each may be killed and repeated, and asks to be run again while the machine is out of
+ * reach. Pure.
+ *
+ * @module
+ */
+import type { CopyPass } from "../../shell/data_verbs.ts";
+
+/** An SSH login as root. Null stands for the node on which the worker runs. */
+export type SourceLogin = { readonly host: string; readonly port: number | null } | null;
+
+/** Something that the user must know before a machine is copied. `key` names it in a waiver. */
+export interface Obstacle {
+  readonly key: string;
+  readonly what: string;
+  readonly remedy: string;
+  /** False if the machine cannot be copied or parked safely at all. */
+  readonly isWaivable: boolean;
+}
+
+/** What a machine offers, and its container must offer too. */
+export interface Workload {
+  readonly units: readonly string[];
+  /** Such as `tcp/80`. */
+  readonly ports: readonly string[];
+}
+
+/** The interface through which a machine serves. */
+export interface SourceNetwork {
+  readonly interface: string;
+  readonly mac: string;
+  /** Each has its prefix length. IPv4 comes first, and those of SLAAC are left out. */
+  readonly addresses: readonly string[];
+  readonly gateways: readonly string[];
+  readonly usesDhcp: boolean;
+  /** The name servers on other machines. */
+  readonly dns: readonly string[];
+  /** False if its configuration would not work on a plain interface with another MAC address. */
+  readonly isPortable: boolean;
+}
+
+export interface SourceSurvey {
+  readonly hostname: string;
+  /** The mount points of the file systems that are copied. */
+  readonly fileSystems: readonly string[];
+  readonly bytes: number;
+  readonly files: number;
+  /** The highest user or group ID that owns a file. */
+  readonly highestId: number;
+  readonly network: SourceNetwork;
+  readonly workload: Workload;
+  readonly obstacles: readonly Obstacle[];
+}
+
+/** `root` is where the server's disk is mounted. A node's verbs must run on that node. */
+export interface SourceVerbs {
+  /** Changes nothing. */
+  "survey-source"(request: { login: SourceLogin }): SourceSurvey;
+  /** Lets whichever host has the disk reach the machine, with or without its address. */
+  "enroll-source"(request: { root: string; login: SourceLogin }): void;
+  "copy-from-source"(request: { root: string; pass: CopyPass }): void;
+  /** Returns once the machine has stopped serving, and would not serve after a reboot either. */
+  "park-source"(request: { root: string }): void;
+  "copy-to-source"(request: { root: string; pass: CopyPass }): void;
+  /** Makes the machine serve again, and undoes the enrollment. It cannot be parked afterwards. */
+  "unpark-source"(request: { root: string }): void;
+}

@@ -1,0 +1,120 @@
+/**
+ * Compares what a container runs with what its source ran: the active units and the listening ports.
+ * Whatever comes and goes on a healthy machine is left out. Pure.
+ *
+ * @module
+ */
+import { parseProperties } from "../../requirements/unit_properties.ts";
+import { hasGatedType, isMachineUnit } from "./unit_roles.ts";
+import type { Workload } from "./verbs.ts";
+
+/** {@link parseUnits} reads these properties of `systemctl show`. */
+export const UNIT_PROPERTIES =
+  "Id,Type,LoadState,ActiveState,UnitFileState,TriggeredBy,BusName,Before,ConditionResult," +
+  "ConditionTimestampMonotonic";
+const UNIT_NAME = /^[\w:.@\\-]{1,255}$/;
+/** The kernel picks a port from this range for a program that asks for any. */
+const EPHEMERAL = { first: 32768, last: 60999 };
+/** These belong to the clients of DHCP and DHCPv6, and to the control socket of the clock. */
+const MACHINE_PORTS = ["udp/68", "udp/546", "udp/323"];
+
+export interface UnitStatus {
+  readonly name: string;
+  /** `ActiveState`; an inactive unit may be `masked`, or `skipped` for an unmet condition. */
+  readonly state: string;
+  /** The type of a service, or of a mounted file system. */
+  readonly type: string;
+  /** True if it runs only because a login, a client or a timer has asked for it. */
+  readonly isOnDemand: boolean;
+  /** True if it sets up the network or a firewall. */
+  readonly precedesNetwork: boolean;
+}
+
+/** What runs on a machine or in a container. */
+export interface ServerState {
+  readonly isBooted: boolean;
+  readonly units: readonly Pick<UnitStatus, "name" | "state" | "isOnDemand">[];
+  readonly ports: readonly string[];
+}
+
+/** `key` names it in a waiver. */
+export interface WorkloadDifference {
+  readonly key: string;
+  readonly what: string;
+}
+
+/** Parses the output of `systemctl show` for several units. */
+export function parseUnits(text: string): UnitStatus[] {
+  return text.split("\n\n").flatMap((block) => {
+    const shown = parseProperties(block.split("\n"));
+    const read = (property: string) => shown(property)[0] ?? "";
+    const name = read("Id");
+    const state = readState(read);
+    if (!UNIT_NAME.test(name) || !/^[a-z]{1,20}$/.test(state)) return [];
+    if (read("LoadState") === "not-found" && state === "inactive") return [];
+
+    const isActivatable = read("TriggeredBy") !== "" || read("BusName") !== "";
+    const isOnDemand = name.startsWith("user@") || read("UnitFileState") === "transient" ||
+      (isActivatable && read("UnitFileState") !== "enabled");
+    const precedesNetwork = /(^| )network(-pre)?\.target( |$)/.test(read("Before"));
+    return [{ name, state, type: read("Type"), isOnDemand, precedesNetwork }];
+  });
+}
+
+/** Parses the output of `ss -Hlntu`. */
+export function parsePorts(text: string): string[] {
+  const sockets = text.matchAll(/^(tcp|udp) +\S+ +\d+ +\d+ +\S+:(\d{1,5}) /gm);
+  return [...new Set(sockets.map(([, protocol, port]) => `${protocol}/${port}`))].sort();
+}
+
+/** Returns what a container must run to stand in for a machine. */
+export function findWorkload({ units, ports }: Omit<ServerState, "isBooted">): Workload {
+  const lasting = units.filter(({ state, isOnDemand }) => isUp(state) && !isOnDemand);
+  const names = lasting.map(({ name }) => name);
+  return {
+    units: names.filter((name) => hasGatedType(name) && !isMachineUnit(name)).sort(),
+    ports: ports.filter((port) => !MACHINE_PORTS.includes(port) && !isEphemeral(port)),
+  };
+}
+
+/** Lists what a container lacks. A unit that is masked there has been left out on purpose. */
+export function compareWorkload(expected: Workload, found: ServerState): WorkloadDifference[] {
+  const states = new Map(found.units.map(({ name, state }) => [name, state]));
+  const units = expected.units.flatMap((name) => {
+    const state = states.get(name) ?? "inactive";
+    if (isUp(state) || state === "masked") return [];
+    return [{ key: `unit:${name}`, what: `${name} ${describeState(state)}` }];
+  });
+
+  const ports = expected.ports.filter((port) => !found.ports.includes(port))
+    .map((port) => ({ key: `port:${port}`, what: `nothing listens on ${port}` }));
+  return [...units, ...ports];
+}
+
+/** True if a unit in this state has nothing left to stop. */
+export function isDown(state: string): boolean {
+  return ["inactive", "failed", "masked", "skipped"].includes(state);
+}
+
+function isUp(state: string): boolean {
+  return state === "active" || state === "reloading";
+}
+
+function readState(read: (property: string) => string): string {
+  if (read("ActiveState") !== "inactive") return read("ActiveState");
+  if (read("LoadState") === "masked") return "masked";
+  const wasChecked = Number(read("ConditionTimestampMonotonic")) > 0;
+  return wasChecked && read("ConditionResult") === "no" ? "skipped" : "inactive";
+}
+
+function describeState(state: string): string {
+  if (state === "failed") return "has failed";
+  if (state === "skipped") return "is skipped, because one of its conditions is not met";
+  if (state === "inactive") return "does not run after a boot";
+  return `is still ${state}`;
+}
+
+function isEphemeral(port: string): boolean {
+  const number = Number(port.split("/")[1]);
+  return number >= EPHEMERAL.first && number <= EPHEMERAL.last;
+}
