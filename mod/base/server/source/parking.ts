@@ -63,10 +63,10 @@ Only if the cluster is gone for good: ${UNPARK_COMMAND}
 set -e
 [ ! -e ${READY} ] || rmdir ${READY}
 [ ! -e ${PARKED} ] || { echo "this machine is parked" >&2; exit 1; }
+systemctl stop ${ACCESS_UNIT} 2> /dev/null || :
 rm -rf ${PARKING_PATHS.toReversed().join(" ")} ${JOB_PREFIX}*
 sync -f /etc
 systemctl daemon-reload
-systemctl stop --no-block ${ACCESS_UNIT} 2> /dev/null || :
 `,
   };
 }
@@ -111,6 +111,7 @@ StartLimitIntervalSec=0
 [Service]
 ExecStartPre=sh ${DROP_ADDRESSES}
 ExecStart=unshare --net --mount --propagation=slave sh -e ${HOME}/listen
+KillMode=process
 Restart=always
 RestartSec=2s
 `,

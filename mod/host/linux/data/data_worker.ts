@@ -21,6 +21,11 @@ import { repairSkippedUpdates } from "../packages/repair.ts";
 import { keepRestorePoint, revertPackagedFiles } from "../packages/restore_point.ts";
 import { listServicePackages } from "../packages/service_packages.ts";
 import { findSkippedUpdates } from "../packages/skipped_updates.ts";
+import { copyFromSource, copyToSource } from "../server/source/copy.ts";
+import { enrollSource } from "../server/source/enroll.ts";
+import { parkSource } from "../server/source/park.ts";
+import { surveySource } from "../server/source/survey.ts";
+import { unparkSource } from "../server/source/unpark.ts";
 import {
   adoptVolumes,
   copyVolumes,
@@ -61,6 +66,12 @@ const HANDLERS: VerbHandlers = {
   "stage-from-disk": stageFromDisk,
   "drop-staged": dropStaged,
   "use-staged": useStaged,
+  "survey-source": surveySource,
+  "enroll-source": enrollSource,
+  "copy-from-source": copyFromSource,
+  "park-source": parkSource,
+  "copy-to-source": copyToSource,
+  "unpark-source": unparkSource,
   "copy-volumes": copyVolumes,
   "adopt-volumes": adoptVolumes,
   "reclaim-volumes": reclaimVolumes,

@@ -72,7 +72,8 @@ export async function dropKeptDisk({ copy }: DataRequest<"drop-kept-disk">): Pro
   await removeChild(entry.parent, entry.name);
 }
 
-function reportGrowth(disk: PathHandle): Disposable {
+/** Prints how much has been added to a disk, until it is disposed of. */
+export function reportGrowth(disk: PathHandle): Disposable {
   const before = measureUsedBytes(disk);
   const timer = setInterval(() => {
     const growth = measureUsedBytes(disk) - before;

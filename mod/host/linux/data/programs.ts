@@ -9,8 +9,20 @@ import { linkAt } from "../fs/files.ts";
 import { commandOf, outputOf, textOf } from "../system/command.ts";
 
 const ERROR_BYTES_MAX = 4096;
+/** A list may come from another machine. */
+const RECORD_BYTES_MAX = 1024 ** 2;
 /** sort(1) and comm(1) must agree on the order of any bytes. */
 const ENVIRONMENT = { LC_ALL: "C" };
+
+/** A program has ended with the exit status `code`. */
+export class ProgramError extends Error {
+  readonly code: number;
+
+  constructor(message: string, code: number) {
+    super(message);
+    this.code = code;
+  }
+}
 
 /** Returns a program's output; throws its first complaint if it fails. */
 export async function run(...command: readonly string[]): Promise<string> {
@@ -29,6 +41,7 @@ export async function* readRecords(...command: readonly string[]): AsyncGenerato
   for await (const chunk of child.stdout) {
     const records = (rest + Buffer.from(chunk).toString("latin1")).split("\0");
     rest = records.pop() ?? "";
+    if (rest.length > RECORD_BYTES_MAX) throw new Error("A list of files has an overlong entry");
     yield records;
   }
 
@@ -47,5 +60,6 @@ function unpinPaths(message: string): string {
 }
 
 function toError([program]: readonly string[], code: number, err: string): Error {
-  return new Error(unpinPaths(err.trim().split("\n")[0] || `${program} exited with ${code}`));
+  const complaint = err.trim().split("\n")[0] || `${program} exited with ${code}`;
+  return new ProgramError(unpinPaths(complaint), code);
 }

@@ -17,7 +17,7 @@ import { CopySandbox, SOURCE, TARGET } from "./copy_sandbox.ts";
 import { encodeRecords, readRecords, run } from "./programs.ts";
 import { mustBeMounted } from "./volumes.ts";
 
-const RSYNC = [
+export const RSYNC = [
   "rsync",
   "--archive",
   "--hard-links",
@@ -30,8 +30,8 @@ const RSYNC = [
   "--force",
 ];
 /** rsync exits with these if a file has vanished while its attributes were read, or before that. */
-const PARTIAL_TRANSFER = 23;
-const FILE_VANISHED = 24;
+export const PARTIAL_TRANSFER = 23;
+export const FILE_VANISHED = 24;
 const ATTEMPTS_MAX = 3;
 /** Some file systems store times in steps of this length. */
 const TIME_STEP_MS = 2000;

@@ -1,0 +1,147 @@
+/** Copies a machine's file systems onto the server's disk, and back. @module */
+import {
+  BOOT_FILES,
+  isCovered,
+  NODE_FILES,
+  rebasePaths,
+} from "../../../../base/server/source/file_systems.ts";
+import { INCOMPLETE, PARKED } from "../../../../base/server/source/parking.ts";
+import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
+import { CopySandbox, TARGET } from "../../data/copy_sandbox.ts";
+import { reportGrowth } from "../../data/disk_copies.ts";
+import { run } from "../../data/programs.ts";
+import { removeTree } from "../../data/remove_tree.ts";
+import { openDisk } from "../../data/service_disk.ts";
+import { isThere } from "../../fs/files.ts";
+import type { PathHandle } from "../../fs/resolver.ts";
+import {
+  listKernels,
+  listRunningKernelPaths,
+  mustKeepPrograms,
+  registerKernels,
+  updateSystemFiles,
+} from "./bootable.ts";
+import { Enrollment } from "./enrollment.ts";
+import { confine, Machine, quoteComplaint } from "./machine.ts";
+import { type FileLayout, listExcluded, readLayout, REPLACED } from "./machine_facts.ts";
+import { type Mirror, mirrorFileSystem } from "./mirror.ts";
+import { mustBeParked } from "./park.ts";
+
+const ROOTFS = "rootfs";
+/** A node has parked only the units that it knew, so it learns of others once the server is down. */
+const ENABLED_UNITS = ["/etc/systemd/system", "/etc/rc*.d", "/var/lib/systemd/linger"];
+
+/** Makes one pass. The last one needs a parked machine. */
+export async function copyFromSource(
+  { root, pass }: DataRequest<"copy-from-source">,
+): Promise<void> {
+  using disk = await openDisk(root);
+  const enrollment = await Enrollment.open(root);
+  // The server may have run since, so a repetition must not touch its files.
+  if (pass === "last" && enrollment.record.phase === "copied") return;
+  enrollment.mustBeIn([pass === "live" ? "enrolled" : "parked"], `make a ${pass} copy of`);
+  const machine = await enrollment.connect();
+  const layout = await readSameLayout(enrollment, machine);
+  const stamps = await openStamps(enrollment, "from-source", machine);
+
+  // The copy has the machine's setuid programs, which no user of this host may reach.
+  await Deno.chmod(disk.pinned, 0o700);
+  using _progress = pass === "live" ? reportGrowth(disk) : null;
+  for (const [index, mount] of layout.fileSystems.entries()) {
+    using directory = await disk.openBelow(locateCopy(mount), 0o755);
+    const files = { mount, directory, excluded: listExcluded(layout, mount), options: [] };
+    const stamp = `${stamps}/${index}`;
+    await mirrorFileSystem({ ...files, machine, direction: "from-source", pass, stamp });
+  }
+  if (enrollment.record.access === null) await createHostKeys(disk);
+  if (pass === "live") return;
+
+  await mustBeParked(machine);
+  enrollment.update({ phase: "copied" });
+  await removeTree(stamps);
+}
+
+/** Makes one pass of the way back. The machine cannot be unparked until the last one has ended. */
+export async function copyToSource({ root, pass }: DataRequest<"copy-to-source">): Promise<void> {
+  using disk = await openDisk(root);
+  using rootfs = await disk.openBelow(ROOTFS);
+  const enrollment = await Enrollment.open(root);
+  enrollment.mustBeIn(["copied", "returning"], "copy files back to");
+  const machine = await enrollment.connect();
+  await mustBeParked(machine);
+  await mustKeepPrograms(machine, rootfs);
+  const layout = await readSameLayout(enrollment, machine);
+
+  const kernels = enrollment.record.kernels ?? await listKernels(machine);
+  enrollment.update({ phase: "returning", kernels });
+  await machine.run(["touch", INCOMPLETE]);
+  await machine.run(["sync", PARKED]);
+
+  const isNode = enrollment.record.access === null;
+  const kept = [...layout.excluded, ...BOOT_FILES];
+  if (isNode) kept.push(...NODE_FILES, ...pass === "live" ? ENABLED_UNITS : []);
+  const spared = await listRunningKernelPaths(machine);
+  const stamps = await openStamps(enrollment, "to-source", Machine.atLogin(null));
+  for (const [index, mount] of layout.fileSystems.entries()) {
+    if (isCovered(mount, kept)) continue;
+    using directory = await disk.openBelow(locateCopy(mount));
+    const options = rebasePaths(spared, mount).map((path) => `--filter=protect ${path}`);
+    // A node has lived on, so it may have files that exist nowhere else.
+    if (isNode) options.push(...await prepareBackup(machine, mount));
+
+    const excluded = listExcluded({ ...layout, excluded: kept }, mount);
+    const files = { mount, directory, excluded, options, stamp: `${stamps}/${index}` };
+    const mirror: Mirror = { ...files, machine, direction: "to-source", pass };
+    if (pass === "live") await updateSystemFiles(mirror);
+    await mirrorFileSystem(mirror);
+  }
+
+  enrollment.update({ kernels: await registerKernels(machine, kernels) });
+  if (pass === "live") return;
+  await machine.run(["rm", INCOMPLETE]);
+  await machine.run(["sync", PARKED]);
+}
+
+function locateCopy(mount: string): string {
+  return mount === "/" ? ROOTFS : ROOTFS + mount;
+}
+
+/** A file system that has failed to mount looks empty, and its copy would be deleted. */
+async function readSameLayout({ record }: Enrollment, machine: Machine): Promise<FileLayout> {
+  const layout = await readLayout(machine, record.access === null);
+  const [changed] = new Set(record.fileSystems).symmetricDifference(new Set(layout.fileSystems));
+  if (changed === undefined) return layout;
+
+  const remedy = record.fileSystems.includes(changed) ? "mount" : "unmount";
+  throw new Error(
+    `the file systems of ${machine.name} have changed; ${remedy} ${quoteComplaint(changed)} there`,
+  );
+}
+
+/** Returns the directory of the stamps. A crash may change a file, yet not its time, so each boot has one. */
+async function openStamps(
+  { directory }: Enrollment,
+  direction: Mirror["direction"],
+  sender: Machine,
+): Promise<string> {
+  const boot = await sender.run(["cat", "/proc/sys/kernel/random/boot_id"]);
+  const stamps = `${directory}/stamps/${direction}-${boot.replace(/[^0-9a-f]/g, "").slice(0, 32)}`;
+  if (!isThere(stamps)) await removeTree(`${directory}/stamps`);
+  await Deno.mkdir(stamps, { recursive: true });
+  return stamps;
+}
+
+/** Returns the options with which one pass keeps what it replaces, where only root can read it. */
+async function prepareBackup(node: Machine, mount: string): Promise<string[]> {
+  await node.run(confine(mount, ["install", "--directory", "--mode=700", REPLACED]));
+  return ["--backup", `--backup-dir=${REPLACED}/${new Date().toISOString()}`];
+}
+
+/** The cluster trusts a node's SSH host keys, so its server gets others. */
+async function createHostKeys(disk: PathHandle): Promise<void> {
+  if (!isThere("/etc/ssh/sshd_config")) return;
+  using rootfs = await disk.openBelow(ROOTFS);
+  await using sandbox = await CopySandbox.open(rootfs, rootfs);
+  await sandbox.run(["ssh-keygen", "-A", "-f", TARGET]);
+  await run("sync", "-f", "--", rootfs.pinned);
+}

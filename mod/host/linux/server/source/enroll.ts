@@ -1,0 +1,110 @@
+/**
+ * Prepares a machine for parking while it serves. Every copy then takes the path that remains when
+ * the machine has given up its address, so that path is proven before anything stops.
+ *
+ * @module
+ */
+import { formatIp } from "../../../../base/ip.ts";
+import { surveyNetwork } from "../../../../base/server/source/network.ts";
+import {
+  ACCESS_UNIT,
+  type AccessLink,
+  type FileSet,
+  READY,
+  renderAccess,
+  renderCommonFiles,
+  renderMachineGates,
+} from "../../../../base/server/source/parking.ts";
+import type { SourceLogin } from "../../../../base/server/source/verbs.ts";
+import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
+import { run } from "../../data/programs.ts";
+import { smallText } from "../../fs/files.ts";
+import { removePath } from "../../fs/off_thread.ts";
+import { formatMac } from "../../net/arp_ndp.ts";
+import { makeKeyPair } from "../../net/ssh.ts";
+import { Enrollment, readNodeId, type SourceRecord } from "./enrollment.ts";
+import { Machine, pollUntil, UnreachableError } from "./machine.ts";
+import { readLayout, readNetwork } from "./machine_facts.ts";
+import { mustBeVacant } from "./survey.ts";
+
+const ACCESS_WAIT_MS = 30_000;
+
+/** Installs the files for parking, which have no effect yet. */
+export async function enrollSource({ root, login }: DataRequest<"enroll-source">): Promise<void> {
+  const enrollment = await Enrollment.open(root);
+  if (!enrollment.exists) enrollment.save(await describeSource(login));
+  enrollment.mustBeIn(["enrolled"], "enroll");
+  const { access } = enrollment.record;
+  const enrolled = await enrollment.connect();
+  const machine = Machine.atLogin(login);
+  await mustBeVacant(machine);
+
+  const more = access === null ? {} : await prepareAccess(enrollment.directory, access);
+  await enrollment.install(machine, { ...renderCommonFiles(), ...more });
+  await machine.run(["mkdir", "-p", READY]);
+  await machine.run(["sync", "-f", READY]);
+  if (access === null) return;
+
+  await machine.run(["systemctl", "restart", ACCESS_UNIT]);
+  if (await pollUntil(ACCESS_WAIT_MS, () => isReachable(enrolled))) return;
+  // If the machine is down altogether, this asks to be run again.
+  await machine.run(["true"]);
+  throw new Error(
+    `${machine.name} does not answer at ${access.address}, so it would be out of reach once ` +
+      "parked; allow a second MAC address on its port and IPv6 on this host, and see " +
+      `journalctl -u ${ACCESS_UNIT} there`,
+  );
+}
+
+async function describeSource(login: SourceLogin): Promise<SourceRecord> {
+  const machine = Machine.atLogin(login);
+  const isNode = login === null;
+  const { network } = surveyNetwork(await readNetwork(machine, isNode));
+  const { fileSystems } = await readLayout(machine, isNode);
+  return {
+    phase: "enrolled",
+    name: login?.host ?? Deno.hostname(),
+    login,
+    access: isNode ? null : drawAccessLink(network.interface),
+    nodeId: readNodeId(),
+    network,
+    fileSystems,
+    running: [],
+    gated: [],
+    kernels: null,
+  };
+}
+
+/** Draws a locally administered MAC address, and an address in fe80::/64. */
+function drawAccessLink(parent: string): AccessLink {
+  const mac = crypto.getRandomValues(new Uint8Array(6));
+  mac[0] = 0x02;
+  const address = crypto.getRandomValues(new Uint8Array(16));
+  address.set([0xfe, 0x80, 0, 0, 0, 0, 0, 0]);
+  return { parent, mac: formatMac(mac), address: formatIp(address) };
+}
+
+/** Creates the keys of both ends, and returns the files of the machine's end. */
+async function prepareAccess(directory: string, access: AccessLink): Promise<FileSet> {
+  const hostKey = `${directory}/host_key`;
+  const clientKey = `${directory}/client_key`;
+  for (const path of [hostKey, clientKey]) {
+    await removePath(path);
+    await makeKeyPair(path, "pentad-source");
+  }
+
+  const keys = { host: smallText(hostKey), client: smallText(`${clientKey}.pub`) };
+  await Deno.writeTextFile(`${directory}/known_hosts`, `source ${smallText(`${hostKey}.pub`)}`);
+  await removePath(hostKey);
+  await run("sync", "-f", "--", directory);
+  return { ...renderMachineGates(access), ...renderAccess(access, keys) };
+}
+
+async function isReachable(machine: Machine): Promise<boolean> {
+  try {
+    return await machine.has(READY);
+  } catch (error) {
+    if (error instanceof UnreachableError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * What the cluster knows about a source. It is kept on the server's disk, beside the server's files,
+ * so whichever host has the disk can go on, and no key enters the replicated tree.
+ *
+ * @module
+ */
+import { parseRoutes } from "../../../../base/server/source/network.ts";
+import type { AccessLink, FileSet } from "../../../../base/server/source/parking.ts";
+import type { SourceLogin, SourceNetwork } from "../../../../base/server/source/verbs.ts";
+import { removeTree } from "../../data/remove_tree.ts";
+import { run } from "../../data/programs.ts";
+import { openDisk } from "../../data/service_disk.ts";
+import { bytesDurable } from "../../fs/atomic_write.ts";
+import { folderOf, isThere, smallText } from "../../fs/files.ts";
+import { outputOf } from "../../system/command.ts";
+import { Machine } from "./machine.ts";
+
+/**
+ * `parking` and `returning` are recorded before the machine is touched, and the others once their
+ * work is durable. From `copied` on, the disk has the newest files.
+ */
+export type SourcePhase = "enrolled" | "parking" | "parked" | "copied" | "returning" | "released";
+
+/** A stored format: a later version reads it for `unprotect`. */
+export interface SourceRecord {
+  readonly phase: SourcePhase;
+  readonly name: string;
+  readonly login: SourceLogin;
+  /** Null for a node. */
+  readonly access: AccessLink | null;
+  /** The machine ID of the node that has made the record. */
+  readonly nodeId: string;
+  readonly network: SourceNetwork;
+  readonly fileSystems: readonly string[];
+  /** The units that ran before parking. */
+  readonly running: readonly string[];
+  /** The units that are parked on a node. */
+  readonly gated: readonly string[];
+  /** The kernels that the machine's boot loader knows; null before the way back. */
+  readonly kernels: string | null;
+}
+
+export class Enrollment {
+  readonly directory: string;
+  #record: SourceRecord | null;
+
+  private constructor(directory: string) {
+    const file = `${directory}/record.json`;
+    this.directory = directory;
+    this.#record = isThere(file) ? JSON.parse(smallText(file)) : null;
+  }
+
+  /** Reads it from the disk that is mounted at `root`. */
+  static async open(root: string): Promise<Enrollment> {
+    using disk = await openDisk(root);
+    using directory = await disk.openBelow("source", 0o700);
+    return new Enrollment(directory.path);
+  }
+
+  get exists(): boolean {
+    return this.#record !== null;
+  }
+
+  get record(): SourceRecord {
+    if (this.#record !== null) return this.#record;
+    throw new Error(`${this.directory} does not say from which machine this server came`);
+  }
+
+  /** Stores the record durably. */
+  save(record: SourceRecord): void {
+    const text = JSON.stringify(record, null, 2);
+    bytesDurable(`${this.directory}/record.json`, new TextEncoder().encode(text));
+    this.#record = record;
+  }
+
+  update(changes: Partial<SourceRecord>): void {
+    this.save({ ...this.record, ...changes });
+  }
+
+  /** Throws if a verb comes out of turn. `action` ends with the machine's name. */
+  mustBeIn(phases: readonly SourcePhase[], action: string): void {
+    const { phase, name } = this.record;
+    if (!phases.includes(phase)) {
+      throw new Error(`cannot ${action} ${name} in the phase "${phase}"`);
+    }
+  }
+
+  /** Returns the machine, as this host reaches it. */
+  async connect(): Promise<Machine> {
+    const { name, access, nodeId } = this.record;
+    if (access === null) {
+      if (nodeId === readNodeId()) return Machine.atLogin(null);
+      throw new Error(`this server came from the node ${name}; move it there first`);
+    }
+
+    const file = `${this.directory}/ssh_config`;
+    const lines = [
+      `# Opens a shell on the parked machine: ssh -F ${file} source`,
+      `HostName ${access.address}%%${await this.findInterface()}`,
+      "User root",
+      `IdentityFile "${this.directory}/client_key"`,
+      "IdentitiesOnly yes",
+      "HostKeyAlias source",
+      `UserKnownHostsFile "${this.directory}/known_hosts"`,
+      "GlobalKnownHostsFile none",
+    ];
+    await Deno.writeTextFile(file, `${lines.join("\n")}\n`);
+    return Machine.withConfig(name, file);
+  }
+
+  /** Returns this host's interface in the machine's network. */
+  async findInterface(): Promise<string> {
+    const { name, network: { addresses } } = this.record;
+    for (const address of addresses) {
+      const { code, out } = await outputOf(["ip", "-json", "route", "get", stripPrefix(address)]);
+      const [route] = code === 0 ? parseRoutes(out) : [];
+      if (route?.dev !== undefined && route.gateway === undefined) return route.dev;
+    }
+    throw new Error(
+      `this host has no address in the network of ${name} (${addresses[0]}); add one`,
+    );
+  }
+
+  /** Puts files on the machine durably, and has systemd read them. */
+  async install(machine: Machine, files: FileSet): Promise<void> {
+    const staging = `${this.directory}/staging`;
+    await removeTree(staging);
+    for (const [path, file] of Object.entries(files)) {
+      const staged = staging + path;
+      await Deno.mkdir(folderOf(staged), { recursive: true });
+      if (typeof file === "string") await Deno.writeTextFile(staged, file, { mode: 0o644 });
+      else if ("link" in file) await Deno.symlink(file.link, staged);
+      else await Deno.writeTextFile(staged, file.secret, { mode: 0o600 });
+    }
+
+    const archive = `${staging}/files.tar`;
+    const names = Object.keys(files).map((path) => `.${path}`);
+    await run("tar", "--create", "--file", archive, "-C", staging, "--no-unquote", ...names);
+    const extract = ["sh", "-c", "umask 022 && exec tar --extract --touch --file=- -C /"];
+    await machine.run(extract, await Deno.readFile(archive));
+    await machine.run(["sync", "-f", "/etc"]);
+    await machine.run(["systemctl", "daemon-reload"]);
+    await removeTree(staging);
+  }
+}
+
+/** Returns what tells this node from one that has replaced it under the same name. */
+export function readNodeId(): string {
+  return smallText("/etc/machine-id").trim();
+}
+
+/** Returns an address without its prefix length. */
+export function stripPrefix(address: string): string {
+  return address.replace(/\/\d+$/, "");
+}

@@ -1,0 +1,186 @@
+/** Finds out what a machine consists of, and what keeps it from becoming a container. @module */
+import { surveyNetwork } from "../../../../base/server/source/network.ts";
+import { PARKED, UNIT_DIRECTORY } from "../../../../base/server/source/parking.ts";
+import { isMachineUnit } from "../../../../base/server/source/unit_roles.ts";
+import type { Obstacle, SourceSurvey } from "../../../../base/server/source/verbs.ts";
+import { findWorkload, parsePorts } from "../../../../base/server/source/workload.ts";
+import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
+import { safeText } from "../../../../base/text/safe_text.ts";
+import { confine, Machine, UnreachableError } from "./machine.ts";
+import {
+  type FileLayout,
+  findExcept,
+  listExcluded,
+  readLayout,
+  readNetwork,
+  readProcessUnits,
+} from "./machine_facts.ts";
+import { readServerState } from "./server_state.ts";
+
+/** Debian 12 has this version. */
+const SYSTEMD_VERSION_MIN = 252;
+/** The survey is stored in the replicated tree. */
+const SURVEY_CHARACTERS_MAX = 48 * 1024;
+const BLOCK_BYTES = 4096;
+const NODE_FILE = "/var/lib/pentad/node.json";
+const PACKAGES = { rsync: "rsync", ip: "iproute2" };
+/** A container has these devices, or does well without them. */
+const COMMON_DEVICE =
+  /^\/dev\/((null|zero|full|u?random|tty\d*|console|ptmx|kmsg|fuse|net\/tun)\b|(pts|shm|mqueue)\b)/;
+
+/** Surveys a machine through root's own login. */
+export async function surveySource({ login }: DataRequest<"survey-source">): Promise<SourceSurvey> {
+  const machine = Machine.atLogin(login);
+  const isNode = login === null;
+  await mustBeSupported(machine);
+  await (isNode ? mustHaveUsualPaths() : mustBeOutsideCluster(machine));
+
+  const layout = await readLayout(machine, isNode);
+  const { network, obstacles } = surveyNetwork(await readNetwork(machine, isNode));
+  const state = await readServerState(machine.run);
+  const ports = isNode ? await readNodePorts(machine) : state.ports;
+  const found = [...layout.obstacles, ...obstacles, ...await findUsedDevices(machine)];
+  if (!state.isBooted) {
+    found.push({
+      key: "boot",
+      what: "the machine has not finished booting, so some of its services may be overlooked",
+      remedy: "wait, or see what systemctl list-jobs shows there",
+      isWaivable: true,
+    });
+  }
+
+  const survey = {
+    hostname: safeText((await machine.run(["uname", "--nodename"])).trim()),
+    fileSystems: layout.fileSystems.map(safeText),
+    ...await measureFiles(machine, layout),
+    network,
+    workload: findWorkload({ units: state.units, ports }),
+    obstacles: found.map((each) => ({
+      ...each,
+      key: safeText(each.key),
+      what: safeText(each.what),
+    })),
+  };
+  if (JSON.stringify(survey).length <= SURVEY_CHARACTERS_MAX) return survey;
+  throw new Error(
+    `${machine.name} has too many units, ports or mounts; stop those that are unused`,
+  );
+}
+
+/** Throws if pentad's files would replace something on the machine. */
+export async function mustBeVacant(machine: Machine): Promise<void> {
+  if (await machine.has(PARKED)) {
+    throw new Error(`${machine.name} is parked already; unprotect its server first`);
+  }
+  const foreign = ["find", UNIT_DIRECTORY, "!", "-type", "d", "!", "-name", "*pentad*"];
+  if ((await machine.attempt(foreign)).out !== "") {
+    throw new Error(`${machine.name} has portable services in ${UNIT_DIRECTORY}; detach them`);
+  }
+}
+
+async function mustBeSupported(machine: Machine): Promise<void> {
+  const { name } = machine;
+  const version = await machine.attempt(["systemctl", "show", "--property=Version", "--value"])
+    .catch((error) => {
+      if (!(error instanceof UnreachableError)) throw error;
+      throw new Error(`${error.message}; make "ssh root@${name}" work here without a prompt`);
+    });
+  if (
+    !(parseInt(version.out) >= SYSTEMD_VERSION_MIN) || !await machine.has("/etc/debian_version")
+  ) {
+    throw new Error(
+      `${name} must run Debian 12 or later, or a derivative with systemd ${SYSTEMD_VERSION_MIN} ` +
+        "or later, and root's login there must print nothing",
+    );
+  }
+
+  const theirs = await machine.run(["uname", "--machine"]);
+  if (theirs.trim() !== Deno.build.arch) {
+    throw new Error(`${name} does not have the architecture of this node, ${Deno.build.arch}`);
+  }
+  for (const [program, provider] of Object.entries(PACKAGES)) {
+    if ((await machine.attempt([program, "-V"])).code === 0) continue;
+    throw new Error(`${name} lacks ${program}; run apt install ${provider} there`);
+  }
+  await mustBeVacant(machine);
+}
+
+async function mustBeOutsideCluster(machine: Machine): Promise<void> {
+  if (await machine.has(NODE_FILE)) {
+    throw new Error(`${machine.name} is a node; run the command there, without --source`);
+  }
+  if ((await machine.attempt(["systemctl", "is-active", "pentad-witness.service"])).code === 0) {
+    throw new Error(`${machine.name} is a witness; move the witness to another machine first`);
+  }
+}
+
+/** A node's secrets are left out by their paths, so they must not be anywhere else. */
+async function mustHaveUsualPaths(): Promise<void> {
+  for (const path of [NODE_FILE, "/etc/pentad", "/etc/ssh", "/root/.ssh"]) {
+    const real = await Deno.realPath(path).catch(() => path === NODE_FILE ? null : path);
+    if (real === path) continue;
+    throw new Error(
+      `${path} is missing or behind a link, so this node's keys might be copied; move it there`,
+    );
+  }
+}
+
+/** Returns the listening ports, less those of pentad. */
+async function readNodePorts(node: Machine): Promise<string[]> {
+  const sockets = (await node.run(["ss", "-Hlntu", "--cgroup"])).split("\n");
+  return parsePorts(sockets.filter((line) => !/cgroup:\S*\/pentad\.service/.test(line)).join("\n"));
+}
+
+/** Counts the blocks in use, once for all the names of a file. */
+async function measureFiles(
+  machine: Machine,
+  layout: FileLayout,
+): Promise<Pick<SourceSurvey, "bytes" | "files" | "highestId">> {
+  let bytes = 0;
+  let files = 0;
+  let highestId = 0;
+
+  for (const mount of layout.fileSystems) {
+    const expression = ["-printf", "%b %U %G ", "(", "-type", "d", "-printf", "1\\0", "-o"];
+    const command = findExcept(listExcluded(layout, mount), [
+      ...expression,
+      "-printf",
+      "%n\\0",
+      ")",
+    ]);
+    for await (const records of machine.find(confine(mount, command), true)) {
+      for (const record of records.filter((each) => /^(\d{1,15} ){3}[1-9]\d{0,9}$/.test(each))) {
+        const [sectors = 0, user = 0, group = 0, links = 1] = record.split(" ").map(Number);
+        bytes += Math.ceil(sectors * 512 / BLOCK_BYTES) * BLOCK_BYTES / links;
+        files += 1 / links;
+        highestId = Math.max(highestId, user, group);
+      }
+    }
+  }
+  return { bytes: Math.ceil(bytes), files: Math.ceil(files), highestId };
+}
+
+async function findUsedDevices(machine: Machine): Promise<Obstacle[]> {
+  const units = await readProcessUnits(machine);
+  const descriptors = ["find", "/proc", "-maxdepth", "3", "-path", "/proc/*/fd/*"];
+  const { out } = await machine.attempt([
+    ...descriptors,
+    "-lname",
+    "/dev/*",
+    "-printf",
+    "%h %l\\n",
+  ]);
+
+  const users = new Map<string, string>();
+  for (const [, pid = "", device = ""] of out.matchAll(/^\/proc\/(\d+)\/fd (\S+)/gm)) {
+    const unit = units.get(pid) ?? "init.scope";
+    if (isMachineUnit(unit) || /^(init\.scope|session-|user@)/.test(unit)) continue;
+    if (!COMMON_DEVICE.test(device)) users.set(device, unit);
+  }
+  return [...users].map(([device, unit]) => ({
+    key: `device:${device}`,
+    what: `${unit} uses ${device}, which a container does not have`,
+    remedy: "move that service to another machine, or disable it",
+    isWaivable: true,
+  }));
+}

@@ -1,0 +1,125 @@
+/**
+ * Makes a parked source serve again. It needs no reboot, which may take minutes or ask for a
+ * passphrase: nothing of the server has been running, so everything starts from the present files.
+ *
+ * @module
+ */
+import { parseIp } from "../../../../base/ip.ts";
+import { listAddresses } from "../../../../base/server/source/network.ts";
+import { HOME, INCOMPLETE, PARKED, READY, REMOVE } from "../../../../base/server/source/parking.ts";
+import { isBaseUnit, isNodeUnit } from "../../../../base/server/source/unit_roles.ts";
+import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
+import { NOTE } from "../../../../base/shell/data_worker.ts";
+import { AF_PACKET, RawSocket } from "../../../ffi/socket.ts";
+import { packetAddress } from "../../net/address_probe.ts";
+import { announceFrames } from "../../net/arp_ndp.ts";
+import { linkOf } from "../../net/virtual_address.ts";
+import { outputOf } from "../../system/command.ts";
+import { Enrollment, type SourceRecord, stripPrefix } from "./enrollment.ts";
+import { Machine, pollUntil } from "./machine.ts";
+import { readLinks } from "./machine_facts.ts";
+import { NETWORK_TARGETS, runJob, stopUnits } from "./park.ts";
+
+const ADDRESS_WAIT_MS = 90_000;
+const ETHERNET_SOURCE_OFFSET = 6;
+/** These apply what the base system reads only at a boot, and fail as harmlessly as they do there. */
+const REFRESHES = [
+  ["hostname", "--file", "/etc/hostname"],
+  ["systemd-tmpfiles", "--create"],
+  ["systemctl", "try-reload-or-restart", "dbus.service", "apparmor.service"],
+  ["systemctl", "try-restart", "systemd-sysctl.service", "systemd-resolved.service"],
+];
+
+/** Undoes as much of the enrollment and the parking as has happened. */
+export async function unparkSource({ root }: DataRequest<"unpark-source">): Promise<void> {
+  const enrollment = await Enrollment.open(root);
+  if (!enrollment.exists) return;
+  const { phase, name, login } = enrollment.record;
+  if (phase !== "enrolled" && phase !== "released") await resume(enrollment);
+  enrollment.update({ phase: "released" });
+
+  // The removal ends the cluster's access, so a repetition cannot tell whether it has worked.
+  try {
+    const isUnproven = phase === "enrolled" && login !== null;
+    const machine = isUnproven ? Machine.atLogin(login) : await enrollment.connect();
+    await machine.run(["sh", REMOVE]);
+  } catch {
+    console.error(`${NOTE}if ${name} still has ${HOME}, run "sh ${REMOVE}" there`);
+  }
+}
+
+async function resume(enrollment: Enrollment): Promise<void> {
+  const { record } = enrollment;
+  const machine = await enrollment.connect();
+  if (await machine.has(INCOMPLETE)) {
+    throw new Error(`${machine.name} has only some of the server's files; run unprotect again`);
+  }
+
+  await machine.run(["rm", "-df", READY]);
+  if (await machine.has(PARKED)) {
+    await stopUnits(machine, record);
+    if (record.phase === "returning") {
+      await machine.run(["systemctl", "daemon-reexec"]);
+      for (const command of REFRESHES) await machine.attempt(command);
+    }
+    await machine.run(["rmdir", PARKED]);
+  }
+  await machine.run(["sync", HOME]);
+
+  await runJob(machine, "start", await listUnitsToStart(machine, record));
+  if (record.access !== null) await announce(enrollment, await awaitAddresses(enrollment, machine));
+}
+
+/** Returns what a boot would start and, while the files are the same, what else was running. */
+async function listUnitsToStart(machine: Machine, record: SourceRecord): Promise<string[]> {
+  const tree = await machine.run(["systemctl", "list-dependencies", "--plain", "--full"]);
+  const wanted = tree.split(/\s+/).filter((unit) => /\.(service|socket|timer|path)$/.test(unit));
+  // udev has started these, and will not do so again.
+  const hotplugged = record.running.filter((unit) => unit.startsWith("ifup@"));
+  const earlier = record.phase === "returning" ? hotplugged : record.running;
+
+  const units = [...new Set([...wanted, ...earlier])];
+  if (record.access === null) return units.filter((unit) => !isNodeUnit(unit));
+  return [...units.filter((unit) => !isBaseUnit(unit)), ...NETWORK_TARGETS];
+}
+
+/** The cluster keeps its access until the machine can be reached without it. */
+async function awaitAddresses(enrollment: Enrollment, machine: Machine): Promise<string[]> {
+  const { interface: name } = enrollment.record.network;
+  let addresses: string[] = [];
+  const hasAddress = async () => {
+    const links = await readLinks(machine);
+    addresses = links.filter(({ ifname }) => ifname === name).flatMap(listAddresses);
+    return addresses.length > 0;
+  };
+
+  if (await pollUntil(ADDRESS_WAIT_MS, hasAddress)) return addresses;
+  throw new Error(
+    `${machine.name} runs its services again, but ${name} has no address; ` +
+      `repair its network through "ssh -F ${enrollment.directory}/ssh_config source"`,
+  );
+}
+
+/**
+ * Tells the neighbours, who would keep sending to the container's MAC address for a while. This host
+ * speaks for the machine, which may have no program for that.
+ */
+async function announce(enrollment: Enrollment, present: readonly string[]): Promise<void> {
+  const { addresses, mac } = enrollment.record.network;
+  const link = linkOf(await enrollment.findInterface());
+  if (typeof link === "string") return;
+  const socket = RawSocket.open(AF_PACKET, 0);
+  if (typeof socket === "number") return;
+
+  for (const text of addresses.filter((each) => present.includes(each)).map(stripPrefix)) {
+    const address = parseIp(text);
+    if (address === null) continue;
+    for (const frame of announceFrames(address, Uint8Array.fromHex(mac.replaceAll(":", "")))) {
+      // A switch must not learn the machine's MAC address on this host's port.
+      frame.set(link.mac, ETHERNET_SOURCE_OFFSET);
+      socket.send(frame, packetAddress(link, address));
+    }
+    await outputOf(["ip", "neighbour", "flush", "to", text]);
+  }
+  socket.close();
+}
