@@ -30,6 +30,11 @@ const SCARCE_MS: Millis = 100;
 const FAULT_MS: Millis = 10_000;
 const RECORDS_FORMAT = 1;
 const RECORDS_BYTES_MAX = 1024 * 1024;
+const SETSID = "/usr/bin/setsid";
+
+/** No check waits for this search, because it may wait for a disk. */
+let setsidSearch: Promise<boolean> | undefined;
+let hasSetsid = false;
 
 /**
  * Shell script that starts a command. The shell only opens the log, joins the control group,
@@ -111,10 +116,24 @@ async function faultOf(spec: Omit<ProcessSpec, "id">): Promise<string | null> {
 
 /** Starts `spec` in its own session. Throws an Error that says why it cannot be started. */
 export function startSession(spec: ProcessSpec, owner: SessionOwner): Deno.ChildProcess {
+  return spawnShell(spec, owner, "fork");
+}
+
+/**
+ * To create a session, the runtime forks, which stops this thread and write-protects the whole heap.
+ * setsid(1) avoids that, but leaves the command in the daemon's session for a moment. The keeper would
+ * take that session for a resource's, so only checks, which it never looks for, may start that way.
+ */
+function spawnShell(
+  spec: ProcessSpec,
+  owner: SessionOwner,
+  method: "fork" | "setsid",
+): Deno.ChildProcess {
   const [group, directory] = [owner.groups?.make(spec.id) ?? "", spec.directory ?? "/"];
   const variable = VARIABLE_OF[owner.kind];
+  const args = ["-c", INTO_LOG, owner.log, group, directory, owner.errors ?? "", ...spec.command];
   return new Deno.Command("/bin/sh", {
-    args: ["-c", INTO_LOG, owner.log, group, directory, owner.errors ?? "", ...spec.command],
+    args: method === "fork" ? args : ["-c", `exec ${SETSID} /bin/sh "$@"`, "sh", ...args],
     env: {
       ...spec.environment,
       [NODE_VARIABLE]: owner.token,
@@ -124,7 +143,7 @@ export function startSession(spec: ProcessSpec, owner: SessionOwner): Deno.Child
     stdin: "null",
     stdout: "null",
     stderr: "null",
-    detached: true,
+    detached: method === "fork",
   }).spawn();
 }
 
@@ -138,9 +157,12 @@ export async function startLook(
   owner: SessionOwner,
   limitMs: Millis,
 ): Promise<Deno.ChildProcess> {
+  setsidSearch ??= isRunnable(SETSID, { path: "", directory: "/" })
+    .then((isFound) => hasSetsid = isFound);
+
   for (const end = performance.now() + limitMs;;) {
     try {
-      return startSession(spec, owner);
+      return spawnShell(spec, owner, hasSetsid ? "setsid" : "fork");
     } catch (error) {
       if (performance.now() + SCARCE_MS >= end) throw error;
     }

@@ -13,10 +13,10 @@ export function startTied(
   command: readonly string[],
   options: Pick<Deno.CommandOptions, "env" | "clearEnv" | "stderr">,
 ): Deno.ChildProcess {
-  return commandOf(["sh", "-c", UNTIL_INPUT_ENDS, "sh", ...command], {
+  // The runtime's option `detached` would fork the whole daemon.
+  return commandOf(["setsid", "sh", "-c", UNTIL_INPUT_ENDS, "sh", ...command], {
     ...options,
     cwd: "/",
-    detached: true,
     stdin: "piped",
     stdout: "piped",
   }).spawn();
