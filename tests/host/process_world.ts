@@ -33,6 +33,7 @@ export class LinuxProcessWorld implements ProcessWorld {
   readonly token = nodeToken(this.folder);
   readonly lasting = ["sleep", "1000"];
   readonly failing = ["/bin/sh", "-c", "exit 3"];
+  selfCommand = SELF;
   #keeper: Keeper | null = null;
   #port: LinuxProcessPort | null = null;
   #dog: ProcessWatchdogPort | null = null;
@@ -40,7 +41,7 @@ export class LinuxProcessWorld implements ProcessWorld {
   readonly #awake = setInterval(() => {}, 1000);
 
   keeper(): Keeper {
-    this.#keeper ??= new Keeper({ selfCommand: SELF, runDirectory: this.folder });
+    this.#keeper ??= new Keeper({ selfCommand: this.selfCommand, runDirectory: this.folder });
     return this.#keeper;
   }
 

@@ -110,36 +110,39 @@ const CONDITIONS = [
     find: "writer === node",
     put: "writer !== null",
   },
-].map((mutant) => ({ ...mutant, shape: "tests/ha/pause/pause_test.ts" }));
-
-const STORIES = [
   {
     name: "the watchdog is released before the confirmation",
     file: "ha/pause/emergency_stop.ts",
     find: "this.#parts.standing.onKill();",
     put: "this.#parts.standing.onKill();\nthis.#parts.arming.release();",
-    only: "unconfirmed",
   },
   {
     name: "a paused writer blocks its heir",
     file: "ha/pause/pause.ts",
     find: "this.blocksPeer && !lease.held",
     put: "false",
-    only: "makes way",
-  },
-  {
-    name: "the standby claims a witness that has just returned",
-    file: "storage/tie_break/witness.ts",
-    find: "if (lapse === null) return EPOCH;",
-    put: "return EPOCH;",
-    only: "a little earlier",
   },
   {
     name: "a kill waits for its suspended disk",
     file: "ha/pause/pause.ts",
     find: "!this.#isPair || arming.isMissing",
     put: "true",
-    only: "is restarting",
+  },
+  {
+    name: "a guest with a foreign drive pauses",
+    file: "ha/pause/services.ts",
+    find: "hasForeignDevices(action)",
+    put: "false",
+  },
+].map((mutant) => ({ ...mutant, shape: "tests/ha/pause/pause_test.ts" }));
+
+const STORIES = [
+  {
+    name: "the standby claims a witness that has just returned",
+    file: "storage/tie_break/witness.ts",
+    find: "if (lapse === null) return EPOCH;",
+    put: "return EPOCH;",
+    only: "a little earlier",
   },
 ].map((mutant) => ({ ...mutant, shape: "tests/ha/pause/stories_test.ts" }));
 
@@ -249,8 +252,84 @@ const HOST = [
     put: "true",
     only: "only under a lease",
   },
+  {
+    name: "a paused service keeps its address",
+    file: "host/linux/keeper/keeper_main.ts",
+    find: "this.#held.removeAddresses(this.#pause.members)",
+    put: "null",
+    only: "removes the address",
+  },
+  {
+    name: "the keeper abandons a disk after its confirmation",
+    file: "host/linux/keeper/keeper_main.ts",
+    find: "if (why === null) await this.#blockedKill.finish();",
+    put: "",
+    only: "abandons no disk",
+  },
 ].map((mutant) => ({ ...mutant, shape: "tests/host/keeper/pause_test.ts" }));
 
+const FREEZER = [
+  {
+    name: "a freeze is not awaited",
+    file: "host/linux/pause/keeper_pause.ts",
+    find: "!await awaitFreeze(group, FREEZE_MS)",
+    put: "false",
+  },
+  {
+    name: "a running thread counts as frozen",
+    file: "host/linux/pause/freezer.ts",
+    find: "running[at]",
+    put: "false",
+  },
+  {
+    name: "a group is thawed before its kill",
+    file: "host/linux/pause/freezer.ts",
+    find: 'if (writeControl(group, "kill", "1")) thawGroup(group);',
+    put: 'thawGroup(group);\nwriteControl(group, "kill", "1");',
+  },
+  {
+    name: "a new keeper continues a pause",
+    file: "host/linux/pause/keeper_pause.ts",
+    find: "this.end();",
+    put: "",
+  },
+].map((mutant) => ({ ...mutant, shape: "tests/host/keeper/freezer_test.ts" }));
+
+const ABANDON = [
+  {
+    name: "abandoning detaches before it kills",
+    file: "host/linux/pause/abandon.ts",
+    find: "await signal(process, SIGKILL);",
+    put: "setTimeout(() => signal(process, SIGKILL), 10_000);",
+  },
+  {
+    name: "abandoning resumes I/O before it detaches",
+    file: "host/linux/pause/abandon.ts",
+    find:
+      'await runDrbdsetup("detach", String(minor), "--force");\n  await runDrbdsetup("resume-io", String(minor));',
+    put:
+      'await runDrbdsetup("resume-io", String(minor));\nawait runDrbdsetup("detach", String(minor), "--force");',
+  },
+  {
+    name: "abandoning goes on after a failed detach",
+    file: "host/linux/pause/abandon.ts",
+    find: "code !== 0",
+    put: "false",
+  },
+  {
+    name: "abandoning ignores the NFS server",
+    file: "host/linux/pause/abandon.ts",
+    find: "?? 0) > 0",
+    put: "?? 0) < 0",
+  },
+].map((mutant) => ({ ...mutant, shape: "tests/host/keeper/abandon_test.ts" }));
+
 /** Each breaks one condition of `mod/ha/pause/DESIGN.md`. */
-export const PAUSE_MUTANTS: readonly Mutant[] = [...CONDITIONS, ...STORIES, ...HOST]
+export const PAUSE_MUTANTS: readonly Mutant[] = [
+  ...CONDITIONS,
+  ...STORIES,
+  ...HOST,
+  ...FREEZER,
+  ...ABANDON,
+]
   .map((mutant) => ({ ...mutant, name: `pause: ${mutant.name}`, seeds: 1 }));

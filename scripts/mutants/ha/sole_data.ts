@@ -196,6 +196,7 @@ export const SOLE_DATA_MUTANTS: readonly Mutant[] = [
     name: "owned data: an accepted loss overrules a silent owner",
     file: "operations/disks/sole_owner.ts",
     shape: OPERATIONS,
+    only: "overrules a sole owner",
     seeds: 1,
     find: "isDead(owner.id, cluster)",
     put: "true",

@@ -35,6 +35,20 @@ export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
     put: "this.#hasRight || ",
   },
   {
+    ...NODE,
+    name: "sole owner: a clone takes the right",
+    file: "ha/core.ts",
+    find: "this.#isFresh && this.#predecessor.hasEnded(this.#heardByMajority)",
+    put: "this.#isFresh",
+  },
+  {
+    ...NODE,
+    name: "sole owner: the right is taken without a barrier",
+    file: "ha/core.ts",
+    find: "isConfirmed = () => this.#isFresh && ",
+    put: "isConfirmed = () => ",
+  },
+  {
     ...ODD,
     name: "sole owner: the manager removes the mark without the node's report",
     file: "ha/sole_owner/marks.ts",
@@ -51,12 +65,11 @@ export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
     only: "decisions-about-a-sole-owner",
   },
   {
-    ...ODD,
+    ...NODE,
     name: "sole owner: a host that was off trusts a witness that was away",
     file: "ha/node/predecessor.ts",
     find: "?.unwitnessed) return false;",
     put: "?.unwitnessed && now < 0) return false;",
-    only: "a-removed-host-wins-the-witness",
   },
   {
     ...PAIR,

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { bootId, nodeId, resourceId } from "../../../mod/base/id.ts";
 import { reason } from "../../../mod/base/reason.ts";
-import { instant } from "../../../mod/base/time.ts";
+import { after, instant } from "../../../mod/base/time.ts";
 import { hasForeignDevices } from "../../../mod/ha/agents/vm/disk_links.ts";
 import { HaContext } from "../../../mod/ha/context.ts";
 import { HaFiles } from "../../../mod/ha/files/ha_files.ts";
@@ -13,7 +13,7 @@ import { Arming } from "../../../mod/ha/node/watchdog.ts";
 import { EmergencyStop, type EmergencyStopParts } from "../../../mod/ha/pause/emergency_stop.ts";
 import type { Pause } from "../../../mod/ha/pause/pause.ts";
 import { PauseDriver, type PauseEvent } from "../../../mod/ha/pause/pause_driver.ts";
-import { ownsData } from "../../../mod/ha/pause/services.ts";
+import { listPausableServices, ownsData } from "../../../mod/ha/pause/services.ts";
 import { Restarts } from "../../../mod/ha/policy/restarts.ts";
 import type { ProcessPort } from "../../../mod/host/ports.ts";
 import { recordOf } from "../../../mod/sim/copies/records.ts";
@@ -38,7 +38,7 @@ class PausedNode {
   readonly lease = new Guard();
   isCurrent = true;
   isSoleOwner: boolean;
-  readonly #files = new HaFiles();
+  readonly files = new HaFiles();
   readonly #tree = new Map<string, Change>();
   #index = 0;
 
@@ -51,7 +51,7 @@ class PausedNode {
     this.context = context;
     this.stop = new EmergencyStop(context, {
       ...BYSTANDERS,
-      files: this.#files,
+      files: this.files,
       lease: this.lease,
       arming: new Arming(context),
       agent,
@@ -74,7 +74,7 @@ class PausedNode {
     const index = ++this.#index;
     const change = { path, kind: "file", version: index, data: encodeText(text) } as Change;
     this.#tree.set(path, change);
-    this.#files.apply(
+    this.files.apply(
       { index, whole, changes: whole ? [...this.#tree.values()] : [change] },
       instant(1000),
     );
@@ -121,6 +121,11 @@ const FATES: Record<string, Record<string, (node: PausedNode) => unknown>> = {
     "a snapshot skips decisions": (node) => node.decide({ isSnapshot: true }),
     "HA was disarmed": (node) => node.write("ha/disarmed", "disarmed\n"),
     "the peer was removed by force": (node) => node.write("ha/out_nodes", "2 nodeB\n"),
+    "DRBD stays connected without a lease": ({ context, lease, pause }) => {
+      lease.lapse(context.now);
+      pause.onChecked(true);
+      context.now = after(context.now, context.timing.deadMs + 1);
+    },
     "its copy is old": (node) =>
       node.write(RECORD_PATH, JSON.stringify({ ...JSON.parse(RECORD), current: ["nodeB"] })),
   },
@@ -161,6 +166,18 @@ Deno.test("a node whose pause has failed gets no new lease", () => {
   assert.ok(node.lease.dirty);
 });
 
+Deno.test("the watchdog runs until the host has confirmed the pause", () => {
+  const { stop, context } = new PausedNode();
+  stop.pauseOrKill(reason("ha.guard-storage-lost"));
+  assert.deepEqual(context.take().filter(({ kind }) => kind.startsWith("watchdog")), []);
+});
+
+Deno.test("a kill looks for a suspended disk at once", () => {
+  const { stop, context } = new PausedNode();
+  stop.kill(reason("ha.guard-storage-lost"));
+  assert.ok(context.take().some(({ kind }) => kind === "kill-check"));
+});
+
 Deno.test("no disk is abandoned beside a resource that a kill may not silence", () => {
   const events: PauseEvent[] = [];
   const processes = { note: () => "unreadable" } as unknown as ProcessPort;
@@ -187,6 +204,18 @@ Deno.test("nothing pauses in a trio, with shared disks, or with recover_on stora
   ) {
     assert.deepEqual(new PausedNode(setup).pause.members, []);
   }
+});
+
+Deno.test("a guest with a foreign drive is left out of the plan", () => {
+  const node = new PausedNode();
+  node.write("ha/resources.cfg", "vm: 100\n\tstate started\n");
+  const running = new Set([resourceId("vm:100")]);
+  const countServices = (drive: string) => {
+    node.write("nodes/nodeA/qemu-server/100.conf", `scsi0: /dev/pentad/data\n${drive}`);
+    return listPausableServices(node.files, { node: "nodeA", running, isSettled: () => true })
+      .length;
+  };
+  assert.deepEqual(["", "scsi1: ceph:vm-100-disk-0\n"].map(countServices), [1, 0]);
 });
 
 Deno.test("a guest pauses only if it writes to nothing but replicated disks", () => {

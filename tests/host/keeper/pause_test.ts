@@ -16,7 +16,7 @@ import { ProcessHunt } from "../../../mod/host/linux/process/process_tracker.ts"
 import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
 import type { FreezeTarget, Undo } from "../../../mod/host/ports.ts";
-import { until } from "../../../scripts/lab/shell.ts";
+import { must, until } from "../../../scripts/lab/shell.ts";
 import { isAlive, kill } from "../../support/processes.ts";
 import { isSkipped, ROOT_MISSING } from "../../support/skip.ts";
 import { LinuxProcessWorld, nameOf } from "../process_world.ts";
@@ -47,11 +47,14 @@ class PausingWorld extends LinuxProcessWorld {
     return main;
   }
 
-  async plan({ version = 1, patienceMs = LONG_MS, members = [KEPT] } = {}): Promise<void> {
+  async plan(
+    { version = 1, patienceMs = LONG_MS, members = [KEPT] } = {},
+    target: FreezeTarget = { by: "processes" },
+  ): Promise<void> {
     const plan = { services: [{ members, disks: [] }], version, isSoleOwner: false, patienceMs };
     this.port().pause.plan(
       plan,
-      Object.fromEntries(members.map((id) => [id, { by: "processes" }])),
+      Object.fromEntries(members.map((id) => [id, target])),
     );
     await this.keeper().ask({ verb: "attend" }, LONG_MS);
   }
@@ -95,6 +98,41 @@ test(
     assert.equal(world.port().pause.read()?.plan.version, 1, "a new plan would hide a takeover");
     await until("it resumes", 60, async () => await world.resume() === null);
     assert.deepEqual([isAlive(main), isStillFrozen(world.group)], [true, false]);
+  },
+);
+
+Deno.test(
+  "a pause removes the address",
+  { ignore, sanitizeOps: false, sanitizeResources: false },
+  async () => {
+    const world = new PausingWorld();
+    world.selfCommand = ["unshare", "--net", ...world.selfCommand];
+    const id = resourceId("ip:web");
+    const undo = [{ undo: "address", interface: "lo", address: "192.0.2.1" } as const];
+    const ip = (...words: string[]) =>
+      must(
+        "nsenter",
+        `--net=/proc/${world.keeper().process?.pid}/ns/net`,
+        "ip",
+        "address",
+        ...words,
+      );
+    try {
+      world.renew();
+      assert.equal(
+        await new Promise((done) => world.port().hold({ id, note: "", undo }, done)),
+        null,
+      );
+      await ip("add", "192.0.2.1/32", "dev", "lo");
+      world.port().made(id);
+
+      await world.plan({ members: [id] }, { by: "nothing" });
+      await world.lapse();
+      assert.equal(world.port().pause.read()?.phase, "paused");
+      assert.doesNotMatch(await ip("show"), /192\.0\.2\.1/);
+    } finally {
+      await world.close();
+    }
   },
 );
 
