@@ -47,7 +47,7 @@ const TRIO = ["witness", "fencing", "copies"].map((name) => `tests/lab/${name}_t
 const LONG_LABS = ["replace/replace", "machines", "judgement"]
   .map((name) => `tests/lab/${name}_test.ts`);
 /** The labs with real systemd, and the one in which a released daemon must keep up during its upgrade. */
-const HEAVY_LABS = ["tests/lab/protect", "tests/lab/upgrade", "tests/lab/volumes"];
+const HEAVY_LABS = ["booted", "protect", "upgrade", "volumes"].map((name) => `tests/lab/${name}`);
 /**
  * These tests mostly wait, and none has the profile `fast`. One of them at a time runs beside the
  * other steps, in this order. The first ones run beside the heavy steps, so the busiest come last.

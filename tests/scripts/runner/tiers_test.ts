@@ -46,7 +46,7 @@ Deno.test("the slow tier has the same steps with any seed, among them README's a
     must(Deno.execPath(), "run", "-A", "scripts/test.ts", "--slow", "--list", "--seed", seed);
   const listed = await list("1");
   assert.equal(await list("2"), listed);
-  for (const name of ["lab/protect/readme", "twin/twin", "twin/upgrade", "daemon/upgrade"]) {
+  for (const name of ["lab/booted/readme", "twin/twin", "twin/upgrade", "daemon/upgrade"]) {
     assert.ok(listed.split("\n").includes(`tests/${name}_test.ts`), name);
   }
 });

@@ -76,5 +76,3 @@ async function runInRoot(root: string, script: string, spaces: readonly string[]
   const variables = ["PATH=/usr/sbin:/usr/bin", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"];
   await must(...unshare, "chroot", root, "env", "-i", ...variables, "sh", "-ec", script);
 }
-
-if (import.meta.main) console.log(await provideDebianRoot());

@@ -1,31 +1,39 @@
 /**
- * README's first block, word for word, at root's terminals on three lab hosts: the Debian package,
- * real systemd, sshd, softdog and DRBD, and the default settings. A power cut under writes and
- * README's `unprotect` follow.
+ * README's first block, word for word, at root's terminals on three machines that boot a minimal
+ * Debian 13, with the Debian package and the default settings. A power cut under writes and README's
+ * `unprotect` follow.
  *
  * What differs from a reader's machines:
  *
- * - Debian's packages are installed already, because a lab host shares this machine's root and reaches
- *   no mirror. apt installs only pentad; the test starts nginx on nodeB, as its package would.
+ * - They reach no mirror. The packages that pentad recommends are installed already, and apt finds nginx
+ *   in a local repository.
  * - The package has the executable that unpacks itself, and no licence texts.
- * - A script sets up the network, sshd and FUSE at boot; see `readme_hosts.ts`. Each host has a second
- *   interface, for the test's terminal.
+ * - Each host has a second interface, for the test's terminal. `scripts/lab/debian/image.ts` masks the
+ *   timers and a few other units.
  * - A lab host that is reset stays off, so the test switches it on again at once.
- * - An agent needs seconds to mount a directory there. The drill may report slow starts, and exit with 3
- *   for them, but for nothing else.
+ * - An agent may need seconds to mount a directory there. The drill may report slow starts, and exit
+ *   with 3 for them, but for nothing else.
  * - nginx has a second site, which accepts uploads into a directory with synchronous writes.
  */
 import assert from "node:assert/strict";
-import { Lab } from "../../../scripts/lab/lab.ts";
+import manifest from "../../../deno.json" with { type: "json" };
+import { provideMinimalImage } from "../../../scripts/lab/debian/image.ts";
+import {
+  bootMachines,
+  findAddress,
+  findHost,
+  MACHINE_NAMES,
+} from "../../../scripts/lab/debian/machines.ts";
+import type { Lab } from "../../../scripts/lab/lab.ts";
 import { labMissing } from "../../../scripts/lab/missing.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { promised } from "../../support/promised.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
+import { buildPackage } from "../../twin/packages.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import { LabNode } from "../lab_node.ts";
-import { Client } from "./case.ts";
-import { NGINX } from "./nginx.ts";
-import { findAddress, findHost, NAMES, prepareHosts } from "./readme_hosts.ts";
+import { Client } from "../protect/case.ts";
+import { NGINX, SITE } from "../protect/nginx.ts";
 import { typeCommand } from "./terminal.ts";
 
 const README = Deno.readTextFileSync(new URL("../../../README.md", import.meta.url));
@@ -33,8 +41,7 @@ const LINES = README.split("```")[1]?.trim().split("\n") ?? [];
 const UNPROTECT = /`(pentad unprotect .*?)`/.exec(README)?.[1];
 const ADDRESS = /--address ([\d.]+)/.exec(LINES.join("\n"))?.[1] ?? "";
 
-const missing = labMissing() ?? NGINX.missing ??
-  programsMissing("apt", "drbdadm", "fuser", "systemctl", "ocf-tester");
+const missing = labMissing() ?? programsMissing("debootstrap", "curl");
 
 Deno.test({
   name: "README's commands protect nginx, which survives a drill and a power cut",
@@ -42,14 +49,13 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
-    const diskBytes = 8 * 1024 ** 3;
-    const lab = await Lab.make({ hosts: 3, memory: "1G", diskBytes, systemd: [1, 2, 3] });
+    const lab = await bootReadersMachines();
     const nodes = [new LabNode(lab, 1), new LabNode(lab, 2)] as const;
     try {
-      await prepareHosts(lab);
       await play(lab, nodes);
     } catch (error) {
-      for (const node of nodes) console.log(await node.events(), node.host.console().slice(-2000));
+      for (const node of nodes) console.log(await node.events());
+      for (const host of lab.hosts) console.log(`${host.name}: ${host.console().slice(-4000)}`);
       throw error;
     } finally {
       for (const node of nodes) node.hangUp();
@@ -57,6 +63,25 @@ Deno.test({
     }
   },
 });
+
+/** Boots the machines as README finds them: nodeA runs nginx, and each has a copy of pentad in root's home. */
+async function bootReadersMachines(): Promise<Lab> {
+  const work = Deno.makeTempDirSync({ prefix: "pentad-readme-" });
+  const deb = `pentad_${manifest.version}_amd64.deb`;
+  try {
+    return await bootMachines({
+      image: await provideMinimalImage(),
+      files: { [deb]: await buildPackage(work), pentad: `${work}/pentad` },
+      scripts: {
+        nodeA: `cp /mnt/${deb} .\napt-get install -y nginx\n${SITE}`,
+        nodeB: `cp /mnt/${deb} .`,
+        witness: "cp /mnt/pentad .",
+      },
+    });
+  } finally {
+    Deno.removeSync(work, { recursive: true });
+  }
+}
 
 async function play(lab: Lab, [a, b]: readonly [LabNode, LabNode]): Promise<void> {
   const [protect = "", drill = ""] = LINES.slice(-2);
@@ -103,8 +128,9 @@ function log(text: string): void {
 
 /** Types a line such as `nodeA# pentad status` on the host that its prompt names. */
 async function typeLine(lab: Lab, line: string): Promise<string> {
-  const [, name = "", command = ""] = /^(\w+)# (.*)/.exec(line) ?? [];
-  assert.ok(NAMES.includes(name), `no host has the prompt of "${line}"`);
+  const [, prompt, command = ""] = /^(\w+)# (.*)/.exec(line) ?? [];
+  const name = MACHINE_NAMES.find((each) => each === prompt);
+  assert.ok(name !== undefined, `no host has the prompt of "${line}"`);
   log(line);
   // Without the trial move that `protect` offers, the drill is the standby's first start.
   const answer = (question: string) => question.includes("a move there and back") ? "no" : "yes";
