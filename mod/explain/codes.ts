@@ -55,6 +55,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "ha.unmanaged": "a resource is not protected, because it is stopped or ignored on purpose",
   "ha.proxmox-guest": "a guest on a Proxmox VE host cannot be taken over or moved",
   "ha.held": "a protected service was stopped by hand, and stays down on its host",
+  "ha.server-degraded": "a whole server is running, but something has failed inside it",
   "ha.unanswering": "a protected service is running, but its clients are waiting in vain",
   "ha.unchecked": "pentad cannot check a running resource, so it may not notice a failure",
   "ha.waits": "a resource should be running but is waiting for something else",

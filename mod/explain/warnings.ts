@@ -8,6 +8,8 @@ import { perNode } from "../base/instances.ts";
 import { hostOf } from "../base/address.ts";
 import { clauseOf, isProblemCode, PROBLEMS } from "../base/problem/problem.ts";
 import {
+  DEGRADED,
+  findHold,
   HELD,
   LATE_CHECK,
   LOCAL_DATA,
@@ -612,8 +614,14 @@ function ofResource(
 /** Warns about a resource that pentad leaves running, although it may serve nobody. */
 function warnOfSilence({ id, state, node, detail }: ResourceStatus): Warning[] {
   if (state !== "started") return [];
-  if (detail.includes(HELD)) {
-    const fix = `start it again with systemctl on ${node}, or run pentad ha restart ${id}`;
+  if (detail.includes(DEGRADED)) {
+    const fix =
+      `on ${node}, run pentad ha shell ${id}, and there systemctl --failed or journalctl -b`;
+    return [{ grade: "warn", code: "ha.server-degraded", what: `${id}: ${detail}`, fix }];
+  }
+  if (findHold(detail) !== undefined) {
+    const byHand = detail.includes(HELD) ? `start it again with systemctl on ${node}, or ` : "";
+    const fix = `${byHand}run pentad ha restart ${id}`;
     return [{ grade: "warn", code: "ha.held", what: `${id} is held on ${node}: ${detail}`, fix }];
   }
   if (detail.includes(UNROUTED) || detail.includes(ROUTE_UNKNOWN)) {

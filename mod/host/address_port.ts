@@ -60,6 +60,8 @@ export interface AddressPort {
   closeConnections?(spec: AddressSpec): void;
   /** Removes the address. Returns null (also if it was not there), or the reason for a failure. */
   remove(spec: Pick<AddressSpec, "address" | "interface">): string | null;
+  /** Enables or disables an interface. Returns null (also if it is missing), or why that failed. */
+  setLink?(name: string, state: "up" | "down"): string | null;
   /**
    * Announces to the neighbours, `times` times, that this host now has the address. It sends
    * gratuitous ARP requests and replies, or neighbour advertisements.

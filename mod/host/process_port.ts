@@ -75,6 +75,8 @@ export const OPERATION_OUTPUT_MAX = 256 * 1024;
 export type Undo =
   /** Removes an address from an interface. */
   | { readonly undo: "address"; readonly interface: string; readonly address: string }
+  /** Takes down the interface that is a container's only connection to the network. */
+  | { readonly undo: "link"; readonly interface: string }
   /** Runs a command, which must exit with status 0. */
   | {
     readonly undo: "command";

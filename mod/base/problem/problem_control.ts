@@ -43,6 +43,12 @@ export const CONTROL_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.no-shell": {
+    title: "Cannot open a shell in the server",
+    remedy: "run this as root on the node where the server runs, which pentad status shows",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.node-silent": {
     title: "Cannot reach the node that has the resource",
     remedy: "see pentad status; if that node is online, run the command there",

@@ -30,6 +30,10 @@ export const UNREADY_LONG = `${UNREADY} for over a minute`;
 export const LATE_CHECK = "its check passed only once its dependents ran, which delays every start";
 /** Prefix of a report that a protected unit is down because its administrator has asked for that. */
 export const HELD = "it has been down since a systemctl stop or restart";
+/** Reports that a whole server is held like such a unit. */
+export const POWERED_OFF = "it has been powered off";
+/** Prefix of a report that something is wrong inside a whole server. */
+export const DEGRADED = "the server is degraded";
 /** Prefix of a report that clients are waiting in vain; the port follows. */
 export const UNANSWERING = "it has stopped accepting connections on port";
 /** Prefix of a report that one of the units behind a wrapper is down. */
@@ -46,3 +50,8 @@ export const FS_CHECKING = "e2fsck is checking";
 export const FS_UNREPAIRED = "e2fsck needs your consent to repair";
 /** Reports that a resource is frozen, because its node's lease has ended. */
 export const PAUSED = "it is paused until its node knows that nobody has taken over";
+
+/** Returns the report in a resource's detail that says that its administrator has stopped it. */
+export function findHold(detail: string): string | undefined {
+  return [HELD, POWERED_OFF].find((report) => detail.includes(report));
+}

@@ -5,6 +5,7 @@
  * @module
  */
 import type { SourceVerbs } from "../server/source/verbs.ts";
+import type { ServerStart } from "../server/boot.ts";
 import type {
   PackageQuery,
   ReplicatedFiles,
@@ -53,6 +54,7 @@ export interface DatabaseDirectory {
 
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
 export interface DataVerbs extends SourceVerbs {
+  "start-server"(request: ServerStart): number;
   "format-disk"(request: { device: string; inodes: number }): void;
   "grow-file-system"(request: { root: string; device: string }): void;
   "delete-volume"(request: { disk: string; volume: string; root: string }): void;

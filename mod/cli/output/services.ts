@@ -1,5 +1,5 @@
 /** One row for each protected service, in place of its resources and its disk. Pure. @module */
-import { HELD } from "../../base/problem/running_faults.ts";
+import { findHold } from "../../base/problem/running_faults.ts";
 import { formatBytes } from "../../base/size.ts";
 import { groupStatus, listServices, type ServiceRow } from "../../explain/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
@@ -36,7 +36,7 @@ export function foldServices(
       const endpoint = listMembers(service).find(({ id }) => id.startsWith("ip:"))?.endpoint;
       const remark = remarkOn(calm.includes(service) ? { ...whole, endpoint, reason: "" } : whole);
       const cells = [nodesOf(whole) ?? "–", formatUsage(service, size), safeText(remark)];
-      const isHeld = listMembers(service).some(({ detail }) => detail.includes(HELD));
+      const isHeld = listMembers(service).some(({ detail }) => findHold(detail) !== undefined);
       return [
         safeText(service.name),
         print.state(isHeld ? "held" : whole.standstill ?? whole.state),

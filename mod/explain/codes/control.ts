@@ -41,6 +41,10 @@ export const CONTROL: Explanations = {
     "an error in the configuration, or a resource that is not running",
   ],
   "ha.no-logs": ["nothing was read", "an address or a replicated disk, which runs no program"],
+  "ha.no-shell": [
+    "nothing was run",
+    "the server runs on another node or is powered off, or the resource is no whole server",
+  ],
   "ha.node-silent": [
     "the request may or may not have been carried out",
     "the node is down, its daemon is restarting, or the network between the two nodes is cut",

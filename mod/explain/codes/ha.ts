@@ -697,6 +697,11 @@ export const HA: Explanations = {
     "somebody has run systemctl stop, or a systemctl restart has failed",
     "correct its configuration if need be, and start it with systemctl or pentad ha restart",
   ],
+  "ha.server-degraded": [
+    "its other services keep running; pentad neither reboots nor moves it, which would not help",
+    "a unit in it has failed, or its network configuration does not give it its address",
+    "repair that in pentad ha shell; systemctl reset-failed there dismisses a unit's failure",
+  ],
   "ha.unanswering": [
     "some clients get no answer, but pentad does not restart the service for that",
     "it hangs or is overloaded, or one of its instances does not start",

@@ -5,5 +5,6 @@ export { diskKind } from "./disk/kind.ts";
 export { execKind } from "./exec/kind.ts";
 export { ipKind } from "./ip/kind.ts";
 export { ocfKind } from "./ocf/kind.ts";
+export { serverKind } from "./server/kind.ts";
 export { systemdKind } from "./systemd/kind.ts";
 export { vmKind } from "./vm/kind.ts";

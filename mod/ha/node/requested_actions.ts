@@ -7,7 +7,7 @@
  * @module
  */
 import type { ResourceId } from "../../base/id.ts";
-import { HELD } from "../../base/problem/running_faults.ts";
+import { findHold } from "../../base/problem/running_faults.ts";
 import { formatReason, reason } from "../../base/reason.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Answer, Request, Tag } from "../../streams.ts";
@@ -126,7 +126,9 @@ export class RequestedActions {
       if (local.state !== "running" && local.why !== "") {
         return { outcome: "failed", text: `${id} failed on ${this.#node}: ${local.why}` };
       }
-      if (local.why.startsWith(HELD)) return { outcome: "pending", text: `${id}: ${local.why}` };
+      if (findHold(local.why) !== undefined) {
+        return { outcome: "pending", text: `${id}: ${local.why}` };
+      }
       const isUp = reportedState(local) === "running";
       if (isUp && this.#context.now - local.since >= SETTLED_MS) return DONE;
       const phase = isUp ? "starting" : phaseOf(local);

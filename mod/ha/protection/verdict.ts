@@ -6,7 +6,7 @@
  */
 import { nameOf } from "../../base/cluster/cluster.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
-import { HELD } from "../../base/problem/running_faults.ts";
+import { findHold } from "../../base/problem/running_faults.ts";
 import { firstOf } from "../../base/text/first_of.ts";
 import { checkObstacles } from "../checks/gate.ts";
 import { isUnread } from "../files/resources.ts";
@@ -209,13 +209,14 @@ function withHostCheck({ situation }: Grounds, { host, members }: Service, gap: 
 function isIdle({ situation, shown }: Grounds, id: ResourceId): boolean {
   const wanted = situation.definitions.resources.get(id)?.wanted;
   const { state, detail = "" } = shown(id) ?? {};
-  return wanted === "started" && (state !== "started" || detail.includes(HELD));
+  return wanted === "started" && (state !== "started" || findHold(detail) !== undefined);
 }
 
 function idleGap({ shown }: Grounds, id: ResourceId): Gap {
   const state = shown(id)?.state;
-  if (state === "started" && shown(id)?.detail.includes(HELD)) {
-    return { cause: "held", reason: HELD, remedy: `run pentad ha restart ${id}` };
+  const hold = findHold(shown(id)?.detail ?? "");
+  if (state === "started" && hold !== undefined) {
+    return { cause: "held", reason: hold, remedy: `run pentad ha restart ${id}` };
   }
   const reason = state === undefined ? `${id} has no node yet` : `${id} is in state ${state}`;
   return { cause: state ?? "unknown", reason, remedy: `see pentad ha log ${id}` };

@@ -188,3 +188,9 @@ Deno.test("a followed log is opened again after a gap", { sanitizeOps: false }, 
   for await (const { event } of readEvents(body)) if (seen.push(event) === 3) break;
   assert.deepEqual(seen, ["begin", "gap", "line"]);
 });
+
+Deno.test("only a whole server has a shell", async () => {
+  await withDaemon(async (world) => {
+    assert.equal(await refusal(world, "shell exec:web"), "ha.no-shell");
+  });
+});

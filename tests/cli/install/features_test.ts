@@ -138,6 +138,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
   "proxmox": [{ settings: '{"proxmox": true}' }, "this host"],
   "volumes": [{ files: { "ha/volumes/vm-100-disk-0": "{}" } }, "vm-100-disk-0"],
   "sole-owners": [{ files: { "ha/disks/a": '{"sole": {}}', "ha/disks/b": "{}" } }, "a"],
+  "kind-server": [resources("server: office\n\taddress 10.0.0.5\n"), "server:office"],
 };
 
 Deno.test("each feature is found in a cluster that uses it, and none in a plain one", async () => {

@@ -314,6 +314,7 @@ export const UNCHANGING: readonly string[] = [
   "ha list",
   "ha log",
   "ha logs",
+  "ha shell",
   "ha rules check",
   "ha rules list",
   "ha show",

@@ -27,6 +27,7 @@ import { safeText } from "../../output/print.ts";
 import { addGroup, mustBeSingle, removeGroup, setGroup, showGroup } from "./groups.ts";
 import { haCheckCommand } from "./checks.ts";
 import { logsCommand, reloadCommand, restartCommand } from "./control.ts";
+import { shellCommand } from "./shell.ts";
 import { healthUrlCommand } from "./health_url.ts";
 import { tellLeftovers } from "./leftovers.ts";
 import { haLogCommand } from "./log.ts";
@@ -86,6 +87,7 @@ export function haCommand(cli: Cli): CommandUnknownOpts {
     .addCommand(removeCommand(cli))
     .addCommand(haLogCommand(cli))
     .addCommand(logsCommand(cli))
+    .addCommand(shellCommand(cli))
     .addCommand(wantCommand(cli, "started"))
     .addCommand(wantCommand(cli, "stopped"))
     .addCommand(restartCommand(cli))

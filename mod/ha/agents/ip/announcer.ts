@@ -31,8 +31,14 @@ export class Announcer {
   readonly #addresses: AddressPort;
   readonly #clock: ClockPort;
   readonly #courses = new Map<ResourceId, Course>();
+  readonly #isHeld: (spec: AddressSpec) => boolean;
 
-  constructor(addresses: AddressPort, clock: ClockPort) {
+  constructor(
+    addresses: AddressPort,
+    clock: ClockPort,
+    isHeld = (spec: AddressSpec) => addresses.look(spec) === true,
+  ) {
+    this.#isHeld = isHeld;
     this.#addresses = addresses;
     this.#clock = clock;
   }
@@ -58,7 +64,7 @@ export class Announcer {
     const course = this.#courses.get(id);
     if (course === undefined) return;
     // Stop announcing an address that this node no longer has: the keeper may have removed it.
-    if (this.#addresses.look(course.spec) !== true) return this.end(id);
+    if (!this.#isHeld(course.spec)) return this.end(id);
     const { rounds, spec, timer } = course;
     this.#addresses.announce(spec, rounds === 0 ? FIRST_TIMES : LATER_TIMES);
     course.rounds++;

@@ -2,6 +2,7 @@
 import { formatIp, isHostAddress, parseIp } from "../../../base/ip.ts";
 import { PROBE_MS } from "../../../base/probe_history.ts";
 import type { IpAction } from "../action.ts";
+import type { Property } from "../property.ts";
 import type { ResourceKind, WrittenProperties } from "../resource_kind.ts";
 import { IpDriver } from "./ip_driver.ts";
 import { readProvider } from "./provider.ts";
@@ -11,17 +12,28 @@ import { inspectIp } from "./readiness.ts";
 const INTERFACE_MAX = 15;
 const PORT_MAX = 65_535;
 
+/** The property `address`, which a server has too. */
+export const ADDRESS: Property = {
+  type: "text",
+  description: "ip, server: the address; default for ip: the name of the resource",
+  option: { flags: "--address <ip[/prefix]>" },
+  appliesAtStart: true,
+};
+
+/** The property `interface`, which a server has too. */
+export const INTERFACE: Property = {
+  type: "text",
+  description: "ip, server: network interface; default: the interface on the same network",
+  option: { flags: "--interface <name>" },
+  appliesAtStart: true,
+};
+
 export const ipKind: ResourceKind<IpAction> = {
   name: "ip",
   summary: "address",
   position: 2,
   properties: {
-    address: {
-      type: "text",
-      description: "ip: the address; default: the name of the resource",
-      option: { flags: "--address <ip[/prefix]>" },
-      appliesAtStart: true,
-    },
+    address: ADDRESS,
     cidr: {
       type: "integer",
       min: 1,
@@ -30,12 +42,7 @@ export const ipKind: ResourceKind<IpAction> = {
       option: { flags: "--cidr <bits>" },
       appliesAtStart: true,
     },
-    interface: {
-      type: "text",
-      description: "ip: network interface; default: the interface on the same network",
-      option: { flags: "--interface <name>" },
-      appliesAtStart: true,
-    },
+    interface: INTERFACE,
     provider: {
       type: "text",
       description: "ip: the command that has a provider route the address to this host, or " +

@@ -26,6 +26,7 @@ import { enrollSource } from "../server/source/enroll.ts";
 import { parkSource } from "../server/source/park.ts";
 import { surveySource } from "../server/source/survey.ts";
 import { unparkSource } from "../server/source/unpark.ts";
+import { startServer } from "../server/run/container.ts";
 import {
   adoptVolumes,
   copyVolumes,
@@ -56,6 +57,7 @@ type VerbHandlers = {
 };
 
 const HANDLERS: VerbHandlers = {
+  "start-server": startServer,
   "format-disk": formatDisk,
   "grow-file-system": growFileSystem,
   "delete-volume": deleteVolume,

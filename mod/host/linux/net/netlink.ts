@@ -199,6 +199,16 @@ export function joinRequest(
   return linkRequest({ index, flags: IFF_UP }, attribute(IFLA_MASTER, u32(master)), seq);
 }
 
+/** Builds a request to enable or disable an interface. */
+export function stateRequest(
+  index: number,
+  state: "up" | "down",
+  seq: number,
+): Uint8Array<ArrayBuffer> {
+  const flags = state === "up" ? IFF_UP : 0;
+  return linkRequest({ index, flags, change: IFF_UP }, new Uint8Array(), seq);
+}
+
 /**
  * Builds a request that makes an interface keep its other IPv4 addresses when one is removed. By
  * default, removing the first address of a subnet also removes all later ones.
@@ -211,7 +221,11 @@ export function keepOthersRequest(index: number, seq: number): Uint8Array<ArrayB
 
 /** Builds a request that sets the `flags` and `attributes` of an interface. */
 function linkRequest(
-  { index, flags }: { readonly index: number; readonly flags: number },
+  { index, flags, change = flags }: {
+    readonly index: number;
+    readonly flags: number;
+    readonly change?: number;
+  },
   attributes: Uint8Array,
   seq: number,
 ): Uint8Array<ArrayBuffer> {
@@ -220,7 +234,7 @@ function linkRequest(
   const view = new DataView(body.buffer);
   view.setInt32(4, index, true);
   view.setUint32(8, flags, true);
-  view.setUint32(12, flags, true);
+  view.setUint32(12, change, true);
   const head = { type: RTM_NEWLINK, flags: NLM_F_REQUEST | NLM_F_ACK, seq };
   return message(head, concat([body, attributes]));
 }

@@ -18,11 +18,12 @@ import { closeConnections, preloadSocketDiagnostics } from "./connections.ts";
 import { LinkWatch } from "./link_watch.ts";
 import { type AddressInfo, changeRequest, dumpRequest, keepOthersRequest } from "./netlink.ts";
 import { type LinkInfo, NETLINK_ROUTE, type NetlinkNews, readNews } from "./netlink.ts";
-import { RENEWAL_SEQ } from "./netlink.ts";
+import { RENEWAL_SEQ, stateRequest } from "./netlink.ts";
 
 /** Error numbers, from asm-generic/errno-base.h and errno.h. */
 const EAGAIN = 11;
 const EEXIST = 17;
+const ENODEV = 19;
 const EADDRNOTAVAIL = 99;
 
 /**
@@ -206,6 +207,16 @@ export class LinuxAddressPort implements AddressPort {
     return typeof after !== "number" && after.length === 0
       ? null
       : `"${spec.interface}" still has ${spec.address}`;
+  }
+
+  setLink(name: string, state: "up" | "down"): string | null {
+    const link = linkOf(name);
+    if (typeof link === "string") return link === noInterface(name) ? null : link;
+    const code = askKernel((seq) => stateRequest(link.index, state, seq));
+    this.#known = null;
+    return code === 0 || code === ENODEV
+      ? null
+      : `cannot set "${name}" ${state}: ${errnoText(code)}`;
   }
 
   announce(spec: AddressSpec, times: number): void {

@@ -180,7 +180,9 @@ export class KeeperPause {
       await Promise.all(targets.map((target) => this.#freezeTarget(id, target)));
       for (const group of this.#frozen.get(id) ?? []) {
         if (!await awaitFreeze(group, FREEZE_MS)) throw new Error("A thread is still running");
-        if (hasOwnAddress(group)) throw new Error("It has an address of its own on the network");
+        if (!this.#parts.held.hasLink(id) && hasOwnAddress(group)) {
+          throw new Error("It has an address of its own on the network");
+        }
       }
       return true;
     } catch (error) {

@@ -187,8 +187,19 @@ export class HeldList {
     if (damaged !== undefined) return `the cleanup record for "${damaged}" cannot be read`;
 
     const steps = [...ids].flatMap((id) => this.#listSteps(id));
-    return steps.map((step) => step.undo === "address" ? this.#addresses.remove(step) : null)
+    return steps.map((step) => step.undo === "command" ? null : this.#disconnect(step))
       .find((why) => why !== null) ?? null;
+  }
+
+  /** True if taking down a link of this host silences the resource, whatever addresses it has. */
+  hasLink(id: ResourceId): boolean {
+    return this.#listSteps(id).some((step) => step.undo === "link");
+  }
+
+  #disconnect(step: Exclude<Undo, { readonly undo: "command" }>): string | null {
+    return step.undo === "link"
+      ? this.#addresses.setLink(step.interface, "down")
+      : this.#addresses.remove(step);
   }
 
   #listSteps(id: ResourceId): readonly Undo[] {
@@ -206,7 +217,7 @@ export class HeldList {
   }
 
   async #step(id: ResourceId, step: Undo, limitMs: number, paused: string): Promise<string | null> {
-    if (step.undo === "address") return this.#addresses.remove(step);
+    if (step.undo !== "command") return this.#disconnect(step);
     const { command, timeoutMs } = step;
     const limit = Math.min(timeoutMs, limitMs);
 
@@ -243,6 +254,7 @@ function parse(text: string): Record<string, unknown> | null {
 function isStep(value: unknown): value is Undo {
   if (typeof value !== "object" || value === null) return false;
   const step = value as Record<string, unknown>;
+  if (step.undo === "link") return typeof step.interface === "string";
   if (step.undo === "address") {
     return typeof step.interface === "string" && typeof step.address === "string";
   }

@@ -1,0 +1,200 @@
+/**
+ * Boots a server's files with systemd-nspawn, in a transient unit of the host. The files are
+ * untrusted, and must boot on a machine again, so pentad neither reads nor edits them. What a
+ * container needs beyond them goes into its own /run.
+ *
+ * @module
+ */
+import {
+  enterCommand,
+  type ServerBoot,
+  type ServerStart,
+  serverUnit,
+} from "../../../../base/server/boot.ts";
+import { listRuntimeFiles } from "../../../../base/server/runtime_files.ts";
+import { run } from "../../data/programs.ts";
+import { folderOf, isThere } from "../../fs/files.ts";
+import { nullIfAbsent } from "../../fs/off_thread.ts";
+import { readableText } from "../../fs/readable.ts";
+import { exemptFromNeedrestart } from "../../jobs/needrestart.ts";
+import { type BoundedResult, outputOf, resultOf } from "../../system/command.ts";
+import { assignStaticAddress, connectServer } from "./network.ts";
+
+/**
+ * The server has this many user IDs, which begin at the same number on the host. That is just above
+ * the IDs that directory services hand out, so both sides can use all of those.
+ */
+const ID_COUNT = 0x7800_0000;
+const COMMAND_BOUNDS = { limitMs: 60_000, bytesMax: 4 * 1024 ** 2 };
+
+/** This file on the disk exists while the server's files may contain the writes of a trial boot. */
+export const TRIAL_MANIFEST = "trial-manifest";
+
+const UNIT_PROPERTIES = [
+  "Type=notify",
+  "Slice=machine.slice",
+  "Delegate=yes",
+  "TasksMax=infinity",
+  "KillMode=mixed",
+  "OOMPolicy=continue",
+  // pentad stops it, with its own time limit, also when the host shuts down.
+  "DefaultDependencies=no",
+  "IgnoreOnIsolate=yes",
+  "TimeoutStopSec=infinity",
+  // The exit status tells a poweroff from a reboot.
+  "RemainAfterExit=yes",
+  // A killed systemd-nspawn would leave a mount behind that prevents its next start.
+  "PrivateMounts=yes",
+  // The server's files may include device nodes.
+  "DevicePolicy=closed",
+  "DeviceAllow=char-pts rw",
+  "DeviceAllow=/dev/net/tun rwm",
+  "DeviceAllow=/dev/fuse rwm",
+  "Environment=SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 SYSTEMD_NSPAWN_TMPFS_TMP=0 TERM=dumb",
+];
+
+const NSPAWN_OPTIONS = [
+  "--quiet",
+  "--keep-unit",
+  "--register=no",
+  "--settings=no",
+  "--console=read-only",
+  "--kill-signal=SIGRTMIN+4",
+  "--private-network",
+  `--private-users=${ID_COUNT}:${ID_COUNT}`,
+  "--private-users-ownership=map",
+  "--link-journal=no",
+  "--resolv-conf=off",
+  "--timezone=off",
+  "--capability=CAP_IPC_LOCK",
+  // A nested container needs these calls, and may mount sysfs only where a whole one is visible.
+  "--system-call-filter=@keyring @pkey bpf",
+  "--bind=/sys:/run/host/sysfs:norbind",
+];
+
+/** The server sees its unit's runtime directory here. */
+const SHARED = "/run/host/pentad";
+
+/** The server's first process takes its runtime files, waits for its network, and becomes its systemd. */
+const PRE_INIT = `set -e
+cp -R ${SHARED}/systemd /run/
+until [ -e ${SHARED}/connected ]; do sleep 0.02; done
+unset LANG
+exec /lib/systemd/systemd
+`;
+
+/** Runs a command as root of a server. Its output is untrusted. */
+export type ServerRunner = (command: readonly string[]) => Promise<BoundedResult>;
+
+/** The host's IDs of a container's first process, and of its systemd-nspawn. */
+export interface ContainerProcesses {
+  readonly init: number;
+  readonly supervisor: number;
+}
+
+/** How a container differs between a real boot and a trial. */
+export interface ContainerSetup {
+  readonly unit: string;
+  readonly properties?: readonly string[];
+  /** Gives it its interface. */
+  readonly connect: (processes: ContainerProcesses) => Promise<void>;
+}
+
+/** Begins a server's boot, and returns its supervisor's ID. The caller cleans up after a failure. */
+export async function startServer(server: ServerStart): Promise<number> {
+  mustHaveNoTrialWrites(server);
+  const supervisor = await bootContainer(server, {
+    unit: serverUnit(server.name),
+    connect: ({ init }) => connectServer(server, init),
+  });
+
+  // A full or read-only /etc must not fail a takeover.
+  const rule = "$nrconf{override_rc}{qr(^pentad-server-)} = 0;\n";
+  await exemptFromNeedrestart("pentad-servers", rule).catch(() => {});
+  return supervisor;
+}
+
+/** Begins a container's boot, and returns its supervisor's ID. */
+export async function bootContainer(server: ServerBoot, setup: ContainerSetup): Promise<number> {
+  const folder = `/run/${setup.unit}`;
+  // A failed run keeps the unit's name.
+  await outputOf(["systemctl", "reset-failed", "--", setup.unit]);
+  await writeSharedFiles(server, folder);
+
+  const processes = await launchContainer(server, setup);
+  await setup.connect(processes);
+  await assignStaticAddress(server, processes.init);
+  await Deno.writeTextFile(`${folder}/connected`, "");
+  return processes.supervisor;
+}
+
+async function writeSharedFiles(server: ServerBoot, folder: string): Promise<void> {
+  await Deno.remove(folder, { recursive: true }).catch(nullIfAbsent);
+  for (const [name, text] of listRuntimeFiles(server)) {
+    const path = `${folder}/systemd/${name}`;
+    await Deno.mkdir(folderOf(path), { recursive: true });
+    await Deno.writeTextFile(path, text);
+  }
+  await Deno.writeTextFile(`${folder}/pre-init`, PRE_INIT);
+  await run("chmod", "-R", "a+rX", folder);
+}
+
+async function launchContainer(
+  { name, root }: ServerBoot,
+  { unit, properties = [] }: ContainerSetup,
+): Promise<ContainerProcesses> {
+  if (!isThere(`${root}/rootfs`)) {
+    throw new Error(`${root}/rootfs is missing; mount its disk first`);
+  }
+  // On the disk, the server's setuid programs belong to the host's root.
+  await Deno.chmod(root, 0o700);
+
+  const settings = [...UNIT_PROPERTIES, `RuntimeDirectory=${unit}`, ...properties];
+  const { code, err } = await outputOf([
+    ...["systemd-run", "--quiet", `--unit=${unit}`, `--description=Server ${name}, run by pentad`],
+    ...settings.map((each) => `--property=${each}`),
+    ...["systemd-nspawn", ...NSPAWN_OPTIONS, `--directory=${root}/rootfs`],
+    `--machine=${name.replace(/[^a-z0-9]/gi, "") || "server"}`,
+    `--bind-ro=/run/${unit}:${SHARED}`,
+    ...["/bin/sh", `${SHARED}/pre-init`],
+  ]);
+
+  const processes = code === 0 ? await findProcesses(unit) : null;
+  if (processes !== null) return processes;
+  throw new Error(`it does not boot: ${await quoteUnit(unit) || err.trim().split("\n")[0]}`);
+}
+
+/** Returns how to run commands in a server; null if it does not run on this host. */
+export async function findRunningServer(name: string): Promise<ServerRunner | null> {
+  const unit = serverUnit(name);
+  return await findProcesses(unit) === null ? null : makeRunner(unit);
+}
+
+/** Returns how to run commands in the container of a unit. */
+export function makeRunner(unit: string): ServerRunner {
+  return (command) => resultOf(enterCommand(unit, command), COMMAND_BOUNDS);
+}
+
+/** Throws if a trial boot was interrupted. After a power cut, nothing shows what it has written. */
+export function mustHaveNoTrialWrites({ root }: Pick<ServerBoot, "root">): void {
+  if (!isThere(`${root}/${TRIAL_MANIFEST}`)) return;
+  throw new Error("An interrupted trial boot has altered the copy; run pentad protect again");
+}
+
+async function findProcesses(unit: string): Promise<ContainerProcesses | null> {
+  const supervisor = Number(await showProperty(unit, "MainPID"));
+  const init = parseInt(readableText(`/proc/${supervisor}/task/${supervisor}/children`) ?? "");
+  return init > 0 ? { init, supervisor } : null;
+}
+
+/** Returns the last lines that the unit's present run has printed. */
+async function quoteUnit(unit: string): Promise<string> {
+  const match = `_SYSTEMD_INVOCATION_ID=${await showProperty(unit, "InvocationID")}`;
+  await outputOf(["journalctl", "--sync"]);
+  const { out } = await outputOf(["journalctl", "--quiet", "--output=cat", "--lines=3", match]);
+  return out.trim().replace(/\s*\n/g, "; ");
+}
+
+async function showProperty(unit: string, property: string): Promise<string> {
+  return (await run("systemctl", "show", "--value", `--property=${property}`, "--", unit)).trim();
+}

@@ -1,0 +1,148 @@
+/**
+ * Connects a server to its host's network, through a link that the server cannot touch:
+ *
+ * ```text
+ * parent ── uplink (macvlan) ══ tc ══ downlink ── veth ── the server's interface
+ * ```
+ *
+ * A macvlan inside the container would be simpler. But it answers ARP for as long as anything holds
+ * its namespace, such as a frozen process or a closing socket, and its own host cannot reach it.
+ *
+ * @module
+ */
+import { formatIp, parseIp, sameNetwork } from "../../../../base/ip.ts";
+import { type ServerBoot, serverLinks, type ServerStart } from "../../../../base/server/boot.ts";
+import { run } from "../../data/programs.ts";
+import { formatMac } from "../../net/arp_ndp.ts";
+import type { LinkInfo } from "../../net/netlink.ts";
+import { linkOf, readAll } from "../../net/virtual_address.ts";
+
+const ETHERNET_MTU = 1500;
+const ANY_FRAME = ["u32", "match", "u32", "0", "0"];
+
+/** Gives the server with this `init` process its interface, and then connects that. */
+export async function connectServer(server: ServerStart, init: number): Promise<void> {
+  const { uplink, downlink } = serverLinks(server.name);
+  const parent = findLink(server.parent);
+  const hostMac = formatMac(parent.mac);
+  const mtu = readMtu(parent);
+
+  // With the parent's MAC, the downlink shows the server the same host that other machines see.
+  const outer = [downlink, "address", hostMac, "mtu", `${mtu}`];
+  await run("ip", "link", "add", ...outer, ...describePeer(server, init, mtu));
+  await disableLinkLocal(downlink);
+  await addUplink(server);
+
+  await filterIngress(uplink, [["all", ...ANY_FRAME, ...sendTo("redirect", downlink)]]);
+  await filterIngress(downlink, [
+    ["all", "u32", "match", "ether", "dst", hostMac, "classid", "1:1"],
+    ["arp", ...ANY_FRAME, ...sendTo("mirror", uplink)],
+    ["all", ...ANY_FRAME, ...sendTo("redirect", uplink)],
+  ]);
+
+  await run("ip", "link", "set", downlink, "up");
+  await routeFromHost(server, parent);
+  await run("ip", "link", "set", uplink, "up");
+}
+
+/** Gives a server an interface that ends in the empty network namespace of its `supervisor`. */
+export async function connectToNothing(
+  server: ServerBoot,
+  { init, supervisor }: { readonly init: number; readonly supervisor: number },
+): Promise<void> {
+  const ip = ["nsenter", "--net", `--target=${supervisor}`, "ip"];
+  await run(...ip, "link", "add", "nothing", "up", ...describePeer(server, init, ETHERNET_MTU));
+}
+
+/** Configures the server's interface, unless the server does that itself. */
+export async function assignStaticAddress(server: ServerBoot, init: number): Promise<void> {
+  if (server.staticNetwork === undefined) return;
+  const { prefix, gateway } = server.staticNetwork;
+  const ip = ["nsenter", "--net", `--target=${init}`, "ip"];
+  const device = ["dev", server.innerInterface];
+
+  await run(...ip, "link", "set", ...device, "up");
+  const options = server.address.includes(":") ? ["nodad"] : ["broadcast", "+"];
+  await run(...ip, "address", "add", `${server.address}/${prefix}`, ...options, ...device);
+  if (gateway === undefined) return;
+  await run(...ip, "route", "replace", "default", "via", gateway, ...device, "onlink");
+}
+
+/** Creates the link that has the server's MAC on the parent's network. It stays down. */
+export async function addUplink(
+  server: Pick<ServerStart, "name" | "mac" | "parent">,
+): Promise<void> {
+  const { uplink, bridgePort } = serverLinks(server.name);
+  const parent = findLink(server.parent);
+  const mtu = ["mtu", `${readMtu(parent)}`];
+  const add = ["ip", "link", "add", uplink, "address", server.mac, ...mtu];
+
+  // A bridge does not learn the MAC of a macvlan above it, and would flood all ports with its frames.
+  if (parent.kind === "bridge") {
+    await run(...add, "type", "veth", "peer", "name", bridgePort, ...mtu);
+    await disableLinkLocal(bridgePort);
+    await run("ip", "link", "set", bridgePort, "master", parent.name, "up");
+  } else {
+    await run(
+      ...add,
+      "allmulticast",
+      "on",
+      "link",
+      parent.name,
+      "type",
+      "macvlan",
+      "mode",
+      "bridge",
+    );
+  }
+  await disableLinkLocal(uplink);
+}
+
+/** Returns the interface with this name; throws if there is none. */
+export function findLink(name: string): LinkInfo {
+  const link = linkOf(name);
+  if (typeof link === "string") throw new Error(link);
+  return link;
+}
+
+function describePeer({ innerInterface, mac }: ServerBoot, init: number, mtuMax: number): string[] {
+  const settings = ["address", mac, "mtu", `${Math.min(mtuMax, ETHERNET_MTU)}`];
+  return ["type", "veth", "peer", "name", innerInterface, ...settings, "netns", `${init}`];
+}
+
+function readMtu({ name }: LinkInfo): number {
+  return Number(Deno.readTextFileSync(`/sys/class/net/${name}/mtu`));
+}
+
+/** Keeps the host from claiming the IPv6 address that belongs to the link's borrowed MAC. */
+async function disableLinkLocal(link: string): Promise<void> {
+  // This fails if the kernel has no IPv6.
+  await run("ip", "link", "set", link, "addrgenmode", "none").catch(() => {});
+}
+
+/** Adds filters, of which the first that matches applies. The host gets what is not redirected. */
+async function filterIngress(link: string, filters: readonly (readonly string[])[]): Promise<void> {
+  await run("tc", "qdisc", "add", "dev", link, "ingress");
+  for (const [at, filter] of filters.entries()) {
+    const place = ["dev", link, "ingress", "priority", `${at + 1}`];
+    await run("tc", "filter", "add", ...place, "protocol", ...filter);
+  }
+}
+
+function sendTo(how: "redirect" | "mirror", link: string): readonly string[] {
+  return ["action", "mirred", "egress", how, "dev", link];
+}
+
+/** Lets the host reach the server over IPv4, if they share a subnet. Otherwise a router does that. */
+async function routeFromHost({ name, address }: ServerStart, parent: LinkInfo): Promise<void> {
+  const wanted = parseIp(address);
+  const host = readAll("addresses");
+  if (wanted?.length !== 4 || typeof host === "number") return;
+
+  const own = host.addresses.find((each) =>
+    each.index === parent.index && sameNetwork(each.address, wanted, each.prefix)
+  );
+  if (own === undefined) return;
+  const { downlink } = serverLinks(name);
+  await run("ip", "route", "replace", address, "dev", downlink, "src", formatIp(own.address));
+}

@@ -1,0 +1,75 @@
+/**
+ * Boots a server's copy once, without a network, and discards what that has written.
+ *
+ * An overlay would try something else than the real boot: it cannot be ID-mapped, and cannot hold the
+ * overlays of nested containers. So the trial runs on the copy itself. Afterwards each file whose
+ * path, inode or change time is new is deleted, and the next pass of the copy restores the original.
+ *
+ * @module
+ */
+import type { ServerBoot } from "../../../../base/server/boot.ts";
+import { encodeRecords, readRecords, run } from "../../data/programs.ts";
+import { outputOf } from "../../system/command.ts";
+import {
+  bootContainer,
+  makeRunner,
+  mustHaveNoTrialWrites,
+  type ServerRunner,
+  TRIAL_MANIFEST,
+} from "./container.ts";
+import { connectToNothing } from "./network.ts";
+
+/** Runs `observe` while the copy boots. The copy is incomplete until a whole pass has followed. */
+export async function withTrialBoot<Result>(
+  server: ServerBoot,
+  observe: (runInside: ServerRunner) => Promise<Result>,
+): Promise<Result> {
+  const unit = `pentad-trial-${server.name}.service`;
+  const tether = `pentad-tether-${server.name}.service`;
+  const manifest = `${server.root}/${TRIAL_MANIFEST}`;
+  mustHaveNoTrialWrites(server);
+  await listFiles(server, manifest);
+  await run("sync", "-f", "--", manifest);
+
+  // The container is bound to a unit that ends with this process, however that ends.
+  const awaitExit = ["tail", "--follow", "--sleep-interval=0.2", `--pid=${Deno.pid}`, "/dev/null"];
+  await run("systemd-run", "--quiet", "--collect", `--unit=${tether}`, ...awaitExit);
+  try {
+    const bond = [`BindsTo=${tether}`, `After=${tether}`, "KillSignal=SIGKILL"];
+    await bootContainer(server, {
+      unit,
+      properties: [...bond, "PrivateNetwork=yes"],
+      connect: (processes) => connectToNothing(server, processes),
+    });
+    return await observe(makeRunner(unit));
+  } finally {
+    // By their order, the tether stops only when the container has no process left.
+    await run("systemctl", "stop", "--", tether);
+    await outputOf(["systemctl", "reset-failed", "--", unit]);
+    await discardWrites(server, manifest);
+  }
+}
+
+/** Lists everything but the directories, which each pass of the copy compares in full. */
+async function listFiles({ root }: ServerBoot, list: string): Promise<void> {
+  await run("find", `${root}/rootfs`, "-xdev", "!", "-type", "d", "-fprintf", list, "%i:%C@ %p\\0");
+  await run("sort", "-z", "-o", list, "--", list);
+}
+
+/** Deletes the files that the manifest lacks. find follows no link, so all are within the copy. */
+async function discardWrites(server: ServerBoot, manifest: string): Promise<void> {
+  const present = `${manifest}.present`;
+  const changed = `${manifest}.changed`;
+  await listFiles(server, present);
+
+  await Deno.writeTextFile(changed, "");
+  for await (const entries of readRecords("comm", "-z", "-13", "--", manifest, present)) {
+    const paths = entries.map((entry) => entry.slice(entry.indexOf(" ") + 1));
+    await Deno.writeFile(changed, encodeRecords(paths), { append: true });
+  }
+  await run("xargs", "-0r", `--arg-file=${changed}`, "rm", "--");
+
+  // The journal of ext4 keeps the order of these deletions.
+  await run("rm", "--", present, changed, manifest);
+  await run("sync", "-f", "--", server.root);
+}
