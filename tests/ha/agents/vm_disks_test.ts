@@ -17,6 +17,8 @@ const ACTION: VmAction = { kind: "vm", vmid: 100, file: null, by: null, remarks:
 class Host {
   role = "Secondary";
   found = "/dev/drbd200\n16384\n";
+  /** Replaces `found` until the daemon has answered. */
+  unattached: string | null = null;
   dstate = "UpToDate/UpToDate";
   askStatus: number | null = 0;
   /** The resources that have a record. */
@@ -50,12 +52,13 @@ class Host {
     const words = command.slice(command[0] === "sh" ? 4 : 0).join(" ");
     this.ran.push(words);
     if (command[0] === "pentad-copy") {
+      this.unattached = null;
       return { status: this.askStatus, failure: null, output: "" };
     }
     if (words.startsWith("drbdadm dstate")) {
       return { status: 0, failure: null, output: `${this.dstate}\n` };
     }
-    const output = command[0] === "sh" ? `${this.role}\n${this.found}` : "";
+    const output = command[0] === "sh" ? `${this.role}\n${this.unattached ?? this.found}` : "";
     return { status: 0, failure: null, output };
   }
 }
@@ -77,6 +80,14 @@ Deno.test("a virtual machine acquires its disk, and releases it when it stops", 
   const [step, more] = host.disks.demotions([PLACE]);
   assert.ok(step?.undo === "command" && more === undefined);
   assert.deepEqual(step.command.slice(-2), ["secondary", "data"]);
+});
+
+Deno.test("after a boot, a virtual machine waits until the daemon has attached its disk", () => {
+  for (const unattached of ["", "/dev/drbd200\n0\n"]) {
+    const host = new Host();
+    host.unattached = unattached;
+    assert.deepEqual(host.find(), [PLACE]);
+  }
 });
 
 Deno.test("a disk already in use on this node is refused, so that it is not taken from its user later", () => {

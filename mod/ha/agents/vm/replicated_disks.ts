@@ -6,7 +6,7 @@
  */
 import { type ResourceId, resourceId } from "../../../base/id.ts";
 import type { Millis } from "../../../base/time.ts";
-import type { ProcessPort, Undo } from "../../../host/ports.ts";
+import type { OperationResult, ProcessPort, Undo } from "../../../host/ports.ts";
 import type { GuestAction } from "../action.ts";
 import { type Done, once, type Starting } from "../agent_driver.ts";
 import { Drbd, LOOK_MS, untilDone, wordsOf } from "../disk/drbd.ts";
@@ -17,7 +17,7 @@ import type { DiskPlace } from "./late_disks.ts";
 const FIND = untilDone(["notReady"]) +
   'device=$(drbd sh-dev "$2") && echo "$device" && cat "/sys/class/block/${device##*/}/size"';
 const SECTOR_BYTES = 512;
-const FOUND = /^(Primary|Secondary)\S*\n(\/dev\/[\w.-]+)\n(\d{1,15})\n$/;
+const FOUND = /^(Primary|Secondary)\S*\n(\/dev\/[\w.-]+)\n([1-9]\d{0,14})\n$/;
 /** The output of `drbdadm dstate` when the nodes are connected and both copies are up to date. */
 const BOTH_CURRENT = "UpToDate/UpToDate";
 
@@ -125,8 +125,7 @@ export class VmDisks {
       return done(once(`${user.id} is using disk ${name}`));
     }
     this.#users.set(name, spec);
-    const command = ["sh", "-c", FIND, "sh", "role", name];
-    this.#drbd.run({ id: spec.id, command, timeoutMs: LOOK_MS, role: "look" }, (result) => {
+    this.#lookOnceAttached(spec, name, (result) => {
       const [, role, device = "", sectors] = FOUND.exec(result.output) ?? [];
       if (result.status !== 0 || role === undefined) {
         const why = `disk ${name} is not ready here: ${wordsOf("role", result)}`;
@@ -143,6 +142,16 @@ export class VmDisks {
         );
       }
       done({ name, isShared, device, bytes: Number(sectors) * SECTOR_BYTES });
+    });
+  }
+
+  /** After a boot, the daemon may still be attaching the disk. It answers once it has done so. */
+  #lookOnceAttached({ id }: Spec, name: string, done: (result: OperationResult) => void): void {
+    const command = ["sh", "-c", FIND, "sh", "role", name];
+    const look = { id, command, timeoutMs: LOOK_MS, role: "look" } as const;
+    this.#drbd.run(look, (result) => {
+      if (result.status === 0 && FOUND.test(result.output)) return done(result);
+      this.#drbd.ask({ id }, name, () => this.#drbd.run(look, done));
     });
   }
 }
