@@ -47,6 +47,19 @@ Deno.test("PostgreSQL keeps every confirmed transaction when its writer dies or 
     await takeOverRunning(hosts, { write, numbersOn }, last);
   }));
 
+Deno.test("a recovered PostgreSQL shows its position even while its replay is awake", {
+  ignore: missing !== null,
+}, () =>
+  withHosts(async (hosts) => {
+    const { server } = hosts.host(0).local;
+    await server.prepare(false);
+    const replay = await sql(0, "select pid from pg_stat_activity where backend_type = 'startup'");
+
+    await using stack = new AsyncDisposableStack();
+    stack.adopt(setInterval(() => Deno.kill(Number(replay), "SIGHUP"), 1), clearInterval);
+    for (let looks = 0; looks < 100; looks++) assert.notEqual((await server.look()).position, null);
+  }));
+
 Deno.test("PostgreSQL never starts with a copy of a replaced writer that still runs", {
   ignore: missing !== null,
 }, async () => {

@@ -32,7 +32,15 @@ import { nameHistory } from "./archive_queue.ts";
 import { Client } from "./client.ts";
 import { conninfoFor } from "./conninfo.ts";
 import { Inspection } from "./inspection.ts";
-import { DATA_ENTRIES, FATAL, OWN_SETTINGS, pauseSince, Programs, START_MS } from "./programs.ts";
+import {
+  ASK_MS,
+  DATA_ENTRIES,
+  FATAL,
+  OWN_SETTINGS,
+  pauseSince,
+  Programs,
+  START_MS,
+} from "./programs.ts";
 import { checkSettings, disableErrors } from "./settings.ts";
 import { setupFault } from "./setup.ts";
 import { shutDown } from "./shutdown.ts";
@@ -106,6 +114,8 @@ export class PostgreSql implements DatabaseServer {
   #stuck: { readonly index: number; readonly why: string } | null = null;
   /** Since when the server has been seen as the writer; null while it is not. */
   #writerSince: number | null = null;
+  /** The run of the server that has shown a position, and so has replayed its own log. */
+  #recoveredRun: string | null = null;
   readonly #copies = new CopyAttempts();
 
   constructor(agent: DatabaseAgent, others: () => readonly string[]) {
@@ -184,7 +194,20 @@ export class PostgreSql implements DatabaseServer {
     return isStreaming && sender !== null && !this.#others().includes(sender);
   }
 
+  /**
+   * Returns the server's state. A detached follower shows its position only while its replay sleeps,
+   * and that wakes every second, so a server that has recovered is asked until it shows one again.
+   */
   async #running(): Promise<Running | null> {
+    for (const began = performance.now();; await pauseSince(began)) {
+      const running = await this.#readState();
+      if (running?.data?.position) this.#recoveredRun = running.run;
+      const isAwake = running?.data?.position === null && running.run === this.#recoveredRun;
+      if (!isAwake || performance.now() > began + ASK_MS) return running;
+    }
+  }
+
+  async #readState(): Promise<Running | null> {
     const folder = this.#programs.data;
     const { pid, status } = await this.#programs.readLockFile();
     const run = await runOf(pid, "postgresql");
