@@ -476,6 +476,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       guard: this.#lease,
       duty: this.#duty,
       paused: this.#stop.pause.isResumable ? this.#stop.pause.members : [],
+      restartsLocally: (id) => this.#agent.restartsLocally(id),
       listsGuests: this.#standing.listsGuests,
       arming: this.#arming,
       board: this.#board,

@@ -49,6 +49,8 @@ export interface HaView {
     /** The resources that are paused on this node, and may yet resume. */
     readonly paused: readonly ResourceId[];
   };
+  /** True if this node needs no majority to start the resource again. */
+  readonly restartsLocally: (id: ResourceId) => boolean;
   readonly armed: boolean;
   /** True if this node's standing record lists guests, which may run in any state. */
   readonly listsGuests: boolean;
@@ -130,6 +132,7 @@ export interface HaViewParts {
   readonly files: HaFiles;
   readonly guard: Guard;
   readonly duty: Duty;
+  readonly restartsLocally: HaView["restartsLocally"];
   readonly paused: readonly ResourceId[];
   readonly listsGuests: boolean;
   readonly arming: Arming;
@@ -149,6 +152,7 @@ export function viewOf(parts: HaViewParts): HaView {
     dc: lock?.holder ?? null,
     epoch: lock?.epoch ?? 0,
     guard: { held, suspended: suspended || duty.waits, until, left, paused: parts.paused },
+    restartsLocally: parts.restartsLocally,
     armed: arming.armed,
     listsGuests: parts.listsGuests,
     mode,

@@ -36,7 +36,12 @@ export function judgeOf(ha: HaView, overview: Overview): (id: ResourceId) => Jud
       return { ...stalled, standstill: standstill.cause, reason: standstill.reason };
     }
     if (blindness === null) return judged(verdict, ages.get(id));
-    if (kept.has(id)) return judged({ ...verdict, ...KEPT_ALONE, code: "ha.unprotected" });
+    if (kept.get(id) === "started") {
+      return judged({ ...verdict, ...KEPT_ALONE, code: "ha.unprotected" });
+    }
+    if (kept.get(id) === "request_start" && ha.restartsLocally(id)) {
+      return judged({ ...verdict, ...RESTARTING_ALONE, code: "ha.not-running" });
+    }
     return judged({ ...verdict, ...blindness, code: "ha.protection-unknown" });
   };
 }
@@ -47,13 +52,19 @@ const KEPT_ALONE: Gap = {
   remedy: "bring the other node back, and do not reboot this host until there is a quorum",
 };
 
-/** The resources that this node of a pair keeps running although it has no quorum. */
-function listKeptAlone(ha: HaView, overview: Overview): ReadonlySet<ResourceId> {
+const RESTARTING_ALONE: Gap = {
+  cause: "request_start",
+  reason: "it is being restarted on this node",
+  remedy: "if this lasts, see pentad ha list; the restart needs no quorum",
+};
+
+/** Returns the states of the resources that this node of a pair keeps although it has no quorum. */
+function listKeptAlone(ha: HaView, overview: Overview): ReadonlyMap<ResourceId, string> {
   const { quorate, failed, node, votes } = overview;
   const isOwner = votes.expected === 2 || isSoleOwner(overview, node?.name ?? "");
-  if (quorate || failed !== null || !isOwner || !ha.guard.held) return new Set();
-  const running = ha.resources.filter((each) => each.node === node?.id && each.state === "started");
-  return new Set(running.map(({ id }) => id));
+  if (quorate || failed !== null || !isOwner || !ha.guard.held) return new Map();
+  const own = ha.resources.filter((each) => each.node === node?.id);
+  return new Map(own.map(({ id, state }) => [id, state]));
 }
 
 function isSoleOwner({ ha }: Overview, name: string): boolean {

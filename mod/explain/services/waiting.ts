@@ -39,7 +39,11 @@ export function findNodeWait(status: StatusDocument): NodeWait | null {
   const { failed, quorate, ha, nodes } = status;
   const down = status.resources.filter(isDown);
   if (down.length === 0 || failed !== null || ha.mode === "disarmed") return null;
-  if (!quorate) return waitForQuorum(status, down);
+  if (!quorate) {
+    // Without a quorum, only what this node restarts by itself is known not to be running.
+    const waiting = down.filter(({ protection }) => protection?.code !== "ha.not-running");
+    return waiting.length === 0 ? null : waitForQuorum(status, waiting);
+  }
 
   const [removed] = ha.out;
   if (removed !== undefined) {

@@ -91,7 +91,8 @@ export interface Permit {
   /**
    * True if this node holds its lease, but neither it nor any other node is in contact with a
    * majority. Nothing can be decided then, so no other node can take over a resource that fails
-   * here. The agent therefore restarts failed resources locally, ignoring their restart limit.
+   * here. The agent therefore restarts failed resources locally, ignoring their restart limit and
+   * the scope of the failure.
    */
   readonly alone: boolean;
   /** Tells whether this is a sole owner that cannot commit, and so is about to be {@link alone}. */
@@ -160,6 +161,7 @@ export class Agent {
   #pinsGuests = false;
   /** True if HA was disarmed at the last call to {@link Agent.tend}. */
   #holds = false;
+  #mayStart = false;
   /**
    * Tells whether no manager could move a resource that fails now: see {@link Permit.alone} and
    * {@link Permit.lacksManager}.
@@ -200,6 +202,14 @@ export class Agent {
   busy(): ResourceId[] {
     const all = [...this.#locals.values()].filter((local) => !isPaused(local));
     return all.filter((local) => !isDown(local) && !isGuestRoom(local)).map(({ id }) => id);
+  }
+
+  /** True if this node keeps the resource running, or starts it again, without a new decision. */
+  restartsLocally(id: ResourceId): boolean {
+    const local = this.#locals.get(id);
+    if (local === undefined || (!this.#mayStart && !local.ranHere)) return false;
+    const next = local.state === "stopping" ? local.then : local.state;
+    return next === "waiting" || next === "starting" || next === "running";
   }
 
   /** True while a virtual machine's memory is being sent from here. */
@@ -583,6 +593,7 @@ export class Agent {
     // Check all resources when HA is armed again: failures were not handled while it was disarmed.
     if (this.#holds && !permit.hold) this.#lookAtAll();
     this.#holds = permit.hold;
+    this.#mayStart = permit.start;
     this.#isAlone = () => permit.alone || permit.lacksManager?.() === true;
     this.#services = permit.protectedResources;
     this.#hooks.tend(permit.definitions, permit.stop);
@@ -869,7 +880,7 @@ export class Agent {
     const isLoop = mayRestart && resource !== undefined && isCrashLoop(local.crashes, resource);
     this.#restarts.onFailure(local.id, local.isUp ? resource : undefined);
     if (isLoop) this.#sayLoop(local);
-    const again = (mayRestart && !isLoop) || (scope === "once" && this.#isAlone());
+    const again = (mayRestart && !isLoop) || this.#isAlone();
     if (!again && resource !== undefined) this.#restarts.onGivenUp(resource);
     local.state = "stopping";
     local.then = again ? "waiting" : scope === "everywhere" ? "invalid" : "failed";
@@ -881,7 +892,7 @@ export class Agent {
     if (!again) return;
     const { id, tries } = local;
     const node = this.#context.name(this.#context.self);
-    const code = tries <= max ? "ha.restarted" : "ha.restarted-alone";
+    const code = mayRestart ? "ha.restarted" : "ha.restarted-alone";
     this.#context.say(`${spoken(id)} is restarting`, reason(code, { id, node, tries, max }));
   }
 

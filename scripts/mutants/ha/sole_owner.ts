@@ -7,6 +7,7 @@ const NODE = {
   seeds: 1,
 };
 const ODD = { shape: "tests/sim/scenario_rest_test.ts", seeds: 1 };
+const STORY = { shape: "tests/ha/pause/stories_test.ts", seeds: 1 };
 const PAIR = { simulator: "sim/pairs.ts", seeds: 1 } as const;
 
 export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
@@ -70,6 +71,14 @@ export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
     file: "ha/node/predecessor.ts",
     find: "?.unwitnessed) return false;",
     put: "?.unwitnessed && now < 0) return false;",
+  },
+  {
+    ...STORY,
+    name: "sole owner: a failed start is left to a manager that does not exist",
+    file: "ha/node/agent.ts",
+    find: "|| this.#isAlone();",
+    put: '|| (scope === "once" && this.#isAlone());',
+    only: "repeats a start",
   },
   {
     ...PAIR,

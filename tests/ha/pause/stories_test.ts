@@ -112,6 +112,25 @@ Deno.test("the status calls a paused service paused", () => {
   assert.doesNotMatch(JSON.stringify([status.resources, warningsOf(status)]), /killed|takeover /);
 });
 
+Deno.test("a sole owner repeats a start that has failed, and the status says so", () => {
+  const story = new Story(1, { hasWitness: false });
+  story.toggle("standby");
+  story.pass(12_000);
+
+  const { server } = story.stage.copiesOn("active");
+  const { start } = server;
+  server.start = () => {};
+  story.stage.cluster.site.plant.crashProcess(SERVICE_IDS.database);
+  story.until(() => story.hasLogged("ha.start-failed"));
+  story.pass(10_000);
+  const status = statusOf(story.stage.node("active").runtime ?? assert.fail());
+  const { summary = "" } = protectionSummary(status, findNodeWait(status)) ?? {};
+  assert.match(summary, /^ocf:shop is NOT running: it is being restarted on this node/);
+
+  server.start = start;
+  story.awaitWrites();
+});
+
 Deno.test("a standby that reaches the witness a little earlier takes nothing over", () => {
   const story = new Story(1, { witnessPath: "failing" });
   story.toggle("switch");
