@@ -149,8 +149,8 @@ function controlOf({ version, machine }: PackageParts, kilobytes: number): strin
     "Depends: libc6 (>= 2.31), libgcc-s1, init-system-helpers (>= 1.58)",
     `Recommends: ${RECOMMENDED.join(", ")}`,
     // apt keeps a suggested package that an earlier version has brought along.
-    "Suggests: fence-agents, qemu-system-x86, resource-agents-extra | resource-agents, " +
-    "systemd-container",
+    "Suggests: fence-agents, qemu-system-x86, systemd-container, " +
+    "resource-agents-extra | resource-agents",
     `Description: ${SUMMARY}`,
     ...DESCRIPTION.map((line) => ` ${line}`),
     "",
