@@ -14,6 +14,7 @@ import {
 } from "../../base/cluster/replicated_disk.ts";
 import type { CopyNode, ProofStep } from "./copy_node.ts";
 import { CopyProofs } from "./disk_proofs.ts";
+import { isAttached } from "./disk_states.ts";
 import { type DrbdState, DrbdStates } from "./drbd_states.ts";
 import {
   ANSWERS,
@@ -180,6 +181,9 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const peer = disk?.nodes.find((node) => node !== self) ?? "";
     const target = event === "before-resync-target" ? self : peer;
     const now = this.#node.now();
+    // After a boot, a copy waits its turn to be attached, which says nothing about its data.
+    const isQueued = !isAttached(state?.own ?? "") && !disk?.faults[self];
+    if (event === "before-promotion" && isQueued) this.#since.set(id, now);
     const isOverdue = Math.abs(now - (this.#since.get(id) ?? now)) >= PATIENCE_MS;
     const lacksProof = disk !== null && needsProof(disk, { self, event, isWriter }) &&
       !this.proofs.isProven(name, disk);

@@ -142,6 +142,20 @@ Deno.test("the only current copy is not refused because its host is slow to atta
   assert.equal(node.ask("before-promotion"), 0);
 });
 
+Deno.test("one of two current copies waits to be attached too, unless that has failed", () => {
+  const record = { current: ["a", "b"], generations: { a: OLD, b: OLD } };
+  const node = new Node(record);
+  assert.equal(node.ask("before-promotion"), null);
+  node.show("Diskless");
+  assert.equal(node.ask("before-promotion"), null);
+  node.show("UpToDate");
+  node.check();
+  assert.equal(node.ask("before-promotion"), 0);
+
+  const failed = new Node({ ...record, faults: { a: "its device is missing" } });
+  assert.equal(failed.ask("before-promotion"), REFUSED);
+});
+
 Deno.test("a copy that was emptied or restored is not current, and the newest one is named", () => {
   const both = { generations: { a: NEW, b: NEW } };
   const only = { current: ["a"], generations: { a: NEW, b: OLD } };
