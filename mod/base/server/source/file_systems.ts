@@ -5,6 +5,7 @@
  * @module
  */
 import * as z from "zod/mini";
+import { parseAnswer } from "./answer.ts";
 import { PARKING_PATHS } from "./parking.ts";
 import type { Obstacle } from "./verbs.ts";
 
@@ -44,6 +45,7 @@ const MOUNT = z.object({
   "maj:min": z.string(),
   "options": z.string(),
 });
+const MOUNTS = z.object({ filesystems: z.array(MOUNT).check(z.maxLength(4096)) });
 type Mount = z.infer<typeof MOUNT>;
 
 export interface MountSurvey {
@@ -59,7 +61,7 @@ export function listPrivatePaths(isNode: boolean): readonly string[] {
 
 /** Sorts the mounts in the output of `findmnt --json --list`. */
 export function surveyMounts(json: string, isNode: boolean): MountSurvey {
-  const all = z.object({ filesystems: z.array(MOUNT) }).parse(JSON.parse(json)).filesystems;
+  const all = parseAnswer("findmnt", MOUNTS, json).filesystems;
   const visible = [...new Map(all.map((mount) => [mount.target, mount])).values()];
   const ignored = [...MACHINE_MOUNTS, ...listPrivatePaths(isNode)];
   const mounts = visible.filter((mount) =>

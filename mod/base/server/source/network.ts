@@ -1,6 +1,7 @@
 /** Finds the interface through which a machine serves, in the JSON of ip(8). Pure. @module */
 import * as z from "zod/mini";
 import { parseIp } from "../../ip.ts";
+import { parseAnswer } from "./answer.ts";
 import type { Obstacle, SourceNetwork } from "./verbs.ts";
 
 /** Matches a name server, and whatever picks a card by its MAC address, driver or slot. */
@@ -39,12 +40,12 @@ export interface NetworkFacts {
 
 /** Parses the output of `ip -json -details address`. */
 export function parseLinks(json: string): Link[] {
-  return z.array(LINK).parse(JSON.parse(json));
+  return parseAnswer("ip address", z.array(LINK).check(z.maxLength(4096)), json);
 }
 
 /** Parses the output of `ip -json route`. */
 export function parseRoutes(json: string): Route[] {
-  return z.array(ROUTE).check(z.maxLength(64)).parse(JSON.parse(json.trim() || "[]"));
+  return parseAnswer("ip route", z.array(ROUTE).check(z.maxLength(64)), json.trim() || "[]");
 }
 
 /** Returns the addresses that move with a server. Those of SLAAC follow from the MAC, and stay. */
@@ -72,6 +73,8 @@ export function surveyNetwork(
     remedy: `make its clients use the address of ${main.ifname}`,
     isWaivable: true,
   }));
+  if (reachedAt === null) obstacles.push(...links.flatMap(checkNodeTunnel));
+
   const kind = main.linkinfo?.info_kind ?? "";
   const isStacked = [...STACKED_KINDS, "bridge"].includes(kind);
   if (reachedAt !== null && isStacked) {
@@ -95,6 +98,17 @@ export function surveyNetwork(
     isPortable: !isStacked && !namesCard,
   };
   return { network, obstacles };
+}
+
+/** The service behind a tunnel moves into the server, even if the cluster's own links depend on it. */
+function checkNodeTunnel(link: Link): Obstacle[] {
+  if (link.link_type !== "none" || listAddresses(link).length === 0) return [];
+  return [{
+    key: `interface:${link.ifname}`,
+    what: `the tunnel ${link.ifname} moves into the server, so the node loses it`,
+    remedy: "make sure that neither the cluster nor your own login uses it",
+    isWaivable: true,
+  }];
 }
 
 /** False for tunnels and for the bridges of containers, which a server creates for itself. */

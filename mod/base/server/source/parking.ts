@@ -82,8 +82,7 @@ export function renderMachineGates({ parent }: AccessLink): FileSet {
     ...renderGates([...GATED_TYPES, ...BASE_EXCEPTIONS]),
     ...renderDropIns(BASE_UNITS, "# Overrides the general drop-in of the same name.\n"),
     [DROP_ADDRESSES]: `# An initramfs or a stopped network manager may leave addresses behind.
-[ -e ${PARKED} ] || exit 0
-ip address flush scope global
+[ ! -e ${PARKED} ] || ip address flush scope global
 ip link set dev ${shellWord(parent)} up
 `,
   };
@@ -117,6 +116,7 @@ RestartSec=2s
 `,
     [`${HOME}/listen`]:
       `# Starts a new sshd for each connection, because the way back may upgrade it.
+# A session outlives the listener, so that it can remove the listener.
 nsenter --target=1 --net ip link add pentad-source link ${shellWord(parent)} \\
   address ${mac} netns $$ type macvlan mode bridge
 echo 0 > /proc/sys/net/ipv6/conf/pentad-source/accept_ra || :
@@ -126,7 +126,7 @@ mount -n -t tmpfs -o mode=755 none /run
 mkdir /run/sshd
 mount -n --bind ${HOME}/etc /etc
 exec systemd-socket-activate --listen='[${address}]:22%pentad-source' --accept --inetd \\
-  /usr/sbin/sshd -i -e -f /etc/sshd_config
+  setpriv --pdeathsig=clear /usr/sbin/sshd -i -e -f /etc/sshd_config
 `,
     [`${HOME}/etc/sshd_config`]: `HostKey /etc/host_key
 AuthorizedKeysFile /etc/authorized_keys

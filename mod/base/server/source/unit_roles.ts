@@ -34,9 +34,9 @@ const HARDWARE_UNITS = [
   ...nameUnits("service", "chrony ntpsec openntpd smartmontools irqbalance thermald lm-sensors"),
   ...nameUnits("service", "mdmonitor mdmonitor- zfs- fstrim e2scrub_all e2scrub_reap udisks2"),
   ...nameUnits("service", "auditd audit-rules haveged binfmt-support kdump-tools drbd drbd- drbd@"),
-  ...nameUnits("service", "pentad user-runtime-dir@"),
+  ...nameUnits("service", "iscsid open-iscsi pentad user-runtime-dir@"),
   ...nameUnits("timer", "systemd- fstrim e2scrub_all mdcheck_start mdcheck_continue mdmonitor-"),
-  ...nameUnits("socket", "cloud- sshd-"),
+  ...nameUnits("socket", "cloud- iscsid sshd-"),
   ...nameUnits("path", "systemd- acpid"),
 ];
 

@@ -54,8 +54,7 @@ export async function parkSource({ root }: DataRequest<"park-source">): Promise<
   await machine.run(["sync", HOME]);
 
   const { record } = enrollment;
-  await stopUnits(machine, record);
-  await endStragglers(machine, record);
+  await stopServer(machine, record);
   if (record.access !== null) await silence(machine);
   enrollment.update({ phase: "parked" });
 }
@@ -70,7 +69,7 @@ export async function mustBeParked(machine: Machine): Promise<void> {
 }
 
 /** Stops the server's units. Containers come last, so that their engine stops them its own way. */
-export async function stopUnits(machine: Machine, record: SourceRecord): Promise<void> {
+export async function stopServer(machine: Machine, record: SourceRecord): Promise<void> {
   const isNode = record.access === null;
   const units = await readUnits(machine.run, [...GATED_TYPES, "scope", "mount"]);
   const names = units.filter(({ name, state, type }) =>
@@ -81,6 +80,7 @@ export async function stopUnits(machine: Machine, record: SourceRecord): Promise
   const first = names.filter((name) => !last.includes(name));
   await runJob(machine, "stop", isNode ? first : [...first, ...NETWORK_TARGETS]);
   await runJob(machine, "stop", last);
+  await endStragglers(machine, record);
 }
 
 /** Stops or starts units. The job goes on if the connection breaks, and nothing cancels a stop. */

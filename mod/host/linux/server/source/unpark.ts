@@ -18,9 +18,12 @@ import { outputOf } from "../../system/command.ts";
 import { Enrollment, type SourceRecord, stripPrefix } from "./enrollment.ts";
 import { Machine, pollUntil } from "./machine.ts";
 import { readLinks } from "./machine_facts.ts";
-import { NETWORK_TARGETS, runJob, stopUnits } from "./park.ts";
+import { NETWORK_TARGETS, runJob, stopServer } from "./park.ts";
 
 const ADDRESS_WAIT_MS = 90_000;
+/** While this file exists, cron does not start the programs of its `@reboot` lines again. */
+const CRON_BOOT_MARK = "/run/crond.reboot";
+const LINGERING_USERS = "/var/lib/systemd/linger";
 const ETHERNET_SOURCE_OFFSET = 6;
 /** These apply what the base system reads only at a boot, and fail as harmlessly as they do there. */
 const REFRESHES = [
@@ -57,7 +60,8 @@ async function resume(enrollment: Enrollment): Promise<void> {
 
   await machine.run(["rm", "-df", READY]);
   if (await machine.has(PARKED)) {
-    await stopUnits(machine, record);
+    await stopServer(machine, record);
+    await machine.run(["rm", "-f", CRON_BOOT_MARK]);
     if (record.phase === "returning") {
       await machine.run(["systemctl", "daemon-reexec"]);
       for (const command of REFRESHES) await machine.attempt(command);
@@ -78,9 +82,17 @@ async function listUnitsToStart(machine: Machine, record: SourceRecord): Promise
   const hotplugged = record.running.filter((unit) => unit.startsWith("ifup@"));
   const earlier = record.phase === "returning" ? hotplugged : record.running;
 
-  const units = [...new Set([...wanted, ...earlier])];
+  const units = [...new Set([...wanted, ...earlier, ...await listUserManagers(machine)])];
   if (record.access === null) return units.filter((unit) => !isNodeUnit(unit));
   return [...units.filter((unit) => !isBaseUnit(unit)), ...NETWORK_TARGETS];
+}
+
+/** Returns the units behind the services of users, which logind starts only at a boot. */
+async function listUserManagers(machine: Machine): Promise<string[]> {
+  const names = (await machine.attempt(["ls", LINGERING_USERS])).out.match(/.+/g);
+  if (names === null) return [];
+  const { out } = await machine.attempt(["id", "--user", "--", ...names]);
+  return (out.match(/^\d+$/gm) ?? []).map((id) => `user@${id}.service`);
 }
 
 /** The cluster keeps its access until the machine can be reached without it. */
