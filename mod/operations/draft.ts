@@ -44,6 +44,11 @@ export class Draft {
     return text;
   }
 
+  /** Returns the file's version in the tree, which every committed write changes; 0 if it is absent. */
+  version(path: string): number {
+    return this.#file(path).version;
+  }
+
   /** The files in a folder of records, in order. */
   list(folder: string): readonly { readonly path: string }[] {
     const own = [...this.#files.keys()].filter((path) => parentOf(path) === folder);

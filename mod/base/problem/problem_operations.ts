@@ -100,6 +100,13 @@ export const OPERATION_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.source-parked": {
+    title: "Cannot return the server to its source, so it stays in the cluster",
+    remedy: "repair it there, or run pentad unprotect once the cause is removed; " +
+      "do not unpark the source by hand, because its files are old",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.guest-task-failed": {
     title: "Cannot complete the change to the guest",
     remedy: "remove the cause, and run the command again; volumes that have moved stay there",

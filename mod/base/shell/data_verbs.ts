@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { ComparisonVerbs } from "../server/comparison_verbs.ts";
 import type { SourceVerbs } from "../server/source/verbs.ts";
 import type { ServerStart } from "../server/boot.ts";
 import type {
@@ -53,7 +54,7 @@ export interface DatabaseDirectory {
 }
 
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
-export interface DataVerbs extends SourceVerbs {
+export interface DataVerbs extends SourceVerbs, ComparisonVerbs {
   "start-server"(request: ServerStart): number;
   "format-disk"(request: { device: string; inodes: number }): void;
   "grow-file-system"(request: { root: string; device: string }): void;

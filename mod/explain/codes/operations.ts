@@ -66,6 +66,10 @@ export const OPERATIONS: Explanations = {
     "a step of pentad protect or unprotect failed, and the steps before it were taken back",
     "a disk is full, another program writes to the data, or the service does not start",
   ],
+  "ha.source-parked": [
+    "pentad protect failed after the switch, and the server's files could not be copied back",
+    "the source is switched off, cannot be reached, or has a full disk",
+  ],
   "ha.guest-task-failed": [
     "Proxmox VE could not move a volume, or stop or start the guest; its task has the whole log",
     "a thin pool is full, a backup has locked the guest, or the guest ignores its power button",

@@ -17,7 +17,8 @@ export function findAddress(
   { resources }: Pick<StatusDocument, "resources">,
   { name }: ServiceStatus,
 ): string | undefined {
-  return resources.find(({ id }) => id === `ip:${name}`)?.endpoint?.split("/")[0];
+  const holders = [`ip:${name}`, `server:${name}`];
+  return resources.find(({ id }) => holders.includes(id))?.endpoint?.split("/")[0];
 }
 
 /** Lists what has become worse. */

@@ -248,8 +248,9 @@ function services(): SectionSchema {
   const paths = z.array(z.string().startsWith("/").max(1024)).max(64).optional();
   const entry = mapping({
     service: LINE.optional().meta({
-      description: "A unit, or the path of a compose file; default: the name",
+      description: "A unit, server:NAME, or the path of a compose file; default: the name",
     }),
+    source: LINE.optional().meta({ description: "The machine from which a server is copied" }),
     with: names("Further units").optional(),
     address: LINE.optional(),
     interface: LINE.optional(),

@@ -65,6 +65,7 @@ export function wantsChange(
   }
   const isSame = (request.name ?? name) === name &&
     [undefined, plan.request.address, plan.address].includes(request.address) &&
+    [undefined, plan.request.source].includes(request.source) &&
     !(request.disk && plan.disk === null && plan.recipe !== "unit");
   if (!isSame || (namesMore(plan, request) && !canExtend(plan))) {
     const why = `${request.service} is protected as ${resource}, with other options; to change ` +

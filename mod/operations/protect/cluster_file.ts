@@ -40,6 +40,7 @@ function describeService(plan: Plan, files: Draft): Entry {
   const [unit, bytes] = UNITS.find(([, each]) => (disk?.size ?? 0) % each === 0) ?? ["", 1];
   return entryOf({
     service: request.service === service.name ? undefined : request.service,
+    source: request.source,
     with: readUnitLayout(plan).members.filter((each) => each !== service.units[0]).reverse(),
     address: address ?? undefined,
     interface: defined?.get("interface"),

@@ -138,7 +138,7 @@ export function* measureTree(
 
 /** Reads through all directories. Throws if they would not fit on a disk of the size `asked`. */
 export function* measure(service: Service, asked: string | undefined): Asking<Measured> {
-  if (service.directories.length === 0) return { disk: null, owners: [] };
+  if (service.directories.length === 0 && !service.extraBytes) return { disk: null, owners: [] };
   const owners = new Set<string>();
   let [bytes, files] = [service.extraBytes ?? 0, service.extraFiles ?? 0];
   let busyBytes = service.extraBusyBytes ?? 0;

@@ -42,10 +42,12 @@ export function listOrphans(files: Draft): readonly Plan[] {
   const listParts = (
     { service }: Plan,
   ) => [...service.units, ...service.directories.map(({ path }) => path)];
-  const taken = listLivePlans(files).flatMap(listParts);
+  const live = listLivePlans(files);
+  const taken = live.flatMap(listParts);
   const isDefined = (id: string) => partsOfService({ files }, id).length > 0;
   return plansIn(files).filter(canBeOrphaned).filter((plan) => {
     const { name, resource } = plan.service;
+    if (live.some(({ service }) => service.name === name)) return false;
     // Without its group, a disk that is defined serves something else.
     return readDisk(files, name) !== null && isDefined(resource) === isDefined(`disk:${name}`) &&
       !listParts(plan).some((each) => taken.includes(each));

@@ -14,6 +14,8 @@ export type Recovery = "death" | "storage";
 export interface ProtectRequest {
   /** A unit, or the absolute path of a file. */
   readonly service: string;
+  /** For a whole server: the SSH login of the machine that is copied; by default, this node's host. */
+  readonly source?: string | undefined;
   /** Further units, which move with it. */
   readonly with?: readonly string[] | undefined;
   /** The timers and the files of cron that follow it. */
@@ -197,6 +199,11 @@ function dropProvider(plan: Plan): Plan {
 
 export function printPlans(plans: readonly Plan[]): string {
   return `${JSON.stringify(plans.map(migratePlan).map(dropProvider), null, 1)}\n`;
+}
+
+/** Returns true if the request names a whole server, as in `server:office`. */
+export function isServer({ service }: Pick<ProtectRequest, "service">): boolean {
+  return service.startsWith("server:");
 }
 
 export function isWaived(key: string, { waive = [] }: ProtectRequest): boolean {

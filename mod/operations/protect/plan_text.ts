@@ -5,7 +5,8 @@ import { sha256 } from "../../base/codec/seal.ts";
 import { formatBytes } from "../../base/size.ts";
 import { counted } from "../../base/text/counted.ts";
 import { listLinkLines } from "./link.ts";
-import { isGrowing, isRestarting, originalOf, pickRouting, type Plan } from "./plan.ts";
+import { isGrowing, isRestarting, isServer, originalOf, pickRouting, type Plan } from "./plan.ts";
+import { nameSource, type ServerPlan } from "./server/plan.ts";
 import { describeRelease } from "../jobs/release.ts";
 
 /** For the manager's rounds and the commits between the stop and the start. */
@@ -20,6 +21,7 @@ export function outcomeSchema() {
     name: z.string(),
     resource: z.string().meta({ description: "The resource or group that stands for the service" }),
     node: z.string().meta({ description: "The node that runs the service" }),
+    source: z.string().optional().meta({ description: "The machine that a server is copied from" }),
     standby: z.string().nullable(),
     plan: z.array(z.string()).readonly().meta({ description: "What happens, as sentences" }),
     plan_id: z.string().meta({ description: "The same for two plans that do the same" }),
@@ -45,11 +47,13 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     source,
     standby,
     ...Object.values(pickRouting(plan.request)),
+    ...plan.request.source === undefined ? [] : [plan.request.source],
   ];
   return {
     name: service.name,
     resource: service.resource,
     node: source,
+    ...isServer(plan.request) && { source: nameSource(plan as ServerPlan) },
     standby,
     plan: [...lines, ...service.notes ?? [], ...isRestarting(plan) ? [pause] : []],
     plan_id: hashPlan([...essence, ...listLinkLines(plan)]),

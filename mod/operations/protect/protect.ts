@@ -27,11 +27,20 @@ import { growDisk } from "./group/extend.ts";
 import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
 import type { Needs } from "./needs.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
-import { isGrowing, isRestarting, type Plan, PROTECT_LOCK, type ProtectRequest } from "./plan.ts";
+import {
+  isGrowing,
+  isRestarting,
+  isServer,
+  type Plan,
+  PROTECT_LOCK,
+  type ProtectRequest,
+} from "./plan.ts";
 import { type Outcome, outcomeOf, outcomeSchema, protectLines } from "./plan_text.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
 import { removeRecord, writeRecord } from "./record.ts";
+import { checkServerOptions } from "./server/request.ts";
+import { beginRollback, type Rollback, rollBack } from "./server/rollback.ts";
 import { survey } from "./survey.ts";
 import type { DONE, Task } from "./task.ts";
 import {
@@ -72,7 +81,7 @@ interface Working {
   readonly position: Position;
 }
 
-type State = Locating | Inspecting | Working | GuestState;
+type State = Locating | Inspecting | Working | GuestState | Rollback;
 
 export const PROTECT = operation({
   name: "protect",
@@ -84,7 +93,10 @@ export const PROTECT = operation({
     const keys = z.array(z.string().min(1).max(400)).max(64).optional();
     return {
       service: z.string().min(1).max(PATH_MAX).meta({
-        description: "Such as a systemd unit, or vm:100",
+        description: "Such as a systemd unit, server:office, or vm:100",
+      }),
+      source: LINE.min(1).max(300).optional().meta({
+        description: "For a server: the machine to copy, such as root@office",
       }),
       with: z.array(z.string().min(1).max(256)).max(16).optional().meta({
         description: "Further units, which move with it",
@@ -135,6 +147,7 @@ export const PROTECT = operation({
     "ha.hosts-unready",
     "ha.service-unmanaged",
     "ha.task-failed",
+    "ha.source-parked",
     "ha.guest-task-failed",
     "ha.disarmed",
     "ha.node-silent",
@@ -151,7 +164,10 @@ export const PROTECT = operation({
   subject: ({ service }) => service,
   locks: () => [PROTECT_LOCK],
   *begin(input, cluster): Asking<FirstStep<State, Outcome>> {
-    if (GUEST_ID.test(input.service)) return beginGuest("protect", input, cluster);
+    if (GUEST_ID.test(input.service)) {
+      checkServerOptions(input);
+      return beginGuest("protect", input, cluster);
+    }
     const {
       plan_only: isPlanOnly = false,
       plan_id: agreed = null,
@@ -161,6 +177,7 @@ export const PROTECT = operation({
     } = input;
     const others = listLivePlans(cluster.files);
     const same = findPlan(others, request);
+    checkServerOptions({ ...request, service: same?.request.service ?? request.service });
     if (proof !== undefined) {
       if (same === undefined) throw cannotProtect(`${request.service} is not protected`);
       if (!isPlanOnly) recordProof(same, proof, cluster);
@@ -256,6 +273,10 @@ function* next(state: State, cluster: Cluster): Asking<Step<State, Outcome>> {
 function* undo(state: State, cluster: Cluster): Asking<UndoStep<State, Outcome>> {
   if ("guest" in state) return yield* undoGuest(state, cluster);
   if (!("position" in state)) return UNDONE;
+  if ("isRollback" in state) return yield* rollBack(state, cluster);
+  if (isServer(state.plan.request) && isPastReturn(tasksOf(state.plan), state.position)) {
+    return beginRollback(state.plan, cluster);
+  }
   const step = yield* undoTasks(tasksOf(state.plan), state.position, cluster);
   return "isUndone" in step ? step : settle(state.plan, step, cluster);
 }
@@ -314,6 +335,8 @@ function tasksOf(plan: Plan): readonly Task[] {
 }
 
 function outcome(plan: Plan): Outcome {
-  const own = plan.before === undefined ? recipeOf(plan).describe?.(plan) ?? [] : [];
-  return outcomeOf(plan, protectLines(plan, own), plan.standby);
+  const recipe = plan.before === undefined ? recipeOf(plan) : null;
+  const lines = recipe?.describeAll?.(plan, "protect") ??
+    protectLines(plan, recipe?.describe?.(plan) ?? []);
+  return outcomeOf(plan, lines, plan.standby);
 }

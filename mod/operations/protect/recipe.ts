@@ -5,7 +5,7 @@ import type { Cluster } from "../operation.ts";
 import type { Handover } from "./handover/handover.ts";
 import type { Lack } from "./host_calls.ts";
 import type { Plan, ProtectRequest, Service } from "./plan.ts";
-import type { Preflight } from "./preflight.ts";
+import type { Direction, Preflight } from "./preflight.ts";
 import type { Task } from "./task.ts";
 
 const NAME_MAX = 32;
@@ -31,11 +31,13 @@ export interface Recipe<Details> {
   listPorts?(plan: Plan<Details>): readonly number[];
   /** The recipe's own lines of the printed plan. */
   describe?(plan: Plan<Details>): readonly string[];
+  /** Replaces the printed plan of either operation, if the usual sentences do not fit. */
+  describeAll?(plan: Plan<Details>, direction: Direction): readonly string[];
   protect(plan: Plan<Details>): readonly Task[];
   /** The node that keeps the service, if that is not simply the one that runs it. */
   keeperOf?(plan: Plan<Details>, cluster: Cluster): string | null;
   /** Runs on the node that keeps the service, for the plan of `unprotect`. Changes nothing. */
-  inspectWayBack(plan: Plan<Details>): Asking<Preflight>;
+  inspectWayBack?(plan: Plan<Details>): Asking<Preflight>;
   /** In this plan, `source` is the node that keeps the service. */
   unprotect(plan: Plan<Details>): readonly Task[];
   readonly handover: Handover<Details>;

@@ -5,10 +5,12 @@ import { NFS_RECIPE } from "./nfs/nfs.ts";
 import type { Plan, ProtectRequest } from "./plan.ts";
 import { cannotProtect, type Recipe } from "./recipe.ts";
 import { DATABASE_RECIPES } from "./databases/recipe.ts";
+import { SERVER_RECIPE } from "./server/recipe.ts";
 import { UNIT_RECIPE } from "./units/unit.ts";
 
 /** The first one that recognizes a service is used. Whatever none of them knows is a unit. */
 const RECIPES: readonly Recipe<unknown>[] = [
+  SERVER_RECIPE,
   COMPOSE_RECIPE,
   NFS_RECIPE,
   ...DATABASE_RECIPES,

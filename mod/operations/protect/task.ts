@@ -37,6 +37,8 @@ export interface Task {
   readonly node?: string;
   /** Like `node`, for a task whose undo must not wait for that node. */
   readonly runsOn?: string;
+  /** Like `node`, for whichever node runs this resource at the time. */
+  readonly follows?: string;
   /** Throws if the task would be refused. Called before anything changes; its writes are dropped. */
   check?(cluster: Cluster): void;
   run(cluster: Cluster): Stepping<TaskStep>;

@@ -64,7 +64,7 @@ export function* runTasks(
     task.defer(cluster);
     return next === undefined ? DONE : moveTo(next);
   }
-  const away = handOver(task.node ?? task.runsOn, cluster);
+  const away = follow(task, cluster) ?? handOver(task.node ?? task.runsOn, cluster);
   if (away !== null) {
     if ("node" in away) return { ...moveTo(task), ...away };
     return isPastReturn(tasks, position) ? away : waitOrFail(cluster, away.wait);
@@ -86,7 +86,7 @@ export function* undoTasks(
   if (undoing === undefined) return yield* turnAround(tasks, position, cluster);
   if (task.undo !== undefined) {
     // No time limit: what a host still has to take back stays harmful however long it is away.
-    const away = handOver(task.node, cluster);
+    const away = follow(task, cluster) ?? handOver(task.node, cluster);
     if (away !== null) return "node" in away ? { ...moveTo(task, undoing), ...away } : away;
     const step = yield* taken(task.undo(cluster, undoing));
     if ("wait" in step) return hasWritten(cluster) ? moveTo(task, undoing) : step;
@@ -128,6 +128,14 @@ export function handOver(
     throw new ProblemError("ha.no-such-node", `${node} has left the cluster`);
   }
   return isThere(state) ? { node } : { wait: `waiting for ${node}, which is ${state}` };
+}
+
+function follow({ follows }: Task, cluster: Cluster): ReturnType<typeof handOver> {
+  if (follows === undefined) return null;
+  const { state, node } = cluster.status.resources.find(({ id }) => id === follows) ?? {};
+  return state === "started" && node
+    ? handOver(node, cluster)
+    : { wait: `waiting for ${follows} to start` };
 }
 
 function indexOf(tasks: readonly Task[], { task }: Position): number {

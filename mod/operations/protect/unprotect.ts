@@ -77,7 +77,7 @@ export const UNPROTECT = operation({
       : recorded;
     const tasks = tasksOf(plan);
     const running = describeRunningJobs(cluster.status, { service: plan.service.name });
-    const preview = outcomeOf(plan, [...unprotectLines(plan), ...running], null);
+    const preview = outcomeOf(plan, [...describe(plan), ...running], null);
     if (isPlanOnly) return { result: preview };
     if (agreed === undefined) preview.plan.forEach((line) => cluster.note(line));
     else if (agreed !== preview.plan_id) throw refusal("it has moved since the plan was shown");
@@ -145,8 +145,9 @@ function planRescue(plan: Plan, { files, status }: Cluster): Plan {
 
 function* inspect(plan: Plan): Asking<Plan> {
   if (plan.isOrphaned) return plan;
+  const preflight = recipeOf(plan).inspectWayBack?.(plan);
   const notes = [
-    ...mustPass(yield* recipeOf(plan).inspectWayBack(plan), "unprotect"),
+    ...preflight === undefined ? [] : mustPass(yield* preflight, "unprotect"),
     ...yield* describeVolumes(plan.service, "unprotect"),
   ];
   const disk = plan.disk && { ...plan.disk, ...(yield* measureTree(rootOf(plan))).sums };
@@ -173,7 +174,11 @@ function tasksOf(plan: Plan): readonly Task[] {
 }
 
 function outcome(plan: Plan): Outcome {
-  return outcomeOf(plan, unprotectLines(plan), null);
+  return outcomeOf(plan, describe(plan), null);
+}
+
+function describe(plan: Plan): readonly string[] {
+  return recipeOf(plan).describeAll?.(plan, "unprotect") ?? unprotectLines(plan);
 }
 
 function refusal(why: string): ProblemError {

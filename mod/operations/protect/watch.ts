@@ -50,7 +50,7 @@ export function describeWatch(
     foreignUnits: Object.fromEntries(
       others.flatMap((each) => each.units.map((unit) => [unit, each.name])),
     ),
-    root: directories.length === 0 ? null : root,
+    root: directories.length === 0 && !plan.service.extraBytes ? null : root,
     address,
     needs: [
       ...packages.map((each) => needPackage(each)),

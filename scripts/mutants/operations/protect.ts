@@ -6,6 +6,33 @@ const SCRIPTS = "tests/daemon/protect/scripts_test.ts";
 
 export const PROTECT_MUTANTS: readonly Mutant[] = [
   {
+    name: "server: the source serves again without the last writes",
+    file: "operations/protect/server/unprotect.ts",
+    find: 'copyBack(plan, "copying the last changes back", "last"),',
+    put: "",
+    shape: "tests/operations/protect/server_test.ts",
+    only: "a failed comparison:",
+    seeds: 1,
+  },
+  {
+    name: "server: a failed comparison is undone like any other task",
+    file: "operations/protect/server/protect.ts",
+    find: "isPointOfNoReturn: true,",
+    put: "",
+    shape: "tests/operations/protect/server_test.ts",
+    only: "a failed comparison:",
+    seeds: 1,
+  },
+  {
+    name: "server: it is removed although it has run since the last copy",
+    file: "operations/protect/server/unprotect.ts",
+    find: "!== files.version(RESOURCES_FILE)",
+    put: "=== undefined",
+    shape: "tests/operations/protect/server_test.ts",
+    only: "has run during",
+    seeds: 1,
+  },
+  {
     name: "protect: a cancellation takes back a service that has started on the disk",
     file: "operations/protect/task_list.ts",
     find: "if (!isPast && !task.isPointOfNoReturn) return",

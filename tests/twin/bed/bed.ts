@@ -25,7 +25,12 @@ export const ONE_SERVER = "/given/one-server";
 export interface BedOptions {
   /** These are installed besides the usual ones. */
   readonly packages?: string;
+  /** The hosts' files, in place of the usual root with those packages. */
+  readonly root?: string;
   readonly disks?: number;
+  readonly diskMib?: number;
+  /** Returns shell lines that run on a host before each of its boots. */
+  readonly prepareBoot?: (host: string, rack: Rack) => string;
   readonly isRouted?: boolean;
   /** In what the second node differs from the first; by default in nothing. */
   readonly differences?: readonly ("zone" | "locale" | "ids")[];
@@ -68,14 +73,14 @@ export class Bed {
   private constructor(rack: Rack, root: string, options: BedOptions) {
     this.rack = rack;
     this.repository = new Repository(rack);
-    this.#disk = new SharedDisks(rack, options.disks ?? 1);
+    this.#disk = new SharedDisks(rack, options.disks ?? 1, options.diskMib);
     this.#root = root;
     this.#options = options;
   }
 
   static async make(options: BedOptions = {}): Promise<Bed> {
     const { packages, isRouted = false } = options;
-    const root = await provideDebianRoot(packages);
+    const root = options.root ?? await provideDebianRoot(packages);
     return new Bed(await Rack.make({ names: HOSTS, root, isRouted }), root, options);
   }
 
@@ -185,6 +190,7 @@ export class Bed {
     return this.rack.boot(
       host,
       `${this.#disk.attachment}
+      ${this.#options.prepareBoot?.(host, this.rack) ?? ""}
       ${prepare}
       mkdir -p /var/log/journal; mount --make-rshared /; target=multi-user.target`,
     );

@@ -25,10 +25,12 @@ printf '[Service]\\nEnvironment=LD_PRELOAD=/usr/lib/proc_drbd.so\\n' \\
 /** The caller must close it. */
 export class SharedDisks {
   readonly #images: readonly string[];
+  readonly #mib: number;
   readonly #state: string;
   readonly #devices: string[] = [];
 
-  constructor(rack: Rack, count: number) {
+  constructor(rack: Rack, count: number, mib = DISK_MIB) {
+    this.#mib = mib;
     this.#images = Array.from({ length: count }, (_, at) => `${rack.folder}/shared-${at}.img`);
     this.#state = `${rack.given}/drbd`;
   }
@@ -39,7 +41,7 @@ export class SharedDisks {
     Deno.writeTextFileSync(`${this.#state}/proc_drbd.c`, PROC_DRBD);
     Deno.writeTextFileSync(`${this.#state}/version`, "version: 8.4.11\n");
     for (const image of this.#images) {
-      await must("truncate", `--size=${DISK_MIB}M`, image);
+      await must("truncate", `--size=${this.#mib}M`, image);
       this.#devices.push((await must("losetup", "--find", "--show", image)).trim());
     }
   }
@@ -49,7 +51,7 @@ export class SharedDisks {
     const devices = this.#devices.map((device, at) => {
       const numbers = Deno.readTextFileSync(`/sys/block/${device.slice("/dev/".length)}/dev`);
       const name = `drbd${FIRST_MINOR + at}`;
-      return `mkdir /sys/block/${name}; echo ${DISK_MIB * 2048} > /sys/block/${name}/size
+      return `mkdir /sys/block/${name}; echo ${this.#mib * 2048} > /sys/block/${name}/size
         mknod /dev/${name} b ${numbers.trim().replace(":", " ")}`;
     });
     return `mount -t tmpfs none /sys/module; mount -t tmpfs none /sys/block

@@ -12,6 +12,8 @@ and run one of these on the host with the data. It shows a plan, and asks.
     pentad protect ./compose.yaml --address 192.0.2.11/24
   a database, with its own replication; also mariadb and redis
     pentad protect postgresql --address 192.0.2.12/24
+  a whole machine, with its address; the hosts need none of its packages
+    pentad protect server:office --source root@office
   a guest of Proxmox VE; also ct:101
     pentad protect vm:100
   more room for a service that is protected

@@ -24,6 +24,7 @@ interface Outcome {
   readonly name: string;
   readonly resource: string;
   readonly node: string;
+  readonly source?: string;
   readonly plan: readonly string[];
   readonly plan_id: string;
 }
@@ -39,9 +40,10 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .addHelpText("after", PROTECT_EXAMPLES)
     .argument(
       "<service>",
-      "a systemd unit, compose file, database or guest; without options, a protected one takes in what is new",
+      "a systemd unit, compose file, database, guest or server:NAME; without options, a protected one takes in what is new",
     )
     .argument("[units...]", "further units, which move with it")
+    .option("--source <root@host>", "for server:NAME: the machine to copy; default: this host")
     .option("--data <directory>", "a directory with more of its data; may be repeated", addPath)
     .option("--config <directory>", "one with more of its configuration; may be repeated", addPath)
     .option("--job <timer|file>", "a timer or cron file that follows it; may be repeated", addKey)
@@ -107,8 +109,9 @@ function unprotectCommand(cli: Cli): CommandUnknownOpts {
       const planning = isGuest ? askForPlan(call) : { ...call, dryRun: true };
       const ended = await agreeAndRun(cli, { call, planning }, consent);
       if (!consent.dryRun && ended.result !== null) {
-        const { name, node } = ended.result;
-        cli.print.note(`${name} is a plain ${isGuest ? "guest" : "service"} on ${node}`);
+        const { name, node, source } = ended.result;
+        const kind = isGuest ? "guest" : source ? "server" : "service";
+        cli.print.note(`${name} is a plain ${kind} on ${source ?? node}`);
       }
       printJson(cli, ended);
     });

@@ -26,7 +26,9 @@ import { enrollSource } from "../server/source/enroll.ts";
 import { parkSource } from "../server/source/park.ts";
 import { surveySource } from "../server/source/survey.ts";
 import { unparkSource } from "../server/source/unpark.ts";
-import { startServer } from "../server/run/container.ts";
+import { compareServer, tryServer } from "../server/comparison.ts";
+import { findRunningServer, startServer } from "../server/run/container.ts";
+import { checkServerHost } from "../server/run/host_check.ts";
 import {
   adoptVolumes,
   copyVolumes,
@@ -68,6 +70,10 @@ const HANDLERS: VerbHandlers = {
   "stage-from-disk": stageFromDisk,
   "drop-staged": dropStaged,
   "use-staged": useStaged,
+  "check-server-host": checkServerHost,
+  "try-server": tryServer,
+  "compare-server": compareServer,
+  "is-server-running": async ({ name }) => await findRunningServer(name) !== null,
   "survey-source": surveySource,
   "enroll-source": enrollSource,
   "copy-from-source": copyFromSource,

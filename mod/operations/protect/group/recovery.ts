@@ -8,7 +8,7 @@ import { readPadding } from "../../cluster/padding.ts";
 import { usage } from "../../disks/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
 import type { Ground } from "../../operation.ts";
-import type { Plan, Recovery } from "../plan.ts";
+import { isServer, type Plan, type Recovery } from "../plan.ts";
 import { partsOfService } from "./members.ts";
 
 /** While a node is older, protected services keep the padding unless it is off for everything. */
@@ -31,10 +31,11 @@ export function setRecovery({ service }: Plan, recovery: Recovery, cluster: Grou
 
 /** Returns the plan's line about the choice, if there is one. Throws if the service cannot have it. */
 export function describeRecovery(
-  { disk, address, service }: Plan,
+  { disk, address, service, request }: Plan,
   recovery: Recovery | undefined,
   { files, status }: Ground,
 ): readonly string[] {
+  if (isServer(request)) return [];
   if (disk === null && recovery === "storage") {
     throw usage(`${service.name} has no replicated disk; leave out --recover-on storage`);
   }

@@ -116,7 +116,8 @@ function stopTask(plan: Plan, ids: readonly string[], preflight: () => Asking<Pr
   };
 }
 
-function mustBeAsMade(plan: Plan, ids: readonly string[], cluster: Cluster): void {
+/** Throws unless the group has only its own members, and its disk is mounted. */
+export function mustBeAsMade(plan: Plan, ids: readonly string[], cluster: Cluster): void {
   const { resource } = plan.service;
   const storage = plan.disk === null ? [] : storageOf(plan);
   const refusal = (why: string) => new ProblemError("ha.cannot-unprotect", why);

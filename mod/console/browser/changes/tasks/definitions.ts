@@ -35,7 +35,8 @@ export function protectTask(host: string): Task {
     title: "Protect a service",
     verb: "Protect",
     intro: `Lets another host take over a systemd unit, database or compose project that runs on ` +
-      `${host}, with its data. For a service on another host, open the console there.`,
+      `${host}, with its data. For a service on another host, open the console there. ` +
+      "For a whole machine, enter server:NAME and its source.",
     form: {
       fields(api) {
         const all = fieldsOf(api, "post /v1/protect");
@@ -43,6 +44,7 @@ export function protectTask(host: string): Task {
           main: named(all, "service", "address", "data"),
           more: named(
             all,
+            "source",
             "with",
             "config",
             "name",
@@ -101,7 +103,8 @@ export function unprotectTask(name: string): Task {
     title: `Unprotect ${name}`,
     verb: "Unprotect",
     intro:
-      "The host that runs it keeps it, with its present data. No other host takes over afterwards.",
+      "The host that runs it keeps it, with its present data; a whole server returns to its source. " +
+      "No other host takes over afterwards.",
     isDangerous: true,
     change: () => ({
       command: ["unprotect", name, "--yes"],

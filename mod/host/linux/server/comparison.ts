@@ -1,0 +1,104 @@
+/** Watches a container boot until it offers what its source did, or clearly will not. @module */
+import { setTimeout as delay } from "node:timers/promises";
+import { messageOf } from "../../../base/problem/message_of.ts";
+import { matchesWaiver } from "../../../base/requirements/record.ts";
+import type { Comparison } from "../../../base/server/comparison_verbs.ts";
+import { compareWorkload, type WorkloadDifference } from "../../../base/server/source/workload.ts";
+import { TRY_AGAIN } from "../../../base/shell/data_worker.ts";
+import { firstOf } from "../../../base/text/first_of.ts";
+import { shellWord } from "../../../base/text/shell_word.ts";
+import { DataWorkerError } from "../data/worker_call.ts";
+import { findRunningServer, type ServerRunner } from "./run/container.ts";
+import { withTrialBoot } from "./run/trial.ts";
+import { readServerState } from "./source/server_state.ts";
+
+const POLL_MS = 2000;
+const BOOT_MS = 10 * 60_000;
+/** A program may open its ports long after systemd has called it started. */
+const AFTER_BOOT_MS = 60_000;
+/** A unit that crashes at once is active for a moment, so one good look proves nothing. */
+const GOOD_LOOKS = 3;
+const NAMED_MAX = 5;
+const QUOTE_MAX = 200;
+
+interface Look {
+  readonly isBooted: boolean;
+  /** One with an empty key cannot be waived. */
+  readonly differences: readonly WorkloadDifference[];
+}
+
+/** Boots the copy without a network. Throws if it differs from the source. */
+export async function tryServer(comparison: Comparison): Promise<void> {
+  const failure = await withTrialBoot(comparison.boot, (run) => awaitWorkload(run, comparison));
+  if (failure === null) return;
+  throw new Error(`${failure}; if it only lacks the network, use --waive trial`);
+}
+
+/** Throws if the server that runs on this host differs from the source. */
+export async function compareServer(comparison: Comparison): Promise<void> {
+  const { name } = comparison.boot;
+  const run = await findRunningServer(name);
+  if (run === null) throw new DataWorkerError(`server:${name} does not run`, TRY_AGAIN);
+
+  const failure = await awaitWorkload(run, comparison);
+  if (failure !== null) throw new Error(failure);
+}
+
+/** Returns null once the container has matched for a while, or else what it lacks in the end. */
+async function awaitWorkload(run: ServerRunner, comparison: Comparison): Promise<string | null> {
+  let deadline = performance.now() + BOOT_MS;
+  let goodLooks = 0;
+  for (;; await delay(POLL_MS)) {
+    const { isBooted, differences } = await lookInside(run, comparison);
+    goodLooks = differences.length === 0 ? goodLooks + 1 : 0;
+    if (goodLooks === GOOD_LOOKS) return null;
+    if (goodLooks > 0) continue;
+
+    if (isBooted) deadline = Math.min(deadline, performance.now() + AFTER_BOOT_MS);
+    if (performance.now() > deadline) return await explain(differences, run);
+    console.log(isBooted ? differences[0]?.what : "it boots");
+  }
+}
+
+async function lookInside(
+  run: ServerRunner,
+  { boot, workload, waived }: Comparison,
+): Promise<Look> {
+  const read = async (command: readonly string[]) => {
+    const { code, out, err } = await run(command);
+    if (code !== 0) throw new Error(err.trim() || `${command[0]} exited with ${code}`);
+    return out;
+  };
+
+  try {
+    const state = await readServerState(read);
+    const differences = compareWorkload(workload, state)
+      .filter(({ key }) => !waived.some((waiver) => matchesWaiver(key, waiver)));
+    if (!(await read(["ip", "-oneline", "address"])).includes(` ${boot.address}/`)) {
+      differences.unshift({ key: "", what: `it does not have the address ${boot.address}` });
+    }
+    return { isBooted: state.isBooted, differences };
+  } catch (error) {
+    const what = `its systemd does not answer: ${quote(messageOf(error))}`;
+    return { isBooted: false, differences: [{ key: "", what }] };
+  }
+}
+
+/** It quotes the first unit's log, because a trial's journal is discarded with its other writes. */
+async function explain(all: readonly WorkloadDifference[], run: ServerRunner): Promise<string> {
+  const keys = all.slice(0, NAMED_MAX).map(({ key }) => key).filter((key) => key !== "");
+  const unit = keys.find((key) => key.startsWith("unit:"))?.slice("unit:".length);
+  const journal = ["journalctl", "--boot", "--quiet", "--output=cat", "--lines=2"];
+  const log = unit && await run([...journal, `_SYSTEMD_UNIT=${unit}`]).catch(() => null);
+  const waivers = keys.map((key) => `--waive ${shellWord(key)}`).join(" ");
+
+  return [
+    `in the container, ${firstOf(all.map(({ what }) => what), NAMED_MAX)}`,
+    ...log && log.out !== "" ? [`${unit} says: ${quote(log.out)}`] : [],
+    ...waivers === "" ? [] : [`accept that with ${waivers}`],
+  ].join("; ");
+}
+
+function quote(untrusted: string): string {
+  return untrusted.replace(/[\p{C}\s]+/gu, " ").trim().slice(-QUOTE_MAX);
+}

@@ -1,0 +1,111 @@
+/** The tasks that turn a machine into a server: steps 1 to 5 of DESIGN.md. Pure. @module */
+import { assert } from "../../../base/assert.ts";
+import type { CopyPass } from "../../../base/shell/data_verbs.ts";
+import { defineResource, editGroup } from "../../files/definitions.ts";
+import type { Cluster } from "../../operation.ts";
+import { awaitStandby, makeDisk } from "../group/disk_tasks.ts";
+import { rootOf, storageOf, untilStarted } from "../group/members.ts";
+import { recordService } from "../group/protect.ts";
+import { isWaived } from "../plan.ts";
+import { DONE, type Task } from "../task.ts";
+import { mustBeAsPlanned } from "./inspection.ts";
+import { nameSource, planBoot, planResource, type ServerPlan } from "./plan.ts";
+import {
+  callBesideDisk,
+  callSource,
+  isTaskFailure,
+  moveDisk,
+  releaseDisk,
+  releaseSource,
+  unpark,
+} from "./source_tasks.ts";
+
+/** Returns the tasks of `protect`. A failure after the point of no return leads to `rollback.ts`. */
+export function listProtectTasks(plan: ServerPlan): Task[] {
+  assert(plan.disk !== null, "A server has a disk");
+  const root = rootOf(plan);
+  const source = nameSource(plan);
+  const copy = (name: string, pass: CopyPass) =>
+    callSource(plan, name, { verb: "copy-from-source", request: { root, pass } });
+  const park = callSource(plan, `parking ${source}`, { verb: "park-source", request: { root } });
+  const comparison = {
+    boot: planBoot(plan),
+    workload: plan.service.details.workload,
+    waived: plan.request.waive ?? [],
+  };
+  const trial = [
+    moveDisk(plan, plan.standby),
+    callBesideDisk(plan, "trying the copy", { verb: "try-server", request: comparison }),
+    moveDisk(plan, plan.source),
+  ];
+
+  return [
+    ...makeDisk(plan, plan.disk),
+    enrollSource(plan),
+    copy("copying the files", "live"),
+    awaitStandby(plan),
+    ...isWaived("trial", plan.request) ? [] : trial,
+    copy("copying what has changed", "live"),
+    preparePause(plan),
+    { ...park, undo: (cluster) => unpark(plan, cluster) },
+    copy("copying the last changes", "last"),
+    defineServer(plan),
+    {
+      name: "starting the server",
+      run: (cluster) => untilStarted(cluster, [planResource(plan).id]),
+    },
+    callBesideDisk(plan, "comparing its units and ports", {
+      verb: "compare-server",
+      request: comparison,
+    }),
+  ];
+}
+
+/** The source serves by the time that this is undone, so the undo does not insist. */
+function enrollSource(plan: ServerPlan): Task {
+  const source = nameSource(plan);
+  const request = { root: rootOf(plan), login: plan.service.details.login };
+  return {
+    ...callSource(plan, `preparing ${source}`, { verb: "enroll-source", request }),
+    *undo(cluster) {
+      try {
+        return yield* releaseSource(plan, cluster);
+      } catch (error) {
+        if (!isTaskFailure(error)) throw error;
+        cluster.note(`${source} is not parked, but may keep files of pentad: ${error.problem.why}`);
+        return DONE;
+      }
+    },
+  };
+}
+
+/** This is the last task that needs the first host, and root's own login on the source. */
+function preparePause(plan: ServerPlan): Task {
+  return {
+    name: `inspecting ${nameSource(plan)} again`,
+    runsOn: plan.source,
+    *run(cluster) {
+      yield* mustBeAsPlanned(plan);
+      return releaseDisk(plan, cluster);
+    },
+  };
+}
+
+/** This task never waits, so the resource appears in the transaction that passes the point of no return. */
+function defineServer(plan: ServerPlan): Task {
+  const { id, properties } = planResource(plan);
+  const define = (cluster: Cluster) => {
+    defineResource(cluster, id, { ...properties, state: "started" });
+    editGroup(cluster, { edit: "set", name: plan.service.name, members: [...storageOf(plan), id] });
+  };
+  return {
+    name: "defining the server",
+    isPointOfNoReturn: true,
+    check: define,
+    *run(cluster) {
+      yield* recordService(plan, cluster);
+      define(cluster);
+      return DONE;
+    },
+  };
+}

@@ -1,0 +1,32 @@
+/** The recipe for a whole machine, which becomes a system container. Pure. @module */
+import { cannotHandOver } from "../handover/handover.ts";
+import { isServer } from "../plan.ts";
+import { recipe } from "../recipe.ts";
+import { askDataWorker } from "../task.ts";
+import { inspectSource } from "./inspection.ts";
+import { planBoot, type ServerDetails } from "./plan.ts";
+import { describeProtect, describeUnprotect } from "./plan_text.ts";
+import { listProtectTasks } from "./protect.ts";
+import { listUnprotectTasks } from "./unprotect.ts";
+
+export const SERVER_RECIPE = recipe<ServerDetails>({
+  name: "server",
+  recognizes: (service) => isServer({ service }),
+  inspect: inspectSource,
+  inspectHost: (plan) => askDataWorker("check-server-host", planBoot(plan)),
+  describeAll: (plan, direction) =>
+    direction === "protect" ? describeProtect(plan) : describeUnprotect(plan),
+  protect: listProtectTasks,
+  unprotect: listUnprotectTasks,
+  handover: {
+    locate: refuseHandover,
+    describeKept: refuseHandover,
+    unmanage: refuseHandover,
+    inspect: refuseHandover,
+    manage: refuseHandover,
+  },
+});
+
+function refuseHandover(): never {
+  throw cannotHandOver("pentad does not manage the units in a server; log in, and work as usual");
+}

@@ -1,0 +1,61 @@
+/** Checks the options of `protect server:NAME`, before any machine is asked. Pure. @module */
+import type { SourceLogin } from "../../../base/server/source/verbs.ts";
+import { checkName, usage } from "../../disks/stored.ts";
+import { isServer, type ProtectRequest } from "../plan.ts";
+
+/** A host cannot begin with a dash, so ssh never takes it for an option. */
+const LOGIN = /^(?:root@)?(?:(\w[\w.-]*)|\[([\da-f:]+)\])(?::([1-9]\d{0,4}))?$/i;
+const PORT_MAX = 65_535;
+
+/** Throws if an option is not for a server, or only for one. */
+export function checkServerOptions(request: ProtectRequest): void {
+  if (!isServer(request)) {
+    if (request.source === undefined) return;
+    throw usage("--source copies a whole machine, so call the service server:NAME");
+  }
+
+  const { with: units = [], jobs = [], data, config } = request;
+  if ([units, jobs, data, config].some((list) => list.length > 0)) {
+    throw usage(
+      "a server moves with all its units, files and jobs; " +
+        "leave out further units, --data, --config and --job",
+    );
+  }
+  if (request.interface !== undefined || request.provider !== undefined) {
+    throw usage("a server must be in a subnet of its hosts; leave out --interface and --provider");
+  }
+  if (request.recover_on === "storage") {
+    throw usage("a hung host would keep the server's address; leave out --recover-on storage");
+  }
+}
+
+/** Returns the NAME of `server:NAME`. */
+export function readServerName({ service, name: given }: ProtectRequest): string {
+  const name = service.slice("server:".length);
+  checkName(name);
+  if ((given ?? name) !== name) throw usage(`${service} has its name already; leave out --name`);
+  return name;
+}
+
+/** Returns the login of the source, which is null for this node's own host. */
+export function readLogin({ source, address }: ProtectRequest): SourceLogin {
+  if (source === undefined) {
+    if (address !== undefined) return null;
+    throw usage(
+      "name the machine to copy with --source root@HOST; " +
+        "or, to copy this host, give the server a new --address",
+    );
+  }
+  if (address !== undefined) {
+    throw usage("a server keeps the address of its source; leave out --address");
+  }
+
+  const [, name, ip, port] = LOGIN.exec(source) ?? [];
+  const host = name ?? ip;
+  if (host === undefined || Number(port) > PORT_MAX) {
+    throw usage(
+      `"${source}" is not a login as root (for example, root@office or root@office:2222)`,
+    );
+  }
+  return { host, port: port === undefined ? null : Number(port) };
+}

@@ -1,0 +1,102 @@
+/** The tasks that return a server to its source: steps 6 to 10 of DESIGN.md. Pure. @module */
+import { ProblemError } from "../../../base/problem/problem.ts";
+import type { CopyPass } from "../../../base/shell/data_verbs.ts";
+import { RESOURCES_FILE } from "../../../ha/mod.ts";
+import { resourceIn, setResource } from "../../files/definitions.ts";
+import { type Cluster, waitOrFail } from "../../operation.ts";
+import { remountDisk, removeDisk } from "../group/disk_tasks.ts";
+import { rootOf, stopAll, storageOf, untilGone } from "../group/members.ts";
+import { dropMembers } from "../group/protect.ts";
+import { mustBeAsMade } from "../group/unprotect.ts";
+import { plansIn, removeRecord, writeRecord } from "../record.ts";
+import { askDataWorker, DONE, type Task } from "../task.ts";
+import { nameSource, planResource, type ServerPlan } from "./plan.ts";
+import { callSource, limitPatience, moveDisk, releaseDisk, unpark } from "./source_tasks.ts";
+
+/** Returns the tasks of `unprotect`, which are also the only way back from a failed `protect`. */
+export function listUnprotectTasks(plan: ServerPlan): Task[] {
+  const { sourceNode } = plan.service.details;
+  return [
+    ...plan.isOrphaned ? remountDisk(plan) : [],
+    ...sourceNode === null ? [] : [moveDisk(plan, sourceNode)],
+    { name: "releasing the disk", run: (cluster) => releaseDisk(plan, cluster) },
+    copyBack(plan, "copying the files back", "live"),
+    copyBack(plan, "copying back what has changed", "live"),
+    stopServer(plan),
+    copyBack(plan, "copying the last changes back", "last"),
+    removeServer(plan),
+    {
+      name: `unparking ${nameSource(plan)}`,
+      follows: storageOf(plan)[1],
+      run: (cluster) => unpark(plan, cluster),
+    },
+    { name: "removing the disk", run: (cluster) => removeDisk(plan, cluster, true) },
+  ];
+}
+
+function copyBack(plan: ServerPlan, name: string, pass: CopyPass): Task {
+  const request = { root: rootOf(plan), pass };
+  const task = callSource(plan, name, { verb: "copy-to-source", request });
+  return { ...task, run: (cluster) => task.run(limitPatience(cluster)) };
+}
+
+function stopServer(plan: ServerPlan): Task {
+  const { id } = planResource(plan);
+  return {
+    name: "stopping the server",
+    follows: storageOf(plan)[1],
+    check: (cluster) => mustBeAsMade(plan, [id], cluster),
+    *run(cluster) {
+      const isDefined = resourceIn(cluster, id) !== null;
+      const step = isDefined ? stopAll(cluster, [id]) : untilGone(cluster, [id]);
+      if ("wait" in step) return step;
+
+      // The status may lag. Only this host has the server's files, so it knows for certain.
+      if (yield* askDataWorker("is-server-running", { name: plan.service.name })) {
+        return waitOrFail(cluster, `waiting for ${id} to stop`);
+      }
+      recordStop(plan, cluster.files.version(RESOURCES_FILE), cluster);
+      return DONE;
+    },
+    undo(cluster) {
+      recordStop(plan, undefined, cluster);
+      if (plan.started?.includes(id) && resourceIn(cluster, id) !== null) {
+        setResource(cluster, id, { state: "started" });
+      }
+      return DONE;
+    },
+  };
+}
+
+/** It compares versions, because a server that was started and stopped again looks untouched. */
+function removeServer(plan: ServerPlan): Task {
+  const { id } = planResource(plan);
+  return {
+    name: "removing the server",
+    isPointOfNoReturn: true,
+    run(cluster) {
+      const { files } = cluster;
+      if (findRecord(plan, cluster)?.service.details.stoppedAt !== files.version(RESOURCES_FILE)) {
+        const why = `the resources were edited during the last copy, so ${id} may have run since`;
+        throw new ProblemError("ha.task-failed", why);
+      }
+
+      dropMembers(plan, [id], cluster);
+      removeRecord(files, plan, null);
+      return DONE;
+    },
+  };
+}
+
+function recordStop(plan: ServerPlan, stoppedAt: number | undefined, cluster: Cluster): void {
+  const record = findRecord(plan, cluster);
+  if (record === undefined) return;
+  const details = { ...record.service.details, stoppedAt };
+  writeRecord(cluster.files, { ...record, service: { ...record.service, details } });
+}
+
+function findRecord({ service }: ServerPlan, { files }: Cluster): ServerPlan | undefined {
+  return plansIn(files).find((each) => each.service.name === service.name) as
+    | ServerPlan
+    | undefined;
+}

@@ -1,0 +1,138 @@
+/** The two promises of `protect/server/DESIGN.md`, with an accident at every moment; and the refusals. */
+import assert from "node:assert/strict";
+import { RESOURCES_FILE } from "../../../mod/ha/mod.ts";
+import { openOperations } from "../../../mod/operations/journal.ts";
+import { promised } from "../../support/promised.ts";
+import { type Name, setNode } from "../interrupted/pair.ts";
+import { ServerWorld, SURVEY } from "./server_world.ts";
+
+const REMOTE = { service: "server:office", source: "root@office" };
+const OWN_HOST = { service: "server:office", address: "192.0.2.60/24" };
+const COMPARISON = "comparing its units and ports";
+const LAST_COPY_BACK = "copying the last changes back";
+
+const ACCIDENTS: Readonly<Record<string, (world: ServerWorld, by: Name) => unknown>> = {
+  "the host loses power": ({ pair }, by) => pair.kill(by),
+  "the source loses power": (world) => world.outage = 1,
+  "it is cancelled": ({ pair }, by) =>
+    pair[by].request("DELETE", `/v1/operations/${openOperations(pair.node)[0]?.id}`),
+};
+
+/** The request, the tasks that fail, and how `protect` ends if nothing else happens. */
+const COURSES = [
+  ["protect and unprotect", REMOTE, [], "done"],
+  ["a failed last copy", REMOTE, ["copying the last changes"], "undone"],
+  ["a failed comparison", REMOTE, [COMPARISON], "undone"],
+  ["a failed comparison, on a node", OWN_HOST, [COMPARISON], "undone"],
+  ["a failed way back", REMOTE, [COMPARISON, LAST_COPY_BACK], "failed"],
+] as const;
+
+function expectServing(world: ServerWorld, side: string, where = ""): void {
+  promised(world.wrongs.size === 0, `${where}: ${[...world.wrongs]}`);
+  assert.deepEqual(world.serving, [side], where);
+}
+
+for (const [name, request, failing, usual] of COURSES) {
+  const run = async (accident: string, moment: number) => {
+    using world = new ServerWorld();
+    const where = `${accident} at moment ${moment}`;
+    let moments = 0;
+    world.failing = failing;
+    world.onMoment = (by, task) => {
+      // Until its first failure, a course is the same as the first one.
+      const isNew = moments > 0 || request === OWN_HOST && world.isParked ||
+        task === (failing.at(0) ?? "preparing office");
+      if (isNew && ++moments === moment) ACCIDENTS[accident]?.(world, by);
+    };
+
+    const { status, why } = await world.request("/v1/protect", request);
+    if (moment === 0) assert.equal(status, usual, why);
+    expectServing(world, status === "undone" ? "source" : "server", where);
+    if (status !== "done") return moments;
+
+    const back = await world.request("/v1/unprotect", { service: "office" });
+    if (moment === 0) assert.equal(back.status, "done", back.why);
+    expectServing(world, back.status === "done" ? "source" : "server", where);
+    return moments;
+  };
+
+  Deno.test(`${name}: one side serves, with every write, after an accident at any moment`, async () => {
+    const moments = await run("nothing", 0);
+    for (let moment = 1; moment <= moments; moment++) {
+      await Promise.all(Object.keys(ACCIDENTS).map((accident) => run(accident, moment)));
+    }
+  });
+}
+
+Deno.test("the other host ends the pause if the first one never returns", async () => {
+  for (const fatal of ["parking office", "copying the last changes", LAST_COPY_BACK]) {
+    using world = new ServerWorld();
+    world.revives = false;
+    world.failing = fatal === LAST_COPY_BACK ? [COMPARISON] : [];
+    world.onMoment = (by, task) => by === "nodeA" && task === fatal && world.pair.kill(by);
+
+    await world.request("/v1/protect", REMOTE);
+    expectServing(world, fatal === LAST_COPY_BACK ? "source" : "server", fatal);
+  }
+});
+
+Deno.test("a server that has run during the last copy back is not removed", async () => {
+  using world = new ServerWorld();
+  const { node } = world.pair;
+  await world.request("/v1/protect", REMOTE);
+  world.onMoment = (_by, task) => {
+    if (task !== LAST_COPY_BACK) return;
+    const stopped = node.text(RESOURCES_FILE);
+    for (const text of [stopped.replace("state stopped", "state started"), stopped]) {
+      node.put(RESOURCES_FILE, text);
+      world.manage();
+    }
+  };
+
+  const { why } = await world.request("/v1/unprotect", { service: "office" });
+  expectServing(world, "server");
+  assert.match(why, /may have run since/);
+});
+
+Deno.test("after a failed way back, unprotect still returns the server", async () => {
+  using world = new ServerWorld();
+  world.failing = [COMPARISON, "copying the files back"];
+  assert.equal((await world.request("/v1/protect", REMOTE)).code, "ha.source-parked");
+
+  world.failing = [];
+  await world.request("/v1/unprotect", { service: "server:office" });
+  expectServing(world, "source");
+});
+
+Deno.test("options that do not fit a server are refused", async () => {
+  const cases = [
+    [{ service: "nginx" }, /call the service server:NAME/],
+    [{ service: "vm:100" }, /call the service server:NAME/],
+    [{ service: "server:../etc" }, /name/],
+    [{ source: undefined }, /--source root@HOST/],
+    [{ source: "-oPort=1" }, /not a login/],
+    [{ source: "ann@office" }, /not a login/],
+    [{ source: "office:65536" }, /not a login/],
+    [{ address: "192.0.2.9/24" }, /keeps the address/],
+    [{ name: "other" }, /leave out --name/],
+    [{ data: ["/srv"] }, /all its units, files and jobs/],
+    [{ recover_on: "storage" }, /would keep the server's address/],
+  ] as const;
+  for (const [options, why] of cases) {
+    using world = new ServerWorld();
+    assert.match((await world.request("/v1/protect", { ...REMOTE, ...options })).why, why);
+  }
+});
+
+Deno.test("an older member, and a lease that nobody has reserved, are refused", async () => {
+  using world = new ServerWorld();
+  world.survey = { ...SURVEY, network: { ...SURVEY.network, usesDhcp: true } };
+  setNode(world.pair.node, "nodeB", { version: "0.3.0" });
+  assert.match((await world.request("/v1/protect", REMOTE)).why, /nodeB is too old/);
+
+  setNode(world.pair.node, "nodeB", { version: "0.4.0" });
+  assert.match((await world.request("/v1/protect", REMOTE)).why, /--waive dhcp/);
+
+  await world.request("/v1/protect", { ...REMOTE, waive: ["dhcp"] });
+  assert.match(world.pair.node.text(RESOURCES_FILE), /addressing static/);
+});
