@@ -212,8 +212,11 @@ export function findNode({ resources }: StatusDocument, service: ServiceName): N
   return NODE_NAMES.find((name) => resource?.state === "started" && resource.node === name) ?? null;
 }
 
+/** Scenes follow each other closely, so a node may rightly count as unsteady, for ten minutes. */
 function isProtected(status: StatusDocument): boolean {
-  const { protection, resources, disks = [] } = status;
-  return isWhole(status) && protection?.protected === true &&
+  const { protection, resources, disks = [], databases = [] } = status;
+  const isUnsteady = protection?.summary.endsWith("keeps losing its lease") === true;
+  return isWhole(status) && (protection?.protected === true || isUnsteady) &&
+    [...disks, ...databases].every(({ current }) => current.length === NODE_NAMES.length) &&
     resources.every(({ state }) => state === "started") && disks.every(({ work }) => work === null);
 }
