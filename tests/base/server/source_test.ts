@@ -48,6 +48,7 @@ Deno.test("surveyMounts() copies each local file once, and names what it leaves 
     ["/var/www ext4 /srv/www 8:1; /mnt/all ext4 / 8:1", "/", ""],
     ["/a btrfs /@a 0:7 subvol=/@a; /b btrfs /@b 0:7 subvol=/@b", "/ /a /b", ""],
     ["/a btrfs /@a 0:7 subvol=/@a; /b btrfs /@a/b 0:7 subvol=/@a", "/ /a", ""],
+    ["/run/media ext4 / 8:2; /srv ext4 /srv 8:2", "/ /srv", ""],
     ["/data autofs / 0:8; /data ext4 / 8:2", "/ /data", ""],
     ["/nas nfs4 / 0:8; /usb ntfs3 / 8:9", "/", "mount:/nas mount:/usb"],
     ["/proc/fs/nfsd nfsd / 0:8", "/", "mount:/proc/fs/nfsd"],

@@ -64,10 +64,11 @@ export function surveyMounts(json: string, isNode: boolean): MountSurvey {
   const all = parseAnswer("findmnt", MOUNTS, json).filesystems;
   const visible = [...new Map(all.map((mount) => [mount.target, mount])).values()];
   const ignored = [...MACHINE_MOUNTS, ...listPrivatePaths(isNode)];
-  const mounts = visible.filter((mount) =>
-    mount.target === "/" || mount.fstype === "nfsd" ||
-    !(isCovered(mount.target, ignored) || VIRTUAL_TYPE.test(mount.fstype) || isBind(mount, visible))
+  const relevant = visible.filter(({ target, fstype }) =>
+    target === "/" || fstype === "nfsd" ||
+    !(isCovered(target, ignored) || VIRTUAL_TYPE.test(fstype))
   );
+  const mounts = relevant.filter((mount) => mount.target === "/" || !isBind(mount, relevant));
 
   const copied = mounts.filter(({ target, fstype }) => target === "/" || LOCAL_TYPE.test(fstype));
   return {
