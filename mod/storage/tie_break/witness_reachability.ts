@@ -140,7 +140,11 @@ export class Attendance {
     // A partner that has died must be DOWN first, or it would be made sole owner after its death.
     const limitMs = Math.max(FAILING_MS, LOOKS_MAX * home.idleMs) + this.#context.timing.deadMs;
     const isPartnerMissing = unseenMs > limitMs;
-    return now - this.#failingSince >= FAILING_MS || isPartnerMissing ? "absent" : "reached";
+    if (now - this.#failingSince >= FAILING_MS || isPartnerMissing) return "absent";
+
+    // One cause of an absence may replace the other, and each takes time to show.
+    const isInDoubt = isFailing || (isWatching && now - home.pulse.movedAt(partner) > limitMs);
+    return this.#reach === "absent" && isInDoubt ? "absent" : "reached";
   }
 
   /**
