@@ -44,6 +44,8 @@ export class Arming {
    */
   #retry: "opening" | "probing" | null = null;
   #isShort = false;
+  /** The timeout of the last keepalive that has set one. */
+  #shortMs: Millis = Infinity;
   identity: string | null = null;
   /** Why there is no watchdog, if the reason is known. */
   why: string | null = null;
@@ -186,10 +188,16 @@ export class Arming {
   pet(held: boolean, leaseEnd: Instant = NEVER): void {
     const { now, timing } = this.#context;
     if (held && now >= this.#lookAt) this.#retry = this.#ask();
-    if (!held || !this.isRunning || now < this.#petAt) return;
-    this.#petAt = after(now, timing.petMs);
+    if (!held || !this.isRunning) return;
+
     const isShort = this.#isShort && hasPadding(timing);
     const short = isShort && { timeoutMs: shortWatchdogMs(timing, leaseEnd - now) };
+    // A lease that is renewed at the last moment must not keep the timeout of one that was ending.
+    const hasRecovered = short && short.timeoutMs > this.#shortMs + timing.petMs;
+    if (now < this.#petAt && !hasRecovered) return;
+
+    this.#petAt = after(now, timing.petMs);
+    if (short) this.#shortMs = short.timeoutMs;
     this.#context.do({ kind: "watchdog-pet", ...short });
   }
 
