@@ -89,7 +89,7 @@ const SCENES: Readonly<Record<string, (shop: Shop) => Promise<void>>> = {
     await shop.power[1].cut();
     await untilOwner(shop, 1, 1);
     await shop.third.run("config", "force-single", "--accept-risk=data-loss");
-    await shop.third.run("node", "confirm-dead", "nodeB");
+    await shop.third.run("node", "confirm-dead", "nodeB", "--yes");
     for (const { name } of databases) {
       const use = ["database", "use", name, "--on", "nodeA"];
       assert.match((await shop.third.cli(...use)).stderr, /storage\.would-lose/);
