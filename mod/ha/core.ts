@@ -59,6 +59,7 @@ import { poweredMembers } from "./power_view.ts";
 import { hasWaits, Rest } from "./rest.ts";
 import { groupId } from "./rules/resource_groups.ts";
 import { SoleOwner } from "./sole_owner/sole_owner.ts";
+import { TenureNote } from "./sole_owner/tenure_note.ts";
 import { type HaView, viewOf } from "./view.ts";
 import { encodeFailure, type Report } from "./wire.ts";
 
@@ -97,6 +98,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   readonly #standing: StandingRecord;
   readonly #predecessor: Predecessor;
   readonly #soleOwner: SoleOwner;
+  readonly #tenure: TenureNote;
   #witnessReach: WitnessReach = null;
   readonly #manager: Manager;
   readonly #board: ResourceBoard;
@@ -192,6 +194,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#agent = new Agent(this.#context, this.#checks, this.#restarts);
     this.#predecessor = new Predecessor(this.#context, this.#files);
     this.#soleOwner = new SoleOwner(this.#context, this.#files, options.wasSoleOwner === true);
+    const noted = { ...watched, agent: this.#agent };
+    this.#tenure = new TenureNote(this.#context, noted, options.tenureNote ?? null);
     this.#board = new ResourceBoard(this.#context, this.#retries);
     this.#clerk = this.#makeClerk(options);
     this.#manager = new Manager(this.#context, this.#files, this.#clerk);
@@ -277,6 +281,14 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   }
 
   step(event: HaEvent, now: Instant): HaEffect[] {
+    const effects = this.#step(event, now);
+    const isInformed = this.#tenure.isInherited ||
+      (this.#isFresh && !this.#predecessor.isUnconfirmed);
+    const note = this.#tenure.update(isInformed && this.isSoleOwner && !this.#departure.draining);
+    return note === null ? effects : [note, ...effects];
+  }
+
+  #step(event: HaEvent, now: Instant): HaEffect[] {
     const isRoutine = this.#isRoutine(event, now) && now < this.#workAt();
     const isRound = now >= this.#roundAt;
     this.#context.now = now;
@@ -636,6 +648,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       this.#context.tell({ fact: "ha.clear" });
       this.#arming.release();
     }
+    if (!this.#agent.ready) this.#tenure.inherit();
     this.#standing.onListed(event);
     this.#board.uptimes.onListed(event.ages);
     this.#agent.onListed(event);
@@ -944,11 +957,13 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       !this.#departure.draining &&
       !this.#holdsStarts && !this.#restart.isPending && !isPaused;
     const known = this.#agent.ready && !this.#files.damaged;
+    const alone = this.#lease.held && !this.#heardByMajority && !hold && may && known;
+    const continues = alone && this.#tenure.isInherited;
     return {
-      start: fresh && may && this.#predecessor.hasEnded(this.#heardByMajority),
-      alone: this.#lease.held && !this.#heardByMajority && !hold && may && known,
+      start: (fresh && may && this.#predecessor.hasEnded(this.#heardByMajority)) || continues,
+      alone,
       lacksManager: () => this.isSoleOwner && this.#position?.writable === false,
-      stop: fresh && self !== undefined && self.state !== "fence",
+      stop: (fresh && self !== undefined && self.state !== "fence") || continues,
       drain: this.#departure.draining && this.#agent.ready,
       hold,
       status: statusOn(status, this.#context.self),

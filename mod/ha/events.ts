@@ -216,6 +216,8 @@ export type HaEffect =
   | { readonly kind: "guard-until"; readonly until: Instant; readonly keepsAddresses?: true }
   /** Writes or removes the boot note of a sole owner, before any later effect. */
   | { readonly kind: "note-sole-owner"; readonly hasRight: boolean }
+  /** Does the same for the note about the lease's tenure; null removes it. */
+  | { readonly kind: "note-tenure"; readonly text: string | null }
   | { readonly kind: "watchdog-open"; readonly timeoutMs: Millis }
   /** Finds out whether there is a watchdog, and leaves it stopped. */
   | { readonly kind: "watchdog-probe"; readonly timeoutMs: Millis }
@@ -241,4 +243,6 @@ export interface HaOptions {
   readonly hasSharedDisks?: boolean;
   /** True if an earlier daemon has left the boot note of a sole owner. */
   readonly wasSoleOwner?: boolean;
+  /** The boot note that an earlier daemon has left about its lease. */
+  readonly tenureNote?: string | null;
 }

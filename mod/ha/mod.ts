@@ -146,3 +146,4 @@ export {
 } from "./resource_log.ts";
 export { DATACENTER_FILE } from "./files/datacenter.ts";
 export { SOLE_OWNER_NOTE } from "./sole_owner/sole_owner.ts";
+export { TENURE_NOTE } from "./sole_owner/tenure_note.ts";

@@ -77,6 +77,8 @@ export interface NodeOptions extends KeyRing {
   readonly hostBoot?: string | undefined;
   /** True if an earlier daemon has left the boot note of a sole owner. */
   readonly wasSoleOwner?: boolean;
+  /** The boot note that an earlier daemon has left about its lease. */
+  readonly tenureNote?: string | null;
   readonly spec: ClusterSpec;
   readonly stored: DatabaseContent;
   readonly disks: readonly string[];
@@ -123,7 +125,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
 
   constructor(options: NodeOptions, now: Instant) {
     const { self, boot, spec, stored, disks, tests = [], seed, configLimits: limits } = options;
-    const { home = null, hostBoot, wasSoleOwner = false } = options;
+    const { home = null, hostBoot, wasSoleOwner = false, tenureNote = null } = options;
     const { clusterKey, otherKey = null } = options;
     this.#options = options;
     const { wall, build, groupId = 0 } = options;
@@ -137,7 +139,7 @@ export class NodeCore implements Core<NodeEvent, NodeEffect> {
       merger: options.merger,
     }, now);
     this.ha = new HaCore(
-      { self, boot, spec, wall, hasSharedDisks: disks.length > 0, wasSoleOwner },
+      { self, boot, spec, wall, hasSharedDisks: disks.length > 0, wasSoleOwner, tenureNote },
       now,
     );
     this.storage = new StorageCore(

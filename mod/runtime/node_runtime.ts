@@ -37,7 +37,7 @@ import { judgeLoss } from "../config/mod.ts";
 import { FuseDriver } from "../config/fuse/fuse_driver.ts";
 import type { ActionEffect } from "../ha/node/action_driver.ts";
 import type { WatchdogEffect } from "../ha/node/watchdog_driver.ts";
-import { SOLE_OWNER_NOTE } from "../ha/mod.ts";
+import { SOLE_OWNER_NOTE, TENURE_NOTE } from "../ha/mod.ts";
 import { failureCode } from "../host/database_failure.ts";
 import { Board, NodeCore, type NodeEffect, type NodeEvent } from "../node/mod.ts";
 import type { Fact, Request } from "../streams.ts";
@@ -331,6 +331,7 @@ export class NodeRuntime {
       build: THIS_BUILD,
       hostBoot: this.#options.hostBoot,
       wasSoleOwner: this.notes.read(SOLE_OWNER_NOTE) !== null,
+      tenureNote: this.notes.read(TENURE_NOTE),
       ...(configLimits && { configLimits }),
       ...(merger && { merger }),
       ...(tests && { tests: tests(now) }),
@@ -475,6 +476,9 @@ export class NodeRuntime {
         } else if (each.effect.kind === "note-sole-owner") {
           if (each.effect.hasRight) this.notes.write(SOLE_OWNER_NOTE, "");
           else this.notes.remove(SOLE_OWNER_NOTE);
+        } else if (each.effect.kind === "note-tenure") {
+          const { text } = each.effect;
+          if (text === null || !this.notes.write(TENURE_NOTE, text)) this.notes.remove(TENURE_NOTE);
         } else if (each.effect.kind === "fence-device") {
           drivers.fence.perform(each.effect);
         } else if (each.effect.kind === "probe" || each.effect.kind === "watch-checked-links") {
@@ -584,12 +588,22 @@ export class NodeRuntime {
         this.mayRun = false;
         // Tell the other nodes that nothing runs here any more, so that they take over the
         // resources without waiting for the watchdog.
-        this.#farewell?.say(this.node.ha.lastWords(code, true));
+        this.#farewell?.say(this.node.ha.lastWords(code, this.#removeTenureNote()));
         for (const done of waiting) done();
       });
     }
     this.#options.onFatal(why, code);
     this.#endAnnouncement();
+  }
+
+  /** Returns false if the note remains, so that the next daemon may start the resources again. */
+  #removeTenureNote(): boolean {
+    try {
+      if (this.notes.read(TENURE_NOTE) !== null) this.notes.remove(TENURE_NOTE);
+      return true;
+    } catch {
+      return false;
+    }
   }
 }
 

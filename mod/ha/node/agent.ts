@@ -162,6 +162,8 @@ export class Agent {
   /** True if HA was disarmed at the last call to {@link Agent.tend}. */
   #holds = false;
   #mayStart = false;
+  /** True if the decisions order a live migration. */
+  #isMigrating = false;
   /**
    * Tells whether no manager could move a resource that fails now: see {@link Permit.alone} and
    * {@link Permit.lacksManager}.
@@ -191,6 +193,12 @@ export class Agent {
   /** True if no resource is running here, or might still be. */
   get empty(): boolean {
     return [...this.#locals.values()].every(isDown);
+  }
+
+  /** True if a report may have given a resource away, although the known decisions keep it here. */
+  get mayHaveYielded(): boolean {
+    return this.#isMigrating ||
+      this.#locals.values().some(({ state }) => state === "failed" || state === "invalid");
   }
 
   /** True while the daemon should not exit, because a hook has just begun. */
@@ -598,6 +606,7 @@ export class Agent {
     this.#services = permit.protectedResources;
     this.#hooks.tend(permit.definitions, permit.stop);
     const { services } = permit.status;
+    this.#isMigrating = services.values().some(({ live }) => live !== undefined);
     this.#migrations.review(permit.drain ? null : (id) => services.get(id));
     this.#transfers?.review(permit);
     const view = this.#view = this.#viewOf(permit);

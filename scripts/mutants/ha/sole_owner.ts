@@ -7,6 +7,11 @@ const NODE = {
   seeds: 1,
 };
 const ODD = { shape: "tests/sim/scenario_rest_test.ts", seeds: 1 };
+const TENURE = {
+  file: "ha/sole_owner/tenure_note.ts",
+  shape: "tests/ha/sole_owner/tenure_note_test.ts",
+  seeds: 1,
+};
 const STORY = { shape: "tests/ha/pause/stories_test.ts", seeds: 1 };
 const PAIR = { simulator: "sim/pairs.ts", seeds: 1 } as const;
 
@@ -71,6 +76,37 @@ export const SOLE_NODE_MUTANTS: readonly Mutant[] = [
     file: "ha/node/predecessor.ts",
     find: "?.unwitnessed) return false;",
     put: "?.unwitnessed && now < 0) return false;",
+  },
+  {
+    ...TENURE,
+    name: "sole owner: a tenure is inherited after its lease",
+    find: " && now - renewedAt < timing.leaseMs",
+    put: "",
+  },
+  {
+    ...TENURE,
+    name: "sole owner: a tenure is inherited under older decisions",
+    find: " && version === files.statusVersion",
+    put: "",
+  },
+  {
+    ...TENURE,
+    name: "sole owner: a tenure outlasts a lapse",
+    find: "tenure === this.#inheritedTenure",
+    put: "this.#inheritedTenure !== null",
+  },
+  {
+    ...TENURE,
+    name: "sole owner: a tenure is passed on after a reported failure",
+    find: " && !agent.mayHaveYielded",
+    put: "",
+  },
+  {
+    ...TENURE,
+    name: "sole owner: a tenure is passed on after a shutdown",
+    file: "ha/core.ts",
+    find: "this.isSoleOwner && !this.#departure.draining",
+    put: "this.isSoleOwner",
   },
   {
     ...STORY,

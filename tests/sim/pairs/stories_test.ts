@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { drawLayout, type PairPlan, parseOrder } from "../../../mod/sim/pairs/plan.ts";
 import { type PairResult, playPair } from "../../../mod/sim/pairs/run.ts";
+import { drawPair } from "../../../mod/sim/pairs/seeds.ts";
 
 function play(order: string, layout: Partial<PairPlan> = {}): PairResult {
   const services = { disk: "active", database: "active", plain: "active" } as const;
@@ -46,6 +47,20 @@ Deno.test("a host that dies long after its last visit to the witness is still ta
 Deno.test("a writer that is ahead of its rebooted heir follows only after an overwrite", () => {
   const { seen } = play("site active+witness", drawLayout(435));
   assert.equal(seen.get("overwrite"), 1);
+});
+
+Deno.test("a sole owner's new daemon restarts what has failed in its absence", () => {
+  play("standby crash-active:100 fail", { hasWitness: false });
+  play("standby witness crash-active:100 fail", { services: { plain: "active" } });
+});
+
+Deno.test("a sole owner stays one when the other host loses the witness too", () => {
+  play("active-link standby-link:3000 link", drawLayout(2047));
+  play("snapshot:4000 active-link rollback switch", drawLayout(2047));
+});
+
+Deno.test("a daemon that crashes just after a late renewal leaves the next one time to pause", () => {
+  play("switch:7660 link:1920 crash-active:1950 switch", drawPair(2212));
 });
 
 Deno.test("a plan always gives the same history", () => {
