@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { parseRoutes } from "../../../../base/server/source/network.ts";
 import type { AccessLink, FileSet } from "../../../../base/server/source/parking.ts";
 import type { SourceLogin, SourceNetwork } from "../../../../base/server/source/verbs.ts";
 import { removeTree } from "../../data/remove_tree.ts";
@@ -12,7 +11,7 @@ import { run } from "../../data/programs.ts";
 import { openDisk } from "../../data/service_disk.ts";
 import { bytesDurable } from "../../fs/atomic_write.ts";
 import { folderOf, isThere, smallText } from "../../fs/files.ts";
-import { outputOf } from "../../system/command.ts";
+import { LinuxAddressPort } from "../../net/virtual_address.ts";
 import { Machine } from "./machine.ts";
 
 /**
@@ -96,7 +95,7 @@ export class Enrollment {
     const file = `${this.directory}/ssh_config`;
     const lines = [
       `# Opens a shell on the parked machine: ssh -F ${file} source`,
-      `HostName ${access.address}%%${await this.findInterface()}`,
+      `HostName ${access.address}%%${this.findInterface()}`,
       "User root",
       `IdentityFile "${this.directory}/client_key"`,
       "IdentitiesOnly yes",
@@ -108,13 +107,12 @@ export class Enrollment {
     return Machine.withConfig(name, file);
   }
 
-  /** Returns this host's interface in the machine's network. */
-  async findInterface(): Promise<string> {
+  /** Returns this host's interface in the machine's subnet. The route may lead to the server instead. */
+  findInterface(): string {
     const { name, network: { addresses } } = this.record;
     for (const address of addresses) {
-      const { code, out } = await outputOf(["ip", "-json", "route", "get", stripPrefix(address)]);
-      const [route] = code === 0 ? parseRoutes(out) : [];
-      if (route?.dev !== undefined && route.gateway === undefined) return route.dev;
+      const found = new LinuxAddressPort().find(stripPrefix(address));
+      if (found !== null) return found.interface;
     }
     throw new Error(
       `this host has no address in the network of ${name} (${addresses[0]}); add one`,

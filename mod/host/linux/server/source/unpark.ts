@@ -118,7 +118,7 @@ async function awaitAddresses(enrollment: Enrollment, machine: Machine): Promise
  */
 async function announce(enrollment: Enrollment, present: readonly string[]): Promise<void> {
   const { addresses, mac } = enrollment.record.network;
-  const link = linkOf(await enrollment.findInterface());
+  const link = linkOf(enrollment.findInterface());
   if (typeof link === "string") return;
   const socket = RawSocket.open(AF_PACKET, 0);
   if (typeof socket === "number") return;
