@@ -95,7 +95,8 @@ export class ProtectedServices {
           record,
           nodes ?? this.#parts.runtime.spec.members.map(({ name }) => name),
         ),
-        ports: record.requirements.flatMap((need) => need.kind === "port" ? [need.name] : []),
+        ports: service.ports ??
+          record.requirements.flatMap((need) => need.kind === "port" ? [need.name] : []),
         used_percent: disk ? measureUse(disk) : record.footprint?.usedPercent,
         ...(disk && { disk }),
       }];

@@ -79,6 +79,8 @@ export interface Service<Details = unknown> {
   /** The standby needs the same content in these. */
   readonly files?: readonly string[];
   readonly directories: readonly Directory[];
+  /** Ports that the inspector cannot see, but that are probed after a move; such as `tcp/*:80`. */
+  readonly ports?: readonly string[];
   readonly layout?: UnitLayout;
   /** Room on the disk for what the recipe itself stores there. */
   readonly extraBytes?: number;

@@ -47,6 +47,9 @@ export function* inspectSource(
     packages: [],
     users: [],
     directories: [],
+    ports: workload.ports.filter((port) => port.startsWith("tcp/")).map((port) =>
+      port.replace("/", "/*:")
+    ),
     extraBytes: survey.bytes,
     extraFiles: survey.files,
     notes: listObstacles(survey, request).slice(0, OBSTACLES_MAX).map(({ what }) =>

@@ -33,6 +33,9 @@ export function describeProtect(plan: ServerPlan): string[] {
     sourceNode === null
       ? `${source} is then parked: even after a reboot, it runs no service or job, and has no address`
       : `${source} is then parked: it keeps pentad, SSH and its address, and runs no other service or job`,
+    ...sourceNode === null
+      ? []
+      : ["the server gets new SSH host keys, and none of root's private SSH keys"],
     `clients reach the server at ${findServerAddress(plan)}, with the MAC ${mac}`,
     ...staticNetwork
       ? ["pentad sets that address, and its own network configuration stays off"]
@@ -51,9 +54,10 @@ export function describeUnprotect(plan: ServerPlan): string[] {
   return [
     `the present files of server:${name} replace those of ${source}, which must be switched on`,
     `${resource} is removed, and ${source} runs its services and jobs again`,
-    details.sourceNode === null
-      ? `${source} takes the address ${address} back`
-      : `the address ${address} goes away`,
+    ...details.sourceNode === null ? [`${source} takes the address ${address} back`] : [
+      `whoever is root in the server becomes root on ${source}; replaced files are kept in /.pentad-replaced`,
+      `the address ${address} goes away`,
+    ],
     "the disk is no longer replicated; both hosts keep their volumes",
   ];
 }

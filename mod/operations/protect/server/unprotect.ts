@@ -3,25 +3,31 @@ import { ProblemError } from "../../../base/problem/problem.ts";
 import type { CopyPass } from "../../../base/shell/data_verbs.ts";
 import { RESOURCES_FILE } from "../../../ha/mod.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
-import { type Cluster, waitOrFail } from "../../operation.ts";
+import { type Cluster, OverdueError, waitOrFail } from "../../operation.ts";
 import { remountDisk, removeDisk } from "../group/disk_tasks.ts";
-import { rootOf, stopAll, storageOf, untilGone } from "../group/members.ts";
+import { isWanted, rootOf, stopAll, storageOf, untilGone } from "../group/members.ts";
 import { dropMembers } from "../group/protect.ts";
 import { mustBeAsMade } from "../group/unprotect.ts";
 import { plansIn, removeRecord, writeRecord } from "../record.ts";
-import { askDataWorker, DONE, type Task } from "../task.ts";
+import { askDataWorker, DONE, type Task, type TaskStep } from "../task.ts";
+import { taken } from "../task_list.ts";
 import { nameSource, planResource, type ServerPlan } from "./plan.ts";
 import { callSource, limitPatience, moveDisk, releaseDisk, unpark } from "./source_tasks.ts";
 
 /** Returns the tasks of `unprotect`, which are also the only way back from a failed `protect`. */
 export function listUnprotectTasks(plan: ServerPlan): Task[] {
   const { sourceNode } = plan.service.details;
+  const { id } = planResource(plan);
+  const catchUp = copyBack(plan, "copying back what has changed", "live");
+  const check = (cluster: Cluster) => mustBeAlone([...storageOf(plan), id], cluster);
+
   return [
+    endRetries(plan),
     ...plan.isOrphaned ? remountDisk(plan) : [],
-    ...sourceNode === null ? [] : [moveDisk(plan, sourceNode)],
+    ...sourceNode === null ? [] : [{ ...moveDisk(plan, sourceNode), check }],
     { name: "releasing the disk", run: (cluster) => releaseDisk(plan, cluster) },
     copyBack(plan, "copying the files back", "live"),
-    copyBack(plan, "copying back what has changed", "live"),
+    { ...catchUp, run: (cluster) => isWanted(cluster, id) ? catchUp.run(cluster) : DONE },
     stopServer(plan),
     copyBack(plan, "copying the last changes back", "last"),
     removeServer(plan),
@@ -34,10 +40,45 @@ export function listUnprotectTasks(plan: ServerPlan): Task[] {
   ];
 }
 
+/** The way back replaces a node's packages and accounts, which other resources may rely on. */
+function mustBeAlone(own: readonly string[], { status }: Cluster): void {
+  const other = status.resources.find(({ id }) => !own.includes(id));
+  if (other === undefined) return;
+  const why = `the server's files replace those of a node, which ${other.id} may need; ` +
+    "unprotect or remove that first";
+  throw new ProblemError("ha.cannot-unprotect", why);
+}
+
+/** Each retry of a server that cannot start would take the disk to the other host, and end the copy. */
+function endRetries(plan: ServerPlan): Task {
+  const { id } = planResource(plan);
+  return {
+    name: "checking the server",
+    run(cluster) {
+      const { state, retries = 0 } = cluster.status.resources.find((each) => each.id === id) ?? {};
+      const hasFailed = state === "error" || (retries > 0 && state !== "started");
+      if (hasFailed && isWanted(cluster, id)) setResource(cluster, id, { state: "stopped" });
+      return DONE;
+    },
+    undo: (cluster) => restartServer(plan, cluster),
+  };
+}
+
 function copyBack(plan: ServerPlan, name: string, pass: CopyPass): Task {
   const request = { root: rootOf(plan), pass };
   const task = callSource(plan, name, { verb: "copy-to-source", request });
-  return { ...task, run: (cluster) => task.run(limitPatience(cluster)) };
+  return {
+    ...task,
+    *run(cluster) {
+      try {
+        return yield* taken(task.run(limitPatience(cluster)));
+      } catch (error) {
+        // The usual remedy of a timeout says that the operation may still go on.
+        if (!(error instanceof OverdueError)) throw error;
+        throw new ProblemError("ha.task-failed", error.problem.why);
+      }
+    },
+  };
 }
 
 function stopServer(plan: ServerPlan): Task {
@@ -60,12 +101,17 @@ function stopServer(plan: ServerPlan): Task {
     },
     undo(cluster) {
       recordStop(plan, undefined, cluster);
-      if (plan.started?.includes(id) && resourceIn(cluster, id) !== null) {
-        setResource(cluster, id, { state: "started" });
-      }
-      return DONE;
+      return restartServer(plan, cluster);
     },
   };
+}
+
+function restartServer(plan: ServerPlan, cluster: Cluster): TaskStep {
+  const { id } = planResource(plan);
+  if (plan.started?.includes(id) && resourceIn(cluster, id) !== null) {
+    setResource(cluster, id, { state: "started" });
+  }
+  return DONE;
 }
 
 /** It compares versions, because a server that was started and stopped again looks untouched. */

@@ -1,0 +1,58 @@
+/** The comparison after the switch fails while a client writes, and machines lose power on the way. */
+import assert from "node:assert/strict";
+import { deriveMac } from "../../../mod/base/server/boot.ts";
+import { awaitEnd, awaitTask, expectServing, listConfirmed } from "./office.ts";
+import { beginProtect, expectProtected, resetSource, testOffice } from "./steps.ts";
+
+/** This unit passes the trial: it fails only in a container that reaches the client. */
+const INSTALL_PICKY = `cat > /etc/systemd/system/picky.service <<END
+[Unit]
+After=network.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=sh -c '! { systemd-detect-virt -q --private-users && ping -qc1 -w5 client; }'
+[Install]
+WantedBy=multi-user.target
+END
+systemctl -q enable --now picky`;
+
+testOffice("a failed comparison returns every confirmed write to the source", {
+  async "the source loses power just after it is parked"(bed) {
+    await bed.shell("plain", INSTALL_PICKY);
+    await beginProtect(bed);
+    await awaitTask(bed, "parking");
+    await bed.expectTrue("plain", "[ -e /etc/pentad-source/parked ]");
+    await bed.rack.cutPower("plain");
+  },
+
+  async "the host loses power too, and the other one ends the pause"(bed) {
+    await bed.cutPower("nodeA");
+    await bed.boot("plain");
+    await awaitTask(bed, "comparing");
+    await bed.boot("nodeA");
+    await expectServing(bed, "server");
+    await expectProtected(bed, "nodeB");
+  },
+
+  async "that host loses power in the last copy back"(bed) {
+    await bed.cutPower(await awaitTask(bed, "copying the last changes back"));
+  },
+
+  async "the source loses power while it is unparked"(bed) {
+    await awaitTask(bed, "unparking");
+    await resetSource(bed);
+    assert.equal(await awaitEnd(bed), "undone");
+  },
+
+  async "the source has what the server has confirmed"(bed) {
+    await expectServing(bed, "source");
+    const mac = deriveMac("office", bed.rack.address("plain"));
+    const { length } = listConfirmed(bed).filter(([, holder]) => holder === mac);
+    assert.ok(length > 0, "the server has confirmed writes");
+    console.log(`the server has confirmed ${length} of ${listConfirmed(bed).length} writes`);
+
+    const operations = await bed.shell("nodeA", "pentad operation list --all --json");
+    assert.match(operations, /picky.service has failed.*--waive unit:picky.service/);
+  },
+});
