@@ -49,7 +49,7 @@ testOffice("a whole server keeps its address and every confirmed write", {
   },
 
   async "it goes on if the source dies in the pause of unprotect"(bed) {
-    await bed.shell("nodeA", `systemd-run ${UNPROTECT}`);
+    await bed.shell("nodeB", `systemd-run ${UNPROTECT}`);
     await awaitTask(bed, "copying the last changes back");
     await bed.rack.cutPower("plain");
     assert.equal(await awaitEnd(bed), "undone");
@@ -62,6 +62,6 @@ testOffice("a whole server keeps its address and every confirmed write", {
     await expectServing(bed, "source");
     await resetSource(bed);
     await expectServing(bed, "source");
-    for (const node of NODES) await bed.expectTrue(node, "! ip link | grep pentad");
+    for (const node of bed.liveNodes) await bed.expectTrue(node, "! ip link | grep pentad");
   },
 });
