@@ -200,6 +200,8 @@ export class PairOracle implements PairObserver {
 
       service.proc = null;
       if (kind === "plain" || this.#claimants.has(peerOf(host))) continue;
+      // A paused writer that DRBD still connects would block an heir, so it ends in advance.
+      if (kind === "disk" && stage.topology.lost.has("udp") && !stage.topology.isApart) continue;
       stage.checks.fail("a service resumes if nobody took over", `the ${kind} service has ended`);
     }
   }

@@ -63,6 +63,10 @@ Deno.test("a daemon that crashes just after a late renewal leaves the next one t
   play("switch:7660 link:1920 crash-active:1950 switch", drawPair(2212));
 });
 
+Deno.test("a paused writer that stays connected ends, and returns with the heartbeats", () => {
+  assert.equal(play("witness:4162 udp:20000", drawPair(421)).outcome.services.disk, "is down");
+});
+
 Deno.test("a plan always gives the same history", () => {
   assert.equal(play("switch@8").trace, play("switch@8").trace);
 });
