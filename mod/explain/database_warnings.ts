@@ -23,7 +23,9 @@ export function deathText(
  * individual nodes.
  */
 export function warningsOfDatabases(
-  { databases = [], resources = [] }: Partial<Pick<StatusDocument, "databases" | "resources">>,
+  { databases = [], resources = [], nodes }: Partial<
+    Pick<StatusDocument, "databases" | "resources" | "nodes">
+  >,
 ): Warning[] {
   return databases.flatMap((database) => {
     const { protection } = resources.find(({ id }) => id === `ocf:${database.name}`) ?? {};
@@ -31,7 +33,7 @@ export function warningsOfDatabases(
     const refusals = ofRefusals(database);
     return [
       ...warnOfBlockage(database),
-      ...refusals.length > 0 ? refusals : ofLast(database),
+      ...refusals.length > 0 ? refusals : ofLast(database, nodes),
       ...ofFaults(database),
       ...warnOfFindings(database),
     ];
@@ -92,13 +94,25 @@ function ofRefusals(database: DatabaseStatus): Warning[] {
   });
 }
 
-function ofLast({ name, nodes, current, kept_apart, faults }: DatabaseStatus): Warning[] {
+function ofLast(
+  { name, nodes, current, kept_apart, faults }: DatabaseStatus,
+  members?: StatusDocument["nodes"],
+): Warning[] {
   const [only, second] = current;
   if (only === undefined || second !== undefined) return [];
+  if (members?.some((each) => each.name === only && each.state === "down")) {
+    const what =
+      `database ${name}: only ${only} is known to have every confirmed transaction, and it is down`;
+    return [{ grade: "warn", code: "storage.database-alone", what, fix: `bring ${only} back` }];
+  }
+
+  const removed = nodes.find((node) => members?.every((each) => each.name !== node));
   const apart = kept_apart.join();
   const isFaulty = (node: string) => faults.some((fault) => fault.node === node);
   const old = nodes.filter((node) => node !== only && !isFaulty(node)).join(" and ");
-  const fix = apart !== ""
+  const fix = removed !== undefined
+    ? `${removed} is no longer a member; for a new host in its place, run pentad deploy ${removed} --replace`
+    : apart !== ""
     ? `if you do not need the data that exists only on ${apart}, run pentad database overwrite ${name} --on ${apart}`
     : old === ""
     ? "fix the problem reported below"

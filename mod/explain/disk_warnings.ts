@@ -30,12 +30,14 @@ export function workText({ work }: Pick<DiskStatus, "work">): string {
 
 /** Returns the warnings about all disks, most severe first. */
 export function warningsOfDisks(
-  { node, disks = [] }: Pick<StatusDocument, "node" | "disks">,
+  { node, disks = [], nodes = [] }:
+    & Pick<StatusDocument, "node" | "disks">
+    & Partial<Pick<StatusDocument, "nodes">>,
 ): Warning[] {
   return [
     ...disks.flatMap(ofNoneCurrent),
     ...disks.flatMap((disk) => ofStandstill(disk, node?.name ?? "")),
-    ...disks.flatMap(ofOldCopy),
+    ...disks.flatMap((disk) => ofOldCopy(disk, nodes)),
     ...disks.flatMap(ofFaults),
     ...warnOfPools(disks),
   ];
@@ -105,7 +107,7 @@ function ofStandstill({ name, waits, current }: DiskStatus, self: string): Warni
   return waits ? [{ grade: "bad", code: "storage.disk-waits", what, fix }] : [];
 }
 
-function ofOldCopy(disk: DiskStatus): Warning[] {
+function ofOldCopy(disk: DiskStatus, members: StatusDocument["nodes"]): Warning[] {
   const { name, nodes, current, faults, flaws = [] } = disk;
   const old = nodes.filter((node) => !current.includes(node)).join();
   if (old === "" || current.length === 0 || faults.some(({ why }) => !isGrowthFault(why))) {
@@ -114,6 +116,11 @@ function ofOldCopy(disk: DiskStatus): Warning[] {
   const work = workText(disk);
   const has = disk.sole_owner !== undefined && disk.writer === null ? "is known to have" : "has";
   const only = current.join();
+  if (members.some((each) => each.name === only && each.state === "down")) {
+    const what = `disk ${name}: only ${only} ${has} all the data, and it is down`;
+    return [{ grade: "warn", code: "storage.copy-old", what, fix: `bring ${only} back` }];
+  }
+
   const what =
     `disk ${name}: only ${only} ${has} all the data${work === "" ? "" : ` (${work})`}; if ` +
     `${only} fails now, the disk cannot be used until ${only} is back`;

@@ -50,19 +50,23 @@ function causeText(cause: TimedEvent): string {
 const AT_ONCE_MS = 10_000;
 
 /**
- * Returns a message if this node lost contact with several nodes simultaneously, otherwise null.
+ * Returns a message if this node lost contact with several nodes, or with a node and the
+ * witness server, simultaneously, otherwise null.
  * Its own network is then a more likely cause than a failure of all those nodes.
  */
 function lostAll(all: readonly TimedEvent[]): string | null {
   const events = all.filter(({ node }) => node === null);
   const lapsed = events.some(({ code }) => code === "ha.guard-lapsed");
-  const silent = events.filter(({ code }) => code === "heartbeat.silent");
+  const silent = events.filter(({ code, args }) =>
+    code === "heartbeat.silent" ||
+    (code === "storage.disk-lost" && String(args.disk).startsWith("witness:"))
+  );
   const together = silent.filter(({ ms, args }, at) =>
     [silent[at - 1], silent[at + 1]].some((other) =>
       other !== undefined && other.args.node !== args.node && Math.abs(other.ms - ms) <= AT_ONCE_MS
     )
   );
-  const names = [...new Set(together.map(({ args }) => String(args.node)))].sort();
+  const names = [...new Set(together.map(({ args }) => String(args.node ?? "the witness")))].sort();
   return lapsed && names.length > 1
     ? `this node lost contact with ${
       names.join(" and ")

@@ -184,6 +184,11 @@ function ofRemarks({ ha: { remarks = [] }, mount }: StatusDocument): Note[] {
         `change it with pentad ha rules set ${rule}, or run pentad ha rules remove ${rule}`;
       return { code: "ha.bad-rule", what, fix };
     }
+    const [, node] = /: there is no node "([^"]+)"/.exec(why) ?? [];
+    if (node !== undefined) {
+      const fix = `${howToCorrect(file, mount)}, unless a new host will replace ${node}`;
+      return { code: "ha.bad-rule", what, fix };
+    }
     return file === "ha/resources.cfg"
       ? { code: "ha.similar-names", what, fix: "remove one with pentad ha remove, or rename it" }
       : { code: "ha.bad-rule", what, fix: howToCorrect(file, mount) };
@@ -654,8 +659,8 @@ function ofDown(
     : state === "error"
     ? `pentad keeps retrying, at least every five minutes; to retry now, run pentad ha start ${id}; ${log}`
     : state === "fence" && node !== null && FORMER.test(node)
-    ? `that node is no longer a member; if it is off for good, run pentad node confirm-dead ` +
-      `${wordOf(node)}`
+    ? `that node is no longer a member; if you have confirmed its death, wait a few seconds; ` +
+      `otherwise, if it is off for good, run pentad node confirm-dead ${wordOf(node)}`
     : awaited !== null
     ? log
     : state === "recovery"

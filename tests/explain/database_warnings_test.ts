@@ -4,7 +4,7 @@ import { newDatabase } from "../../mod/base/cluster/replicated_database.ts";
 import { databaseRow } from "../../mod/cli/output/status.ts";
 import { databaseStatus } from "../../mod/daemon/databases/status.ts";
 import { warningsOfDatabases } from "../../mod/explain/database_warnings.ts";
-import type { ResourceStatus } from "../../mod/node/view.ts";
+import type { NodeStatus, ResourceStatus } from "../../mod/node/view.ts";
 
 const NEW = { ...newDatabase(["a", "b"], 0), writer: "a", checks: { a: "", b: "" } };
 const BOTH = { a: "durable", b: "durable" };
@@ -47,4 +47,14 @@ Deno.test("status names the copy that is left when data has been lost or set asi
     said({ instances: instances("b"), rejected: ["b"] }),
     /set aside.* overwrite shop --on b --accept-loss; .* use shop --on b --accept-loss$/,
   );
+});
+
+Deno.test("the advice for a last copy knows which nodes are down or removed", () => {
+  const database = databaseStatus("shop", { ...NEW, rejected: ["b"] });
+  const only = (state: string) => [{ name: "a", state } as NodeStatus];
+  const advise = (state: string) =>
+    warningsOfDatabases({ databases: [database], nodes: only(state) })[0]?.fix ?? "";
+  assert.equal(advise("down"), "bring a back");
+  assert.match(advise("online"), /^b is no longer a member/);
+  assert.equal(databaseRow(database, { resources: [], nodes: only("online") })[2], "");
 });

@@ -331,3 +331,14 @@ Deno.test("a death begins a new incident, but a moment of silence does not", () 
   const both = events([0, "heartbeat.silent", { node: "nodeA" }], [90, "heartbeat.silent", node]);
   assert.equal(causes(both).length, 1);
 });
+
+Deno.test("a node and the witness that are lost together point to the network", () => {
+  const explain = (disk: string) =>
+    incidentsIn(events(
+      [0, "heartbeat.silent", { node: "nodeB" }],
+      [3, "ha.guard-lapsed"],
+      [6, "storage.disk-lost", { disk }],
+    )).map((incident) => summaryOf(incident).because).join();
+  assert.match(explain("witness:192.0.2.3:5407/1e"), /with nodeB and the witness at the same time/);
+  assert.doesNotMatch(explain("/dev/sdb"), /network/);
+});

@@ -203,14 +203,17 @@ export function copyRow({ name, path, source, copies }: ScheduledStatus, now: st
 /** The table cells of one database. */
 export function databaseRow(
   { name, writer, nodes, current, since }: DatabaseStatus,
-  { resources }: Pick<StatusDocument, "resources">,
+  { resources, nodes: members }:
+    & Pick<StatusDocument, "resources">
+    & Partial<Pick<StatusDocument, "nodes">>,
 ): string[] {
+  const isMember = (node: string) => members?.some((each) => each.name === node) ?? true;
   const resource = resources.find(({ id }) => id === `ocf:${name}`);
   const isWriting = resource?.state === "started" && resource.node === writer;
   return [
     name,
     isWriting ? writer ?? "–" : "–",
-    nodes.filter((node) => node !== writer).join(" "),
+    nodes.filter((node) => node !== writer && isMember(node)).join(" "),
     current.join(" "),
     localDate(Date.parse(since)),
     isWriting ? deathText({ writer, current }, resource.protection) : "–",

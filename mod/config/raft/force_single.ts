@@ -350,7 +350,7 @@ function reportOf(raft: Raft, answered: ReadonlySet<NodeId>): ForceReport {
   for (const { name } of others) {
     warnings.push(
       `${name} is removed from the cluster; before it can return, log in to it, run pentad ` +
-        "leave, and let it join again",
+        "leave --removed, and let it join again",
       `if ${name} is alive and only cut off, it is still running its services: make sure ` +
         `that it is powered off`,
     );

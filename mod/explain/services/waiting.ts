@@ -48,20 +48,20 @@ export function findNodeWait(status: StatusDocument): NodeWait | null {
   const [removed] = ha.out;
   if (removed !== undefined) {
     const awaited = `${removed} to be confirmed dead`;
-    return { resources: down, awaited, remedy: adviseConfirmation(removed) };
+    return { resources: down, awaited, remedy: adviseConfirmation(status, removed) };
   }
 
   for (const node of nodes.filter(({ state }) => state === "down")) {
     if (ha.unwitnessed) {
       const awaited = `${node.name}, which may have gone on alone while the witness was away`;
-      return { ...waitForDeath(node.name, down), awaited };
+      return { ...waitForDeath(status, node.name, down), awaited };
     }
 
     const isUnproven = needsConfirmation(node) && !ha.dead.includes(node.name);
     const resources = down.filter(({ node: host, state }) =>
       host === node.name && (state === "freeze" || (state === "fence" && isUnproven))
     );
-    if (resources.length > 0) return waitForDeath(node.name, resources);
+    if (resources.length > 0) return waitForDeath(status, node.name, resources);
   }
 
   const [data] = listAbsentData(status);
@@ -104,7 +104,7 @@ function isDown({ wanted, state, standstill }: ResourceStatus): boolean {
 }
 
 function waitForQuorum(status: StatusDocument, down: readonly ResourceStatus[]): NodeWait | null {
-  const { nodes, witness, interfaces, starting_ms: startingMs } = status;
+  const { ha, nodes, witness, interfaces, starting_ms: startingMs } = status;
   const voters = nodes.filter(({ vote }) => vote > 0);
   const missing = voters.filter(({ state }) => !isThere(state));
   // A node that has moved or has lost its own network must not be led to overrule the others.
@@ -114,7 +114,10 @@ function waitForQuorum(status: StatusDocument, down: readonly ResourceStatus[]):
 
   const names = missing.map(({ name }) => name).join(" or ");
   const lacksWitness = witness?.votes === true && witness.reached_by.length === 0;
-  const whom = lacksWitness ? `${names} or the witness` : names;
+  // The witness would bring a quorum, but nothing is taken from a sole owner.
+  const needsPeer = ha.unwitnessed ||
+    down.every(({ node }) => node === names && ha.sole_owners?.includes(node));
+  const whom = lacksWitness && !needsPeer ? `${names} or the witness` : names;
   const awaited = `${whom}: without a quorum, this node cannot know what runs elsewhere`;
   const isSilent = missing.every(({ state }) => state === "down" || state === "unknown");
   if (!isSilent) return { resources: down, awaited, remedy: `repair the network to ${names}` };
@@ -126,31 +129,43 @@ function waitForQuorum(status: StatusDocument, down: readonly ResourceStatus[]):
   return { resources: down, awaited, remedy: `start ${whom}${startingMs === null ? force : ""}` };
 }
 
-function waitForDeath(name: string, resources: readonly ResourceStatus[]): NodeWait {
+function waitForDeath(
+  status: StatusDocument,
+  name: string,
+  resources: readonly ResourceStatus[],
+): NodeWait {
   const isFrozen = resources.every(({ state }) => state === "freeze");
   return {
     resources,
     awaited: `${name}, ${
       isFrozen ? "which was shut down" : "whose silence does not prove its death"
     }`,
-    remedy: `start ${name}, or ${adviseConfirmation(name)}`,
+    remedy: `start ${name}, or ${adviseConfirmation(status, name)}`,
   };
 }
 
-function adviseConfirmation(name: string): string {
-  return `make sure that ${name} is off, and run pentad node confirm-dead ${wordOf(name)} --yes`;
+function adviseConfirmation(status: StatusDocument, name: string): string {
+  const advice = `make sure that ${name} is off, and run pentad node confirm-dead ${
+    wordOf(name)
+  } --yes`;
+  const data = listAbsentData(status).find(({ holder }) => holder === name);
+  return data === undefined ? advice : `${advice}; then, ${adviseLoss(data)}`;
 }
 
-function waitForData({ ha, nodes }: StatusDocument, data: AbsentData): NodeWait {
-  const { kind, name, holder, isSoleOwner, fallback, users: resources } = data;
-  const isMember = nodes.some((node) => node.name === holder);
-  if (isSoleOwner && isMember && !ha.dead.includes(holder)) return waitForDeath(holder, resources);
+function adviseLoss({ kind, name, fallback }: AbsentData): string {
+  if (fallback === undefined) return "restore a backup";
+  return `to give up its last writes, run pentad ${kind} use ${name} --on ${fallback} --accept-loss`;
+}
 
-  const use = `pentad ${kind} use ${name} --on ${fallback} --accept-loss`;
-  const choices = [
-    ...isMember ? [`start ${holder}`] : [],
-    fallback === undefined ? "restore a backup" : `to give up its last writes, run ${use}`,
-  ];
+function waitForData(status: StatusDocument, data: AbsentData): NodeWait {
+  const { ha, nodes } = status;
+  const { holder, isSoleOwner, users: resources } = data;
+  const isMember = nodes.some((node) => node.name === holder);
+  if (isSoleOwner && isMember && !ha.dead.includes(holder)) {
+    return waitForDeath(status, holder, resources);
+  }
+
+  const choices = [...isMember ? [`start ${holder}`] : [], adviseLoss(data)];
   const awaited = `${holder}, which may have newer data`;
   return { resources, awaited, remedy: choices.join("; or, ") };
 }

@@ -110,6 +110,8 @@ export class Witness {
     const writes = (node: NodeId, { pulse, idleMs }: Lun) => {
       // The other node writes once in each idle interval, and this node reads as seldom.
       const limitMs = 2 * idleMs + this.#context.timing.deadMs;
+      // A pulse that this node reads for the first time may be the last one of a dead node.
+      if (this.#peerState === "down" && pulse.movedAt(node) === EPOCH) return false;
       return now - (pulse.seen().get(node)?.since ?? -Infinity) <= limitMs;
     };
     const others = this.#context.peers().filter((node) =>

@@ -509,7 +509,7 @@ Deno.test("a rule with a dangling reference is reported with its line, and degra
     text,
     /\n- ha\.bad-rule {2}ha\/rules\.cfg line 7: rule "disks": there is no node "c3/,
   );
-  assert.match(text, / {3}fix: correct that line of \/etc\/pve\/ha\/rules\.cfg\n/);
+  assert.match(text, / {3}fix: correct that line of \/etc\/pve\/ha\/rules\.cfg, unless .* c3-n9\n/);
   assert.equal(exitOf(status), 0);
 });
 

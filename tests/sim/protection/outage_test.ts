@@ -60,6 +60,10 @@ Deno.test("without the witness, the first line says what still holds", () => {
     formatFirstLine(stage.status("nodeB")),
     /^exec:web is waiting for nodeA, whose silence .* run pentad node confirm-dead nodeA --yes$/,
   );
+
+  stage.cutWitness("nodeB");
+  stage.run(SETTLE_MS);
+  assert.match(formatFirstLine(stage.status("nodeB")), /waiting for nodeA: without a quorum/);
 });
 
 Deno.test("a host that returns alone names the other, and never denies its watchdog", () => {
@@ -94,7 +98,8 @@ Deno.test("no takeover is announced to a node whose copy is old", () => {
   assert.match(formatFirstLine(old), /for nodeA, .* pentad disk use web --on nodeB --accept-loss$/);
 
   const owned = { ...old, disks: [{ ...DISK, sole_owner: "nodeA" }] };
-  assert.match(formatFirstLine(owned), /confirm-dead nodeA --yes$/);
+  assert.match(formatFirstLine(owned), /confirm-dead nodeA --yes; then, .* --accept-loss$/);
+  assert.match(formatAdvice(old), /only nodeA has all the data, and it is down/);
   const flaws = [{ node: "nodeB", flaw: "incomplete" }] as const;
   assert.doesNotMatch(formatFirstLine({ ...old, disks: [{ ...DISK, flaws }] }), /disk use/);
 });
@@ -120,6 +125,8 @@ Deno.test("a host that boots after the witness was away names the other", () => 
   stage.run(2 * SETTLE_MS);
   stage.node("nodeB").host.powerCut(null);
   stage.node("nodeA").host.powerCut(1000);
+  stage.run(3000);
+  assert.deepEqual(stage.status("nodeA").witness?.reached_by, ["nodeA"]);
   stage.run(SETTLE_MS);
 
   assert.match(
