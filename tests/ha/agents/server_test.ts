@@ -1,9 +1,14 @@
 /** The definition of a whole server, and how its state is judged. */
 import assert from "node:assert/strict";
+import { resourceId } from "../../../mod/base/id.ts";
 import { DEGRADED, POWERED_OFF } from "../../../mod/base/problem/running_faults.ts";
 import { deriveMac, serverLinks } from "../../../mod/base/server/boot.ts";
+import type { DriverPorts } from "../../../mod/ha/agents/agent_driver.ts";
 import { findInnerFault, judgeContainer } from "../../../mod/ha/agents/server/health.ts";
 import { readServer } from "../../../mod/ha/agents/server/server.ts";
+import { ServerDriver } from "../../../mod/ha/agents/server/server_driver.ts";
+import type { AddressPort, ProbeResult } from "../../../mod/host/address_port.ts";
+import type { ProcessPort } from "../../../mod/host/process_port.ts";
 
 const ADDRESS = "192.0.2.10";
 
@@ -44,7 +49,6 @@ Deno.test("a reboot, a poweroff and a crash of the container are told apart", ()
   const held = { state: "stopped", held: POWERED_OFF };
   const cases = {
     "active SubState=running": { state: "running" },
-    "active SubState=exited": held,
     "deactivating Result=success": held,
     "inactive": held,
     "failed ExecMainStatus=133": { state: "stopped", isOrderly: true },
@@ -73,5 +77,32 @@ Deno.test("only the names of failed units get from a server's report into the st
   };
   for (const [report, fault] of Object.entries(cases)) {
     assert.equal(findInnerFault(report, ADDRESS), fault && `${DEGRADED}: ${fault}`);
+  }
+});
+
+Deno.test("a server starts only after a probe that nobody has answered", () => {
+  const action = readServer("office", parseProperties(`address=${ADDRESS} interface=eth0`));
+  assert.ok(typeof action !== "string");
+  const spec = { id: resourceId("server:office"), node: "nodeA", action, timeoutMs: null };
+  const cases: [isOwn: boolean, ProbeResult, steps: string[]][] = [
+    [false, { holder: "02:00:00:00:00:03" }, ["refused"]],
+    [false, { failure: "the link is down" }, ["refused"]],
+    [true, { holder: null }, ["refused"]],
+    [false, { holder: null }, ["link", "command", "command"]],
+  ];
+
+  for (const [isOwn, result, expected] of cases) {
+    const steps: string[] = [];
+    const address: Partial<AddressPort> = { has: () => isOwn, probe: (_, done) => done(result) };
+    const process: Partial<ProcessPort> = {
+      places: { ocf: "", path: "" },
+      hold: ({ undo }) => steps.push(...undo.map((step) => step.undo)),
+    };
+    new ServerDriver({ address, process } as DriverPorts)
+      .start(
+        { ...spec, calledOff: () => false },
+        (failure) => steps.push(failure ? "refused" : "started"),
+      );
+    assert.deepEqual(steps, expected);
   }
 });

@@ -31,8 +31,8 @@ export function judgeContainer(unit: UnitState): ProcessHealth {
   if (unit.get("ExecMainStatus") === REBOOT_STATUS) return { state: "stopped", isOrderly: true };
 
   const isStopping = state === "deactivating" && unit.get("Result") === "success";
-  const isOff = state === "inactive" || unit.get("SubState") === "exited";
-  return isStopping || isOff ? { state: "stopped", held: POWERED_OFF } : unitHealth(unit);
+  const isOff = isStopping || state === "inactive";
+  return isOff ? { state: "stopped", held: POWERED_OFF } : unitHealth(unit);
 }
 
 /** Returns a remark on the server's untrusted report: empty if all is well, null if it has no state. */

@@ -41,8 +41,6 @@ const UNIT_PROPERTIES = [
   "DefaultDependencies=no",
   "IgnoreOnIsolate=yes",
   "TimeoutStopSec=infinity",
-  // The exit status tells a poweroff from a reboot.
-  "RemainAfterExit=yes",
   // A killed systemd-nspawn would leave a mount behind that prevents its next start.
   "PrivateMounts=yes",
   // The server's files may include device nodes.

@@ -79,7 +79,9 @@ export async function addUplink(
 
   // A bridge does not learn the MAC of a macvlan above it, and would flood all ports with its frames.
   if (parent.kind === "bridge") {
-    await run(...add, "type", "veth", "peer", "name", bridgePort, ...mtu);
+    // A bridge without a MAC of its own takes the lowest of its ports, which must not be this one.
+    const port = ["name", bridgePort, "address", `fe:ff${server.mac.slice(5)}`, ...mtu];
+    await run(...add, "type", "veth", "peer", ...port);
     await disableLinkLocal(bridgePort);
     await run("ip", "link", "set", bridgePort, "master", parent.name, "up");
   } else {

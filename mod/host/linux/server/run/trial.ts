@@ -31,6 +31,9 @@ export async function withTrialBoot<Result>(
   await listFiles(server, manifest);
   await run("sync", "-f", "--", manifest);
 
+  // The failed unit of an interrupted trial keeps both names.
+  await outputOf(["systemctl", "reset-failed", "--", unit]);
+
   // The container is bound to a unit that ends with this process, however that ends.
   const awaitExit = ["tail", "--follow", "--sleep-interval=0.2", `--pid=${Deno.pid}`, "/dev/null"];
   await run("systemd-run", "--quiet", "--collect", `--unit=${tether}`, ...awaitExit);
