@@ -14,6 +14,7 @@ import { removeTree } from "../../data/remove_tree.ts";
 import { openDisk } from "../../data/service_disk.ts";
 import { isThere } from "../../fs/files.ts";
 import type { PathHandle } from "../../fs/resolver.ts";
+import { translateOpaqueMarks } from "../run/opaque_marks.ts";
 import {
   listKernels,
   listRunningKernelPaths,
@@ -54,6 +55,8 @@ export async function copyFromSource(
     await mirrorFileSystem({ ...files, machine, direction: "from-source", pass, stamp });
   }
   if (enrollment.record.access === null) await createHostKeys(disk);
+  using rootfs = await disk.openBelow(ROOTFS);
+  await translateOpaqueMarks(rootfs, "container");
   if (pass === "live") return;
 
   await mustBeParked(machine);
@@ -76,6 +79,8 @@ export async function copyToSource({ root, pass }: DataRequest<"copy-to-source">
   enrollment.update({ phase: "returning", kernels });
   await machine.run(["touch", INCOMPLETE]);
   await machine.run(["sync", PARKED]);
+
+  if (pass === "last") await translateOpaqueMarks(rootfs, "machine");
 
   const isNode = enrollment.record.access === null;
   const kept = [...layout.excluded, ...BOOT_FILES];
