@@ -39,6 +39,7 @@ import { PROTECTION_MUTANTS } from "./ha/protection.ts";
 import { INSTANCE_MUTANTS } from "./ha/instances.ts";
 import { NEEDS_MUTANTS } from "./ha/needs.ts";
 import { PAUSE_MUTANTS } from "./ha/pause.ts";
+import { SERVER_START_MUTANTS } from "./ha/server.ts";
 import { PADDING_MUTANTS } from "./ha/padding.ts";
 import { POLICY_MUTANTS } from "./ha/policy.ts";
 import { PREPARATION_MUTANTS } from "./ha/preparation.ts";
@@ -297,6 +298,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...AGENT_MUTANTS,
   ...PADDING_MUTANTS,
   ...PAUSE_MUTANTS,
+  ...SERVER_START_MUTANTS,
   ...POLICY_MUTANTS,
   ...PREPARATION_MUTANTS,
   ...READINESS_MUTANTS,

@@ -9,8 +9,9 @@ role() { [ "$(readlink "$disk/primary")" = "$1" ] && echo Primary || echo Second
 describe() {
   [ -e "$disk/$2.up" ] && read -r minor < "$disk/minor" || return 0
   [ -e "$disk/synced" ] && state=UpToDate || state=Inconsistent
+  [ -e cut ] && connection=Connecting || connection=Connected
   echo "$1 resource name:$disk role:$(role "$2") suspended:no
-$1 connection name:$disk connection:Connected role:Secondary
+$1 connection name:$disk connection:$connection role:Secondary
 $1 device name:$disk volume:0 minor:$minor disk:$state
 $1 peer-device name:$disk volume:0 replication:Established peer-disk:$state"
 }
