@@ -19,6 +19,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
   ...nameTests("twin/servers", "run/life"),
   ...nameTests("twin/stories", "updates", "update_troubles"),
+  ...nameTests("twin/servers/source", "variants"),
   ...nameTests("daemon", "systemd", "files/mount", "operations/killed"),
   ...nameTests(
     "daemon/databases",

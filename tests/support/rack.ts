@@ -72,8 +72,8 @@ export class Rack {
   }
 
   /** `prepare`: shell lines that run on the host before systemd. */
-  async boot(name: string, prepare = ""): Promise<void> {
-    const { names, root = "/" } = this.#options;
+  async boot(name: string, prepare = "", root = this.#options.root ?? "/"): Promise<void> {
+    const { names } = this.#options;
     const hosts = names.map((each) => `${this.address(each)} ${each}`).join("\n");
     await this.network.renew(this.#port(name));
     const host = await SystemdHost.make({

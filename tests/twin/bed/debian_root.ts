@@ -14,7 +14,7 @@ const DOWNLOADED = [
   "haproxy hcloud-cli wireguard-go wireguard-tools nftables tcpdump",
 ].join(" ");
 /** These would act on the kernel that the hosts share with this machine, or at a random time. */
-const MASKED = [
+export const MASKED = [
   "getty.target console-getty.service timers.target e2scrub_reap.service systemd-binfmt.service",
   "systemd-sysctl.service systemd-modules-load.service systemd-random-seed.service",
   "systemd-pstore.service proc-sys-fs-binfmt_misc.automount sys-kernel-debug.mount",
