@@ -14,7 +14,7 @@ export type Recovery = "death" | "storage";
 export interface ProtectRequest {
   /** A unit, or the absolute path of a file. */
   readonly service: string;
-  /** For a whole server: the SSH login of the machine that is copied; by default, this node's host. */
+  /** For a whole server: the SSH login of the machine that is copied. */
   readonly source?: string | undefined;
   /** Further units, which move with it. */
   readonly with?: readonly string[] | undefined;

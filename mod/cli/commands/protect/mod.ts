@@ -43,7 +43,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
       "a systemd unit, compose file, database, guest or server:NAME; without options, a protected one takes in what is new",
     )
     .argument("[units...]", "further units, which move with it")
-    .option("--source <root@host>", "for server:NAME: the machine to copy; default: this host")
+    .option("--source <root@host>", "for server:NAME: the machine to copy")
     .option("--data <directory>", "a directory with more of its data; may be repeated", addPath)
     .option("--config <directory>", "one with more of its configuration; may be repeated", addPath)
     .option("--job <timer|file>", "a timer or cron file that follows it; may be repeated", addKey)

@@ -5,9 +5,7 @@ import { type Member, rootOf } from "../group/members.ts";
 import type { Plan } from "../plan.ts";
 
 export interface ServerDetails {
-  readonly login: SourceLogin;
-  /** The node whose host is the source; null if the source is another machine. */
-  readonly sourceNode: string | null;
+  readonly login: NonNullable<SourceLogin>;
   readonly fileSystems: readonly string[];
   readonly network: SourceNetwork;
   readonly workload: Workload;
@@ -20,38 +18,25 @@ export type ServerPlan = Plan<ServerDetails>;
 
 /** Returns the name by which the user knows the source. */
 export function nameSource({ service: { details } }: ServerPlan): string {
-  return details.login?.host ?? details.sourceNode ?? "";
+  return details.login.host;
 }
 
 /** Returns the server's address, with its prefix length. */
-export function findServerAddress({ address, service }: ServerPlan): string {
-  return address ?? service.details.network.addresses[0] ?? "";
+export function findServerAddress({ service }: ServerPlan): string {
+  return service.details.network.addresses[0] ?? "";
 }
 
 /** Returns how a host boots the server. It has a MAC of its own, because a parked source keeps its. */
 export function planBoot(plan: ServerPlan): ServerBoot {
-  const { name, details: { network, sourceNode } } = plan.service;
-  const [address = "", prefix] = findServerAddress(plan).split("/");
+  const { name, details: { network } } = plan.service;
+  const [address = ""] = findServerAddress(plan).split("/");
   const mac = deriveMac(name, address);
-  const boot = { name, root: rootOf(plan), address, mac, innerInterface: network.interface };
-  if (network.isPortable && !network.usesDhcp && sourceNode === null) return boot;
-
-  const gateway = network.gateways.find((each) => each.includes(":") === address.includes(":"));
-  const staticNetwork = { prefix: Number(prefix), dns: network.dns, ...gateway && { gateway } };
-  return { ...boot, staticNetwork };
+  return { name, root: rootOf(plan), address, mac, innerInterface: network.interface };
 }
 
 /** Returns the resource that runs the server. */
 export function planResource(plan: ServerPlan): Member {
-  const { name, mac, innerInterface, staticNetwork } = planBoot(plan);
-  const { gateway, dns = [] } = staticNetwork ?? {};
-  const properties = {
-    address: findServerAddress(plan),
-    mac,
-    inner_interface: innerInterface,
-    ...staticNetwork && { addressing: "static" },
-    ...gateway && { gateway },
-    ...dns.length > 0 && { dns: dns.join() },
-  };
+  const { name, mac, innerInterface } = planBoot(plan);
+  const properties = { address: findServerAddress(plan), mac, inner_interface: innerInterface };
   return { id: `server:${name}`, properties };
 }

@@ -12,7 +12,6 @@ import { mustBeAsPlanned } from "./inspection.ts";
 import { nameSource, planBoot, planResource, type ServerPlan } from "./plan.ts";
 import {
   callBesideDisk,
-  callSource,
   isTaskFailure,
   moveDisk,
   releaseDisk,
@@ -26,8 +25,11 @@ export function listProtectTasks(plan: ServerPlan): Task[] {
   const root = rootOf(plan);
   const source = nameSource(plan);
   const copy = (name: string, pass: CopyPass) =>
-    callSource(plan, name, { verb: "copy-from-source", request: { root, pass } });
-  const park = callSource(plan, `parking ${source}`, { verb: "park-source", request: { root } });
+    callBesideDisk(plan, name, { verb: "copy-from-source", request: { root, pass } });
+  const park = callBesideDisk(plan, `parking ${source}`, {
+    verb: "park-source",
+    request: { root },
+  });
   const comparison = {
     boot: planBoot(plan),
     workload: plan.service.details.workload,
@@ -66,7 +68,7 @@ function enrollSource(plan: ServerPlan): Task {
   const source = nameSource(plan);
   const request = { root: rootOf(plan), login: plan.service.details.login };
   return {
-    ...callSource(plan, `preparing ${source}`, { verb: "enroll-source", request }),
+    ...callBesideDisk(plan, `preparing ${source}`, { verb: "enroll-source", request }),
     *undo(cluster) {
       try {
         return yield* releaseSource(plan, cluster);

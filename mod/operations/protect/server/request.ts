@@ -37,13 +37,11 @@ export function readServerName({ service, name: given }: ProtectRequest): string
   return name;
 }
 
-/** Returns the login of the source, which is null for this node's own host. */
-export function readLogin({ source, address }: ProtectRequest): SourceLogin {
+/** Returns the login of the source. */
+export function readLogin({ source, address }: ProtectRequest): NonNullable<SourceLogin> {
   if (source === undefined) {
-    if (address !== undefined) return null;
     throw usage(
-      "name the machine to copy with --source root@HOST; " +
-        "or, to copy this host, give the server a new --address",
+      "a node cannot be copied; name a machine outside the cluster with --source root@HOST",
     );
   }
   if (address !== undefined) {
