@@ -14,10 +14,9 @@ import type {
   ServicePackages,
   SkippedUpdate,
 } from "../updates/service_packages.ts";
-import type { DataUser, ServiceScope } from "./data_worker.ts";
+import type { CopyPass, DataUser, ServiceScope } from "./data_worker.ts";
 
-/** During a `live` pass the service runs, so files may vanish. Nothing may write during the `last`. */
-export type CopyPass = "live" | "last";
+export type { CopyPass };
 
 /** One pass between directories of the host and the disk that is mounted at `root`. */
 export interface DiskCopy {

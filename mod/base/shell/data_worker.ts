@@ -6,6 +6,9 @@
  */
 import { shellWord } from "../text/shell_word.ts";
 
+/** During a `live` pass the service runs, so files may vanish. Nothing may write during the `last`. */
+export type CopyPass = "live" | "last";
+
 /** Defines `data_worker VERB ARGUMENT…`, for a script with the variables of {@link workerVariables}. */
 export const DATA_WORKER = `data_worker() { eval "$PENTAD_DATA_WORKER" '"$@"'; }`;
 

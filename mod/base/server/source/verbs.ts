@@ -5,7 +5,7 @@
  *
  * @module
  */
-import type { CopyPass } from "../../shell/data_verbs.ts";
+import type { CopyPass } from "../../shell/data_worker.ts";
 
 /** An SSH login as root. Null stands for the node on which the worker runs. */
 export type SourceLogin = { readonly host: string; readonly port: number | null } | null;

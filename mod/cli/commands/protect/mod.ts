@@ -40,7 +40,8 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .addHelpText("after", PROTECT_EXAMPLES)
     .argument(
       "<service>",
-      "a systemd unit, compose file, database, guest or server:NAME; without options, a protected one takes in what is new",
+      "a systemd unit, compose file, database, guest or server:NAME; " +
+        "without options, a protected one takes in what is new",
     )
     .argument("[units...]", "further units, which move with it")
     .option("--source <root@host>", "for server:NAME: the machine to copy")
