@@ -90,6 +90,8 @@ export type DataVerb = keyof DataVerbs;
 export type DataRequest<Verb extends DataVerb> = Readonly<Parameters<DataVerbs[Verb]>[0]>;
 export type DataResult<Verb extends DataVerb> = ReturnType<DataVerbs[Verb]>;
 
+export type ServerVerb = keyof SourceVerbs | keyof ComparisonVerbs | "start-server";
+
 /** A verb with its request. */
 export type WorkerCall = {
   [Verb in DataVerb]: {

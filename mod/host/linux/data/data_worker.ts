@@ -7,12 +7,11 @@
 import { messageOf } from "../../../base/problem/message_of.ts";
 import { ProblemError, PROBLEMS } from "../../../base/problem/problem.ts";
 import {
-  type DataRequest,
-  type DataResult,
   type DataVerb,
   REQUEST_VARIABLE,
   type ResolvedDirectory,
   RESULT_PREFIX,
+  type ServerVerb,
 } from "../../../base/shell/data_verbs.ts";
 import { NO_ROOM } from "../../../base/shell/data_worker.ts";
 import { nullIfAbsent } from "../fs/off_thread.ts";
@@ -21,14 +20,6 @@ import { repairSkippedUpdates } from "../packages/repair.ts";
 import { keepRestorePoint, revertPackagedFiles } from "../packages/restore_point.ts";
 import { listServicePackages } from "../packages/service_packages.ts";
 import { findSkippedUpdates } from "../packages/skipped_updates.ts";
-import { copyFromSource, copyToSource } from "../server/source/copy.ts";
-import { enrollSource } from "../server/source/enroll.ts";
-import { parkSource } from "../server/source/park.ts";
-import { surveySource } from "../server/source/survey.ts";
-import { unparkSource } from "../server/source/unpark.ts";
-import { compareServer, tryServer } from "../server/comparison.ts";
-import { findRunningServer, startServer } from "../server/run/container.ts";
-import { checkServerHost } from "../server/run/host_check.ts";
 import {
   adoptVolumes,
   copyVolumes,
@@ -50,16 +41,10 @@ import { assignDirectory } from "../fs/server_paths.ts";
 import { mustFitInto, mustHaveRoom, NoRoomError } from "./room.ts";
 import { displace, putBack, putInPlace, setAside, setEntriesAside } from "./set_aside.ts";
 import { findUsers } from "./users.ts";
+import type { VerbHandlers } from "./verb_handlers.ts";
 import { DataWorkerError } from "./worker_call.ts";
 
-type VerbHandlers = {
-  readonly [Verb in DataVerb]: (
-    request: DataRequest<Verb>,
-  ) => DataResult<Verb> | Promise<DataResult<Verb>>;
-};
-
-const HANDLERS: VerbHandlers = {
-  "start-server": startServer,
+const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
   "format-disk": formatDisk,
   "grow-file-system": growFileSystem,
   "delete-volume": deleteVolume,
@@ -70,16 +55,6 @@ const HANDLERS: VerbHandlers = {
   "stage-from-disk": stageFromDisk,
   "drop-staged": dropStaged,
   "use-staged": useStaged,
-  "check-server-host": checkServerHost,
-  "try-server": tryServer,
-  "compare-server": compareServer,
-  "is-server-running": async ({ name }) => await findRunningServer(name) !== null,
-  "survey-source": surveySource,
-  "enroll-source": enrollSource,
-  "copy-from-source": copyFromSource,
-  "park-source": parkSource,
-  "copy-to-source": copyToSource,
-  "unpark-source": unparkSource,
   "copy-volumes": copyVolumes,
   "adopt-volumes": adoptVolumes,
   "reclaim-volumes": reclaimVolumes,
@@ -138,13 +113,18 @@ export async function runDataWorker([verb = "", ...args]: readonly string[]): Pr
 
 async function handleCall(verb: string): Promise<void> {
   const request = Deno.env.get(REQUEST_VARIABLE);
-  if (request === undefined || !Object.hasOwn(HANDLERS, verb)) {
+  // Only the verbs of whole servers need a library, which the other calls should not wait for.
+  const handlers: Partial<VerbHandlers> = Object.hasOwn(HANDLERS, verb)
+    ? HANDLERS
+    : (await import("../server/handlers.ts")).SERVER_HANDLERS;
+  const handler = Object.hasOwn(handlers, verb) ? handlers[verb as DataVerb] : undefined;
+  if (request === undefined || handler === undefined) {
     throw new Error(`invalid call of "${verb}"`);
   }
   // The request may hold a secret, which the programs of a service's user must not inherit.
   Deno.env.delete(REQUEST_VARIABLE);
 
-  const result: unknown = await HANDLERS[verb as DataVerb](JSON.parse(request));
+  const result: unknown = await handler(JSON.parse(request));
   if (result !== undefined) console.log(RESULT_PREFIX + JSON.stringify(result));
 }
 
