@@ -181,7 +181,9 @@ Deno.test({ name: SECOND, ignore: isSkipped(SECOND, missing) }, async () => {
 
   const nginx = await inspect("nginx");
   const wayBack = async () =>
-    (await machine.take(UNIT_RECIPE.inspectWayBack(nginx))).lacks.map(({ what }) => what).join();
+    (await machine.take(UNIT_RECIPE.inspectWayBack?.(nginx) ?? assert.fail())).lacks.map((
+      { what },
+    ) => what).join();
   await sh(
     "echo 'server { listen 192.0.2.1:81; }' > /etc/nginx/conf.d/a.conf; systemctl restart nginx",
   );

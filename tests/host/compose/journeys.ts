@@ -261,7 +261,10 @@ export async function runLifeCycle(
   });
   await must("unprotect leaves the user's own project with the present data", async () => {
     const { prepare, stopped, start } = unprotectTasks(plan);
-    assert.deepEqual((await b.answer(COMPOSE_RECIPE.inspectWayBack(plan))).lacks, []);
+    assert.deepEqual(
+      (await b.answer(COMPOSE_RECIPE.inspectWayBack?.(plan) ?? assert.fail())).lacks,
+      [],
+    );
     await b.take(prepare, clusterOf(b));
     await mustHave(b, shape, "plain again late a b new last");
     assert.equal((await b.node.stop(ID, STOP_MS)).failure, null);
@@ -336,7 +339,10 @@ export async function goThereAndBack(
   }
   // As after a takeover by version 0.2.0, which named no image.
   await b.sh("docker rmi localhost/db:1");
-  assert.deepEqual((await b.answer(COMPOSE_RECIPE.inspectWayBack(plan))).lacks, []);
+  assert.deepEqual(
+    (await b.answer(COMPOSE_RECIPE.inspectWayBack?.(plan) ?? assert.fail())).lacks,
+    [],
+  );
   const { prepare, stopped, start } = unprotectTasks(plan);
   await b.take(prepare, clusterOf(b));
   assert.equal((await b.node.stop(ID, STOP_MS)).failure, null);
