@@ -8,7 +8,9 @@ export const PRIVATE_MODE = 0o600;
 export function listenAlone(folder: string, self: string): Deno.Listener<Deno.UnixConn> | null {
   const paths = runPaths(folder);
   const lock = Deno.openSync(paths.keeperLock, {
-    ...{ create: true, read: true, write: true },
+    create: true,
+    read: true,
+    write: true,
     mode: PRIVATE_MODE,
   });
   if (!lock.tryLockSync(true)) return null;
