@@ -19,6 +19,8 @@ export interface ServerBoot {
   readonly innerInterface: string;
   /** If this is set, pentad configures that interface, and the server's network manager stays off. */
   readonly staticNetwork?: StaticNetwork;
+  /** If this is set, it has no user namespace, so its root is the host's root. */
+  readonly isPrivileged?: true;
 }
 
 /** What replaces a network configuration that fits only the former machine. */
@@ -70,7 +72,7 @@ main=$(systemctl show --value --property=MainPID -- "$0"); init=
 { read -r init _ < "/proc/$main/task/$main/children"
   [ -n "$init" ] && echo 0 > "$group/cgroup.procs"; } 2> /dev/null || exit ${NOT_RUNNING}
 exec env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root USER=root \\
-  LANG=C.UTF-8 TERM="\${TERM:-dumb}" nsenter --target "$init" --user --mount --uts --ipc --net --pid --cgroup -- "$@"`;
+  LANG=C.UTF-8 TERM="\${TERM:-dumb}" nsenter --target "$init" --all -- "$@"`;
 
 /** Returns the host's transient unit that runs a server. */
 export function serverUnit(name: string): string {

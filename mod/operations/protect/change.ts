@@ -20,6 +20,7 @@ import {
   type Service,
   SEVERAL_UNITS,
 } from "./plan.ts";
+import { isPrivileged } from "./server/plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
 import { mustBeManaged } from "./record.ts";
@@ -62,6 +63,10 @@ export function wantsChange(
       "ha.exists",
       `${name} is protected without this --${key}; run ${remedy}`,
     );
+  }
+  if (request.privileged && !isPrivileged(name, cluster)) {
+    const remedy = `pentad ha set server:${name} --privileges host`;
+    throw new ProblemError("ha.exists", `${name} is protected without --privileged; run ${remedy}`);
   }
   const isSame = (request.name ?? name) === name &&
     [undefined, plan.request.address, plan.address].includes(request.address) &&

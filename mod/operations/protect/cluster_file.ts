@@ -20,6 +20,7 @@ import { partsOfService } from "./group/members.ts";
 import { readRecovery } from "./group/recovery.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import { type Plan, readUnitLayout } from "./plan.ts";
+import { isPrivileged } from "./server/plan.ts";
 
 const UNITS = [["G", 1024 ** 3], ["M", 1024 ** 2]] as const;
 /** Stands in for a service's address while the other properties of its resource are checked. */
@@ -41,6 +42,7 @@ function describeService(plan: Plan, files: Draft): Entry {
   return entryOf({
     service: request.service === service.name ? undefined : request.service,
     source: request.source,
+    privileged: isPrivileged(service.name, { files }) || undefined,
     with: readUnitLayout(plan).members.filter((each) => each !== service.units[0]).reverse(),
     address: address ?? undefined,
     interface: defined?.get("interface"),
@@ -146,6 +148,7 @@ function extend(plan: Plan, before: Entry, wanted: Entry): Entry {
     ...(isLarger && { size: wanted.size }),
     interface: wanted.interface ?? before.interface,
     provider: wanted.provider ?? before.provider,
+    privileged: wanted.privileged || before.privileged,
     ...(!isSameAddress && { address: wanted.address }),
   });
 }

@@ -14,8 +14,10 @@ export type Recovery = "death" | "storage";
 export interface ProtectRequest {
   /** A unit, or the absolute path of a file. */
   readonly service: string;
-  /** For a whole server: the SSH login of the machine that is copied. */
+  /** For a whole server: the SSH login of the machine that is copied; by default, this node's host. */
   readonly source?: string | undefined;
+  /** For a whole server: true if it gets no user namespace. */
+  readonly privileged?: boolean | undefined;
   /** Further units, which move with it. */
   readonly with?: readonly string[] | undefined;
   /** The timers and the files of cron that follow it. */

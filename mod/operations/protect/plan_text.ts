@@ -48,6 +48,7 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     standby,
     ...Object.values(pickRouting(plan.request)),
     ...plan.request.source === undefined ? [] : [plan.request.source],
+    ...plan.request.privileged ? ["privileged"] : [],
   ];
   return {
     name: service.name,

@@ -95,6 +95,9 @@ export const PROTECT = operation({
       service: z.string().min(1).max(PATH_MAX).meta({
         description: "Such as a systemd unit, server:office, or vm:100",
       }),
+      privileged: z.boolean().optional().meta({
+        description: "For server:NAME: true if root in the server is root on its host",
+      }),
       source: LINE.min(1).max(300).optional().meta({
         description: "For a server: the machine to copy, such as root@office",
       }),

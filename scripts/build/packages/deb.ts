@@ -23,7 +23,7 @@ export const RECOMMENDED = [
   // sendmail. This one has no daemon and asks no questions. It must come first.
   "esmtp-run | mail-transport-agent",
   ...["drbd-utils", "e2fsprogs", "iproute2", "kmod", "openssh-client", "openssh-server", "psmisc"],
-  "rsync",
+  ...["rsync", "systemd-container"],
 ];
 
 /** Debian's names of the architectures. */
@@ -149,8 +149,7 @@ function controlOf({ version, machine }: PackageParts, kilobytes: number): strin
     "Depends: libc6 (>= 2.31), libgcc-s1, init-system-helpers (>= 1.58)",
     `Recommends: ${RECOMMENDED.join(", ")}`,
     // apt keeps a suggested package that an earlier version has brought along.
-    "Suggests: fence-agents, qemu-system-x86, systemd-container, " +
-    "resource-agents-extra | resource-agents",
+    "Suggests: fence-agents, qemu-system-x86, resource-agents-extra | resource-agents",
     `Description: ${SUMMARY}`,
     ...DESCRIPTION.map((line) => ` ${line}`),
     "",

@@ -31,6 +31,7 @@ Deno.test("a server's definition is refused if a boot could not follow it", () =
     "inner_interface=abcdefghijklmnop": /interface name/,
     "recover_on=storage": /does not expire/,
     "gateway=192.0.2.1": /need addressing=static/,
+    "privileges=1": /neither none nor host/,
     "addressing=dhcp": /neither/,
     [`addressing=static address=${ADDRESS}`]: /prefix length/,
     "addressing=static gateway=2001:db8::1": /same family/,

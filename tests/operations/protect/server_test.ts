@@ -7,6 +7,7 @@ import { type Name, setNode } from "../interrupted/pair.ts";
 import { ServerWorld, SURVEY } from "./server_world.ts";
 
 const REMOTE = { service: "server:office", source: "root@office" };
+const OWN_HOST = { service: "server:office", address: "192.0.2.60/24" };
 const COMPARISON = "comparing its units and ports";
 const LAST_COPY_BACK = "copying the last changes back";
 
@@ -17,12 +18,13 @@ const ACCIDENTS: Readonly<Record<string, (world: ServerWorld, by: Name) => unkno
     pair[by].request("DELETE", `/v1/operations/${openOperations(pair.node)[0]?.id}`),
 };
 
-/** The tasks that fail, and how `protect` ends if nothing else happens. */
+/** The request, the tasks that fail, and how `protect` ends if nothing else happens. */
 const COURSES = [
-  ["protect and unprotect", [], "done"],
-  ["a failed last copy", ["copying the last changes"], "undone"],
-  ["a failed comparison", [COMPARISON], "undone"],
-  ["a failed way back", [COMPARISON, LAST_COPY_BACK], "failed"],
+  ["protect and unprotect", REMOTE, [], "done"],
+  ["a failed last copy", REMOTE, ["copying the last changes"], "undone"],
+  ["a failed comparison", REMOTE, [COMPARISON], "undone"],
+  ["a failed comparison, on a node", OWN_HOST, [COMPARISON], "undone"],
+  ["a failed way back", REMOTE, [COMPARISON, LAST_COPY_BACK], "failed"],
 ] as const;
 
 function expectServing(world: ServerWorld, side: string, where = ""): void {
@@ -30,7 +32,7 @@ function expectServing(world: ServerWorld, side: string, where = ""): void {
   assert.deepEqual(world.serving, [side], where);
 }
 
-for (const [name, failing, usual] of COURSES) {
+for (const [name, request, failing, usual] of COURSES) {
   const run = async (accident: string, moment: number) => {
     using world = new ServerWorld();
     const where = `${accident} at moment ${moment}`;
@@ -38,12 +40,12 @@ for (const [name, failing, usual] of COURSES) {
     world.failing = failing;
     world.onMoment = (by, task) => {
       // Until its first failure, a course is the same as the first one.
-      const isNew = moments > 0 ||
+      const isNew = moments > 0 || request === OWN_HOST && world.isParked ||
         task === (failing.at(0) ?? "preparing office");
       if (isNew && ++moments === moment) ACCIDENTS[accident]?.(world, by);
     };
 
-    const { status, why } = await world.request("/v1/protect", REMOTE);
+    const { status, why } = await world.request("/v1/protect", request);
     if (moment === 0) assert.equal(status, usual, why);
     expectServing(world, status === "undone" ? "source" : "server", where);
     if (status !== "done") return moments;
@@ -122,12 +124,38 @@ Deno.test("options that do not fit a server are refused", async () => {
   }
 });
 
-Deno.test("an older member, and an address from DHCP, are refused", async () => {
+Deno.test("an older member, and a lease that nobody has reserved, are refused", async () => {
   using world = new ServerWorld();
-  world.survey = { ...SURVEY, network: { ...SURVEY.network, usesDhcp: true } };
+  world.survey = { ...SURVEY, network: { ...SURVEY.network, usesDhcp: true, isPortable: false } };
   setNode(world.pair.node, "nodeB", { version: "0.3.0" });
   assert.match((await world.request("/v1/protect", REMOTE)).why, /nodeB is too old/);
 
   setNode(world.pair.node, "nodeB", { version: "0.4.0" });
-  assert.match((await world.request("/v1/protect", REMOTE)).why, /comes from DHCP/);
+  assert.match((await world.request("/v1/protect", REMOTE)).why, /--waive dhcp/);
+
+  await world.request("/v1/protect", { ...REMOTE, waive: ["dhcp"] });
+  assert.match(world.pair.node.text(RESOURCES_FILE), /addressing static/);
+});
+
+Deno.test("only a server that renews a lease has its source's MAC", async () => {
+  for (const usesDhcp of [true, false]) {
+    using world = new ServerWorld();
+    world.survey = { ...SURVEY, network: { ...SURVEY.network, usesDhcp } };
+    assert.equal((await world.request("/v1/protect", REMOTE)).status, "done");
+
+    const resources = world.pair.node.text(RESOURCES_FILE);
+    assert.equal(resources.includes(`mac ${SURVEY.network.mac}`), usesDhcp);
+    assert.doesNotMatch(resources, /addressing/);
+  }
+});
+
+Deno.test("a server is privileged only if its first command says so", async () => {
+  for (const privileged of [true, false]) {
+    using world = new ServerWorld();
+    await world.request("/v1/protect", { ...REMOTE, privileged });
+    const { why = "" } = await world.request("/v1/protect", { ...REMOTE, privileged: true });
+
+    assert.equal(why.includes("--privileges host"), !privileged);
+    assert.equal(world.pair.node.text(RESOURCES_FILE).includes("privileges host"), privileged);
+  }
 });

@@ -18,7 +18,8 @@ export const PARKED = `${HOME}/parked`;
 export const INCOMPLETE = `${PARKED}/files-are-incomplete`;
 /** systemd reads units from here too, and otherwise only portable services use it. */
 export const UNIT_DIRECTORY = "/etc/systemd/system.attached";
-export const DROP_ADDRESSES = `${HOME}/drop-addresses`;
+/** This script silences the card of a parked machine, and undoes that on any other. */
+export const ADJUST_NETWORK = `${HOME}/adjust-network`;
 export const REMOVE = `${HOME}/remove`;
 export const ACCESS_UNIT = "pentad-source-access.service";
 /** Begins the path of each unit that only carries one transaction. */
@@ -26,6 +27,8 @@ export const JOB_PREFIX = "/run/systemd/system/pentad-source-job-";
 /** Unparks a machine from its console, with the files that it had when it was parked. */
 export const UNPARK_COMMAND = `rmdir ${PARKED} && reboot`;
 
+/** This file exists while parking has switched IPv6 off on the card. */
+const HAD_IPV6 = "/run/pentad-source-had-ipv6";
 const NOTICES = ["/etc/issue.d/pentad-source.issue", "/etc/motd.d/pentad-source"];
 /** These paths are copied in neither direction. */
 export const PARKING_PATHS = [HOME, UNIT_DIRECTORY, ...NOTICES];
@@ -81,8 +84,15 @@ export function renderMachineGates({ parent }: AccessLink): FileSet {
   return {
     ...renderGates([...GATED_TYPES, ...BASE_EXCEPTIONS]),
     ...renderDropIns(BASE_UNITS, "# Overrides the general drop-in of the same name.\n"),
-    [DROP_ADDRESSES]: `# An initramfs or a stopped network manager may leave addresses behind.
-[ ! -e ${PARKED} ] || ip address flush scope global
+    [ADJUST_NETWORK]: `# An initramfs or a stopped network manager may leave addresses behind.
+# Without IPv6, the card also sends nothing, so the server may use its MAC address.
+switch=/proc/sys/net/ipv6/conf/${shellWord(parent)}/disable_ipv6
+if [ -e ${PARKED} ]; then
+  ip address flush scope global
+  if grep -qs 0 "$switch"; then : > ${HAD_IPV6}; echo 1 > "$switch"; fi
+elif [ -e ${HAD_IPV6} ]; then
+  echo 0 > "$switch"; rm ${HAD_IPV6}
+fi
 ip link set dev ${shellWord(parent)} up
 `,
   };
@@ -108,7 +118,7 @@ Conflicts=shutdown.target
 StartLimitIntervalSec=0
 
 [Service]
-ExecStartPre=sh ${DROP_ADDRESSES}
+ExecStartPre=sh ${ADJUST_NETWORK}
 ExecStart=unshare --net --mount --propagation=slave sh -e ${HOME}/listen
 KillMode=process
 Restart=always
@@ -157,7 +167,7 @@ ${units.map((unit) => `${relation}=${unit}\nAfter=${unit}`).join("\n")}
 
 [Service]
 Type=oneshot
-ExecStart=sh -c '[ ! -e ${DROP_ADDRESSES} ] || sh ${DROP_ADDRESSES}'
+ExecStart=sh -c '[ ! -e ${ADJUST_NETWORK} ] || sh ${ADJUST_NETWORK}'
 `;
 }
 

@@ -44,7 +44,8 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
         "without options, a protected one takes in what is new",
     )
     .argument("[units...]", "further units, which move with it")
-    .option("--source <root@host>", "for server:NAME: the machine to copy")
+    .option("--source <root@host>", "for server:NAME: the machine to copy; default: this host")
+    .option("--privileged", "for server:NAME: its root is root on the hosts, and can mount shares")
     .option("--data <directory>", "a directory with more of its data; may be repeated", addPath)
     .option("--config <directory>", "one with more of its configuration; may be repeated", addPath)
     .option("--job <timer|file>", "a timer or cron file that follows it; may be repeated", addKey)

@@ -46,13 +46,20 @@ export const serverKind: ResourceKind<ServerAction> = {
       option: { flags: "--dns <ip,...>" },
       appliesAtStart: true,
     },
+    privileges: {
+      type: "choice",
+      choices: ["none", "host"],
+      description: "server: none: it has a user namespace (default); host: its root is the host's",
+      option: { flags: "--privileges <level>" },
+      appliesAtStart: true,
+    },
   },
   timeouts: SERVER_TIMEOUTS,
   read: readServer,
   startSettings: (action) => {
     const { address, mac, innerInterface, staticNetwork: network } = action;
     const assigned = [network?.prefix, network?.gateway, network?.dns];
-    return [address, action.interface, mac, innerInterface, ...assigned];
+    return [address, action.interface, mac, innerInterface, ...assigned, action.isPrivileged];
   },
   identity: ({ address }) => [address],
   endpoint: ({ address }) => address,

@@ -40,6 +40,10 @@ export function readServer(name: string, properties: WrittenProperties): ServerA
   }
   const staticNetwork = readStaticNetwork(place, properties);
   if (typeof staticNetwork === "string") return staticNetwork;
+  const privileges = properties.get("privileges") ?? "none";
+  if (privileges !== "none" && privileges !== "host") {
+    return `privileges "${privileges}" is neither none nor host`;
+  }
 
   return {
     kind: "server",
@@ -50,6 +54,7 @@ export function readServer(name: string, properties: WrittenProperties): ServerA
     mac,
     innerInterface,
     ...(staticNetwork && { staticNetwork }),
+    ...(privileges === "host" && { isPrivileged: true }),
   };
 }
 

@@ -1,5 +1,6 @@
 /** Looks at the source, for the plan and again before the pause. Changes nothing. Pure. @module */
 import type { Obstacle, SourceSurvey } from "../../../base/server/source/verbs.ts";
+import { firstOf } from "../../../base/text/first_of.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { predates } from "../../../base/build/build.ts";
 import { groupId } from "../../../ha/mod.ts";
@@ -14,6 +15,7 @@ import { readLogin, readServerName } from "./request.ts";
 /** An older daemon could claim the operation in the pause, and would not know how to end that. */
 const FIRST_VERSION = "0.4.0";
 const OBSTACLES_MAX = 20;
+const NAMED_MAX = 3;
 
 /** Returns the service that the source would become. Throws if something is in the way. */
 export function* inspectSource(
@@ -26,11 +28,18 @@ export function* inspectSource(
   if (old !== undefined) {
     throw cannotProtect(`${old.name} is too old for whole servers; run pentad upgrade --all`);
   }
+  if (login === null && status.resources.length > 0) {
+    const ids = firstOf(status.resources.map(({ id }) => id), NAMED_MAX);
+    throw cannotProtect(
+      `this host's units would be parked, and ${ids} may need them; unprotect or remove those first`,
+    );
+  }
 
   const survey = yield* askDataWorker("survey-source", { login });
   mustHaveNoObstacle(survey, request);
 
   const { fileSystems, network, workload } = survey;
+  const sourceNode = login === null ? status.node?.name ?? "" : null;
   return {
     name,
     resource: groupId(name),
@@ -43,8 +52,10 @@ export function* inspectSource(
     ),
     extraBytes: survey.bytes,
     extraFiles: survey.files,
-    notes: survey.obstacles.slice(0, OBSTACLES_MAX).map(({ what }) => `accepted: ${what}`),
-    details: { login, fileSystems, network, workload },
+    notes: listObstacles(survey, request).slice(0, OBSTACLES_MAX).map(({ what }) =>
+      `accepted: ${what}`
+    ),
+    details: { login, sourceNode, fileSystems, network, workload },
   };
 }
 
@@ -60,20 +71,30 @@ export function* mustBeAsPlanned(plan: ServerPlan): Asking<void> {
   throw cannotProtect(`the address or file systems of ${nameSource(plan)} changed during the copy`);
 }
 
-/** Adds the network configurations that would not give a server with a new MAC its address. */
-function listObstacles({ obstacles, network }: SourceSurvey): readonly Obstacle[] {
-  if (network.isPortable && !network.usesDhcp) return obstacles;
-  const cause = network.usesDhcp ? "comes from DHCP" : "is tied to the machine's network card";
-  return [...obstacles, {
-    key: "network",
-    what: `${network.addresses[0]} ${cause}, so the server would not get it`,
-    remedy: "configure it as a fixed address, and select the interface only by its name",
-    isWaivable: false,
-  }];
+/** Adds what a server loses if pentad sets its address, in place of the source's own configuration. */
+function listObstacles(
+  { obstacles, network }: SourceSurvey,
+  { source }: ProtectRequest,
+): Obstacle[] {
+  if (source === undefined || network.isPortable) return [...obstacles];
+  const { usesDhcp, addresses: [address, ...further] } = network;
+  const lease = {
+    key: "dhcp",
+    what: `${address} comes from DHCP, and the server would keep it without renewing the lease`,
+    remedy: "select its network card only by name, unless the DHCP server reserves this address",
+    isWaivable: true,
+  };
+  const lost = further.map((each) => ({
+    key: `address:${each}`,
+    what: `the server would have only ${address}, and not ${each}`,
+    remedy: "configure both as fixed addresses of a plain interface",
+    isWaivable: true,
+  }));
+  return [...obstacles, ...usesDhcp ? [lease] : [], ...lost];
 }
 
 function mustHaveNoObstacle(survey: SourceSurvey, request: ProtectRequest): void {
-  const lines = listObstacles(survey)
+  const lines = listObstacles(survey, request)
     .filter(({ key, isWaivable }) => !isWaivable || !isWaived(key, request))
     .map(({ key, what, remedy, isWaivable }) =>
       `${what}; ${remedy}${isWaivable ? `; or accept that with --waive ${shellWord(key)}` : ""}`

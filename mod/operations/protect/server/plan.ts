@@ -1,11 +1,15 @@
 /** The part of a plan that describes a whole server and its source. Pure. @module */
-import { deriveMac, type ServerBoot } from "../../../base/server/boot.ts";
+import { deriveMac, type ServerBoot, type StaticNetwork } from "../../../base/server/boot.ts";
 import type { SourceLogin, SourceNetwork, Workload } from "../../../base/server/source/verbs.ts";
+import { resourceIn } from "../../files/definitions.ts";
+import type { Cluster } from "../../operation.ts";
 import { type Member, rootOf } from "../group/members.ts";
 import type { Plan } from "../plan.ts";
 
 export interface ServerDetails {
-  readonly login: NonNullable<SourceLogin>;
+  readonly login: SourceLogin;
+  /** The node whose host is the source; null if the source is another machine. */
+  readonly sourceNode: string | null;
   readonly fileSystems: readonly string[];
   readonly network: SourceNetwork;
   readonly workload: Workload;
@@ -18,25 +22,64 @@ export type ServerPlan = Plan<ServerDetails>;
 
 /** Returns the name by which the user knows the source. */
 export function nameSource({ service: { details } }: ServerPlan): string {
-  return details.login.host;
+  return details.login?.host ?? details.sourceNode ?? "";
 }
 
 /** Returns the server's address, with its prefix length. */
-export function findServerAddress({ service }: ServerPlan): string {
-  return service.details.network.addresses[0] ?? "";
+export function findServerAddress({ address, service }: ServerPlan): string {
+  return address ?? service.details.network.addresses[0] ?? "";
 }
 
-/** Returns how a host boots the server. It has a MAC of its own, because a parked source keeps its. */
+/** True if the server renews the source's lease, for which it needs the source's MAC. */
+export function keepsLease({ service: { details } }: ServerPlan): boolean {
+  return details.sourceNode === null && details.network.usesDhcp && details.network.isPortable;
+}
+
+/** Returns how a host boots the server. A new MAC is safer, because a switch may pin the old one. */
 export function planBoot(plan: ServerPlan): ServerBoot {
-  const { name, details: { network } } = plan.service;
+  const { name, details: { network, sourceNode } } = plan.service;
   const [address = ""] = findServerAddress(plan).split("/");
-  const mac = deriveMac(name, address);
-  return { name, root: rootOf(plan), address, mac, innerInterface: network.interface };
+  const configuresItself = network.isPortable && sourceNode === null;
+  return {
+    name,
+    root: rootOf(plan),
+    address,
+    mac: keepsLease(plan) ? network.mac : deriveMac(name, address),
+    innerInterface: network.interface,
+    ...!configuresItself && { staticNetwork: planStaticNetwork(plan) },
+    ...plan.request.privileged && { isPrivileged: true },
+  };
+}
+
+/** Returns how the copy is tried. No DHCP server answers there, so pentad sets a leased address. */
+export function planTrialBoot(plan: ServerPlan): ServerBoot {
+  return { ...planBoot(plan), ...keepsLease(plan) && { staticNetwork: planStaticNetwork(plan) } };
 }
 
 /** Returns the resource that runs the server. */
 export function planResource(plan: ServerPlan): Member {
-  const { name, mac, innerInterface } = planBoot(plan);
-  const properties = { address: findServerAddress(plan), mac, inner_interface: innerInterface };
+  const { name, mac, innerInterface, staticNetwork } = planBoot(plan);
+  const { gateway, dns = [] } = staticNetwork ?? {};
+  const properties = {
+    address: findServerAddress(plan),
+    mac,
+    inner_interface: innerInterface,
+    ...staticNetwork && { addressing: "static" },
+    ...gateway && { gateway },
+    ...dns.length > 0 && { dns: dns.join() },
+    ...plan.request.privileged && { privileges: "host" },
+  };
   return { id: `server:${name}`, properties };
+}
+
+/** True if a server is defined without a user namespace now, whatever its plan has said. */
+export function isPrivileged(name: string, cluster: Pick<Cluster, "files">): boolean {
+  return resourceIn(cluster, `server:${name}`)?.get("privileges") === "host";
+}
+
+function planStaticNetwork(plan: ServerPlan): StaticNetwork {
+  const { gateways, dns } = plan.service.details.network;
+  const [address = "", prefix] = findServerAddress(plan).split("/");
+  const gateway = gateways.find((each) => each.includes(":") === address.includes(":"));
+  return { prefix: Number(prefix), dns, ...gateway && { gateway } };
 }

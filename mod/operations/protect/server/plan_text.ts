@@ -4,16 +4,16 @@ import { counted } from "../../../base/text/counted.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { listLinkLines } from "../link.ts";
 import { isWaived } from "../plan.ts";
-import { findServerAddress, nameSource, planBoot, type ServerPlan } from "./plan.ts";
+import { findServerAddress, keepsLease, nameSource, planBoot, type ServerPlan } from "./plan.ts";
 
 const NAMED_MAX = 30;
 
 /** Returns the plan of `protect`, as sentences. */
 export function describeProtect(plan: ServerPlan): string[] {
   const { source: host, standby, hosts, disk, service } = plan;
-  const { fileSystems, workload } = service.details;
+  const { fileSystems, workload, sourceNode } = service.details;
   const source = nameSource(plan);
-  const { mac } = planBoot(plan);
+  const { mac, staticNetwork } = planBoot(plan);
   const { files = 0, bytes = 0, size = 0 } = disk ?? {};
   const places = [host, standby].flatMap((node) =>
     hosts[node]?.volume ? [`${hosts[node].volume} on ${node}`] : []
@@ -30,23 +30,41 @@ export function describeProtect(plan: ServerPlan): string[] {
       : `while ${source} still serves, the copy is tried on ${standby}, without a network`,
     `these units must run: ${list(workload.units)}`,
     `these ports must be open: ${list(workload.ports)}`,
-    `${source} is then parked: even after a reboot, it runs no service or job, and has no address`,
+    sourceNode === null
+      ? `${source} is then parked: even after a reboot, it runs no service or job, and has no address`
+      : `${source} is then parked: it keeps pentad, SSH and its address, and runs no other service or job`,
+    ...sourceNode === null
+      ? []
+      : ["the server gets new SSH host keys, and none of root's private SSH keys"],
     `clients reach the server at ${findServerAddress(plan)}, with the MAC ${mac}`,
-    "it uses the kernel of its host, where its root has no privileges",
+    ...staticNetwork
+      ? ["pentad sets that address, and its own network configuration stays off"]
+      : [],
+    ...keepsLease(plan)
+      ? [
+        `that is the MAC of ${source}, whose lease it renews; reserve the address at the DHCP server`,
+      ]
+      : [],
+    plan.request.privileged
+      ? "it is PRIVILEGED: whoever is root in it can become root on both hosts"
+      : "it uses the kernel of its host, where its root has no privileges",
     `if a unit or port is missing then, ${source} gets the present files back, and serves again`,
   ];
 }
 
 /** Returns the plan of `unprotect`, as sentences. */
 export function describeUnprotect(plan: ServerPlan): string[] {
-  const { name, resource } = plan.service;
+  const { name, resource, details } = plan.service;
   const source = nameSource(plan);
   const address = findServerAddress(plan);
 
   return [
     `the present files of server:${name} replace those of ${source}, which must be switched on`,
     `${resource} is removed, and ${source} runs its services and jobs again`,
-    `${source} takes the address ${address} back`,
+    ...details.sourceNode === null ? [`${source} takes the address ${address} back`] : [
+      `whoever is root in the server becomes root on ${source}; replaced files are kept in /.pentad-replaced`,
+      `the address ${address} goes away`,
+    ],
     "the disk is no longer replicated; both hosts keep their volumes",
   ];
 }

@@ -9,9 +9,10 @@ import { recordService } from "../group/protect.ts";
 import { isWaived } from "../plan.ts";
 import { DONE, type Task } from "../task.ts";
 import { mustBeAsPlanned } from "./inspection.ts";
-import { nameSource, planBoot, planResource, type ServerPlan } from "./plan.ts";
+import { nameSource, planBoot, planResource, planTrialBoot, type ServerPlan } from "./plan.ts";
 import {
   callBesideDisk,
+  callSource,
   isTaskFailure,
   moveDisk,
   releaseDisk,
@@ -25,11 +26,8 @@ export function listProtectTasks(plan: ServerPlan): Task[] {
   const root = rootOf(plan);
   const source = nameSource(plan);
   const copy = (name: string, pass: CopyPass) =>
-    callBesideDisk(plan, name, { verb: "copy-from-source", request: { root, pass } });
-  const park = callBesideDisk(plan, `parking ${source}`, {
-    verb: "park-source",
-    request: { root },
-  });
+    callSource(plan, name, { verb: "copy-from-source", request: { root, pass } });
+  const park = callSource(plan, `parking ${source}`, { verb: "park-source", request: { root } });
   const comparison = {
     boot: planBoot(plan),
     workload: plan.service.details.workload,
@@ -37,7 +35,10 @@ export function listProtectTasks(plan: ServerPlan): Task[] {
   };
   const trial = [
     moveDisk(plan, plan.standby),
-    callBesideDisk(plan, "trying the copy", { verb: "try-server", request: comparison }),
+    callBesideDisk(plan, "trying the copy", {
+      verb: "try-server",
+      request: { ...comparison, boot: planTrialBoot(plan) },
+    }),
     moveDisk(plan, plan.source),
   ];
 
@@ -68,7 +69,7 @@ function enrollSource(plan: ServerPlan): Task {
   const source = nameSource(plan);
   const request = { root: rootOf(plan), login: plan.service.details.login };
   return {
-    ...callBesideDisk(plan, `preparing ${source}`, { verb: "enroll-source", request }),
+    ...callSource(plan, `preparing ${source}`, { verb: "enroll-source", request }),
     *undo(cluster) {
       try {
         return yield* releaseSource(plan, cluster);

@@ -10,8 +10,9 @@ const PORT_MAX = 65_535;
 /** Throws if an option is not for a server, or only for one. */
 export function checkServerOptions(request: ProtectRequest): void {
   if (!isServer(request)) {
-    if (request.source === undefined) return;
-    throw usage("--source copies a whole machine, so call the service server:NAME");
+    if (request.source === undefined && !request.privileged) return;
+    const option = request.privileged ? "--privileged" : "--source";
+    throw usage(`${option} is for a whole machine, so call the service server:NAME`);
   }
 
   const { with: units = [], jobs = [], data, config } = request;
@@ -37,11 +38,13 @@ export function readServerName({ service, name: given }: ProtectRequest): string
   return name;
 }
 
-/** Returns the login of the source. */
-export function readLogin({ source, address }: ProtectRequest): NonNullable<SourceLogin> {
+/** Returns the login of the source, which is null for this node's own host. */
+export function readLogin({ source, address }: ProtectRequest): SourceLogin {
   if (source === undefined) {
+    if (address !== undefined) return null;
     throw usage(
-      "a node cannot be copied; name a machine outside the cluster with --source root@HOST",
+      "name the machine to copy with --source root@HOST; " +
+        "or, to copy this host, give the server a new --address",
     );
   }
   if (address !== undefined) {

@@ -34,6 +34,18 @@ export function callBesideDisk(plan: ServerPlan, name: string, call: WorkerCall)
   };
 }
 
+/** Like {@link callBesideDisk}, for a call that acts on the source. Only a node reaches its own host. */
+export function callSource(plan: ServerPlan, name: string, call: WorkerCall): Task {
+  const task = callBesideDisk(plan, name, call);
+  return {
+    ...task,
+    run(cluster) {
+      if (reachesSource(plan, cluster)) return task.run(cluster);
+      throw new ProblemError("ha.task-failed", `${name}: the disk has left ${nameSource(plan)}`);
+    },
+  };
+}
+
 /** Shortens the wait for a source that does not answer. A call that is at work has no time limit. */
 export function limitPatience(cluster: Cluster): Cluster {
   return { ...cluster, isOverdue: cluster.isOverdue || cluster.waitedMs > PATIENCE_MS };
@@ -60,6 +72,11 @@ export function releaseDisk(plan: ServerPlan, cluster: Cluster): TaskStep {
 /** Unparks the source if it is parked, and takes pentad's access to it away. */
 export function* releaseSource(plan: ServerPlan, cluster: Cluster): Asking<TaskStep> {
   const source = nameSource(plan);
+  if (!reachesSource(plan, cluster)) {
+    confineDisk(plan, [source], cluster);
+    return { wait: `waiting for the disk to return to ${source}` };
+  }
+
   const call = { verb: "unpark-source", request: { root: rootOf(plan) } } as const;
   return yield* runJob(plan, { ...call, name: `releasing ${source}` }, limitPatience(cluster));
 }
@@ -77,4 +94,8 @@ export function* unpark(plan: ServerPlan, cluster: Cluster): Asking<TaskStep> {
       `it has the newest files; switch it on, or run on its console: ${UNPARK_COMMAND}`;
     return { wait: `${error.problem.why}; ${remedy}` };
   }
+}
+
+function reachesSource({ service: { details } }: ServerPlan, { status }: Cluster): boolean {
+  return details.sourceNode === null || details.sourceNode === status.node?.name;
 }

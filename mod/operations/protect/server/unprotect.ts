@@ -12,16 +12,19 @@ import { plansIn, removeRecord, writeRecord } from "../record.ts";
 import { askDataWorker, DONE, type Task, type TaskStep } from "../task.ts";
 import { taken } from "../task_list.ts";
 import { nameSource, planResource, type ServerPlan } from "./plan.ts";
-import { callBesideDisk, limitPatience, releaseDisk, unpark } from "./source_tasks.ts";
+import { callSource, limitPatience, moveDisk, releaseDisk, unpark } from "./source_tasks.ts";
 
 /** Returns the tasks of `unprotect`, which are also the only way back from a failed `protect`. */
 export function listUnprotectTasks(plan: ServerPlan): Task[] {
+  const { sourceNode } = plan.service.details;
   const { id } = planResource(plan);
   const catchUp = copyBack(plan, "copying back what has changed", "live");
+  const check = (cluster: Cluster) => mustBeAlone([...storageOf(plan), id], cluster);
 
   return [
     endRetries(plan),
     ...plan.isOrphaned ? remountDisk(plan) : [],
+    ...sourceNode === null ? [] : [{ ...moveDisk(plan, sourceNode), check }],
     { name: "releasing the disk", run: (cluster) => releaseDisk(plan, cluster) },
     copyBack(plan, "copying the files back", "live"),
     { ...catchUp, run: (cluster) => isWanted(cluster, id) ? catchUp.run(cluster) : DONE },
@@ -35,6 +38,15 @@ export function listUnprotectTasks(plan: ServerPlan): Task[] {
     },
     { name: "removing the disk", run: (cluster) => removeDisk(plan, cluster, true) },
   ];
+}
+
+/** The way back replaces a node's packages and accounts, which other resources may rely on. */
+function mustBeAlone(own: readonly string[], { status }: Cluster): void {
+  const other = status.resources.find(({ id }) => !own.includes(id));
+  if (other === undefined) return;
+  const why = `the server's files replace those of a node, which ${other.id} may need; ` +
+    "unprotect or remove that first";
+  throw new ProblemError("ha.cannot-unprotect", why);
 }
 
 /** Each retry of a server that cannot start would take the disk to the other host, and end the copy. */
@@ -54,7 +66,7 @@ function endRetries(plan: ServerPlan): Task {
 
 function copyBack(plan: ServerPlan, name: string, pass: CopyPass): Task {
   const request = { root: rootOf(plan), pass };
-  const task = callBesideDisk(plan, name, { verb: "copy-to-source", request });
+  const task = callSource(plan, name, { verb: "copy-to-source", request });
   return {
     ...task,
     *run(cluster) {

@@ -59,14 +59,18 @@ const NSPAWN_OPTIONS = [
   "--console=read-only",
   "--kill-signal=SIGRTMIN+4",
   "--private-network",
-  `--private-users=${ID_COUNT}:${ID_COUNT}`,
-  "--private-users-ownership=map",
   "--link-journal=no",
   "--resolv-conf=off",
   "--timezone=off",
   "--capability=CAP_IPC_LOCK",
-  // A nested container needs these calls, and may mount sysfs only where a whole one is visible.
+  // A nested container needs these calls.
   "--system-call-filter=@keyring @pkey bpf",
+];
+
+const USER_NAMESPACE = [
+  `--private-users=${ID_COUNT}:${ID_COUNT}`,
+  "--private-users-ownership=map",
+  // A nested container may mount sysfs only where a whole one is visible.
   "--bind=/sys:/run/host/sysfs:norbind",
 ];
 
@@ -138,7 +142,7 @@ async function writeSharedFiles(server: ServerBoot, folder: string): Promise<voi
 }
 
 async function launchContainer(
-  { name, root }: ServerBoot,
+  { name, root, isPrivileged }: ServerBoot,
   { unit, properties = [] }: ContainerSetup,
 ): Promise<ContainerProcesses> {
   if (!isThere(`${root}/rootfs`)) {
@@ -152,6 +156,7 @@ async function launchContainer(
     ...["systemd-run", "--quiet", `--unit=${unit}`, `--description=Server ${name}, run by pentad`],
     ...settings.map((each) => `--property=${each}`),
     ...["systemd-nspawn", ...NSPAWN_OPTIONS, `--directory=${root}/rootfs`],
+    ...isPrivileged ? [] : USER_NAMESPACE,
     `--machine=${name.replace(/[^a-z0-9]/gi, "") || "server"}`,
     `--bind-ro=/run/${unit}:${SHARED}`,
     ...["/bin/sh", `${SHARED}/pre-init`],

@@ -8,7 +8,7 @@ import { encodeText } from "../../../../base/codec/bytes.ts";
 import { REMOTE_TYPE } from "../../../../base/server/source/file_systems.ts";
 import { listAddresses } from "../../../../base/server/source/network.ts";
 import {
-  DROP_ADDRESSES,
+  ADJUST_NETWORK,
   HOME,
   JOB_PREFIX,
   PARKED,
@@ -137,7 +137,7 @@ async function endStragglers(machine: Machine, record: SourceRecord): Promise<vo
 /** Closes the journal's files, and makes sure that no address is left. */
 async function silence(machine: Machine): Promise<void> {
   await machine.run(["journalctl", "--relinquish-var"]);
-  await machine.run(["sh", DROP_ADDRESSES]);
+  await machine.run(["sh", ADJUST_NETWORK]);
   const [address] = (await readLinks(machine)).flatMap(listAddresses);
   if (address !== undefined) throw new Error(`${machine.name} does not give up ${address}`);
 }

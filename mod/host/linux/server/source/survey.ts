@@ -107,7 +107,7 @@ async function mustBeSupported(machine: Machine): Promise<void> {
 
 async function mustBeOutsideCluster(machine: Machine): Promise<void> {
   if (await machine.has(NODE_FILE)) {
-    throw new Error(`${machine.name} is a node; protect its services one by one instead`);
+    throw new Error(`${machine.name} is a node; run the command there, without --source`);
   }
   if ((await machine.attempt(["systemctl", "is-active", "pentad-witness.service"])).code === 0) {
     throw new Error(`${machine.name} is a witness; move the witness to another machine first`);

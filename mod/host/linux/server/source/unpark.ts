@@ -6,7 +6,14 @@
  */
 import { parseIp } from "../../../../base/ip.ts";
 import { listAddresses } from "../../../../base/server/source/network.ts";
-import { HOME, INCOMPLETE, PARKED, READY, REMOVE } from "../../../../base/server/source/parking.ts";
+import {
+  ADJUST_NETWORK,
+  HOME,
+  INCOMPLETE,
+  PARKED,
+  READY,
+  REMOVE,
+} from "../../../../base/server/source/parking.ts";
 import { isBaseUnit, isNodeUnit } from "../../../../base/server/source/unit_roles.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { NOTE } from "../../../../base/shell/data_worker.ts";
@@ -70,6 +77,7 @@ async function resume(enrollment: Enrollment): Promise<void> {
   }
   await machine.run(["sync", HOME]);
 
+  if (record.access !== null) await machine.run(["sh", ADJUST_NETWORK]);
   await runJob(machine, "start", await listUnitsToStart(machine, record));
   if (record.access !== null) await announce(enrollment, await awaitAddresses(enrollment, machine));
 }
