@@ -11,6 +11,8 @@ import { describeRelease } from "../jobs/release.ts";
 
 /** For the manager's rounds and the commits between the stop and the start. */
 const BASE_PAUSE_S = 3;
+/** A whole server also has its source parked, and its system booted. */
+const SERVER_PAUSE_S = 10;
 /** The last copy looks at every file several times. */
 const FILES_PER_S = 15_000;
 /** A changed file is copied whole, at about half of what a gigabit link carries. */
@@ -35,7 +37,8 @@ export type Outcome = z.infer<ReturnType<typeof outcomeSchema>>;
 
 export function outcomeOf(plan: Plan, lines: readonly string[], standby: string | null): Outcome {
   const { service, source, address, disk } = plan;
-  const pauseS = BASE_PAUSE_S + plan.service.directories.length +
+  const fixedS = isServer(plan.request) ? SERVER_PAUSE_S : BASE_PAUSE_S;
+  const pauseS = fixedS + plan.service.directories.length +
     Math.round((disk?.files ?? 0) / FILES_PER_S + (disk?.busyBytes ?? 0) / BYTES_PER_S);
   const pause = `the service pauses for about ${pauseS} s, plus the time that it needs to stop ` +
     "and start";

@@ -18,6 +18,8 @@ const BOOT_MS = 10 * 60_000;
 const AFTER_BOOT_MS = 60_000;
 /** A unit that crashes at once is active for a moment, so one good look proves nothing. */
 const GOOD_LOOKS = 3;
+/** Listing all units would slow a boot down. The wait has a limit, because one job may never end. */
+const AWAIT_BOOT = ["timeout", "30", "systemctl", "is-system-running", "--wait"];
 const NAMED_MAX = 5;
 const QUOTE_MAX = 200;
 
@@ -71,6 +73,7 @@ async function lookInside(
   };
 
   try {
+    await run(AWAIT_BOOT);
     const state = await readServerState(read);
     const differences = compareWorkload(workload, state)
       .filter(({ key }) => !waived.some((waiver) => matchesWaiver(key, waiver)));

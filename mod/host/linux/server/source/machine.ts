@@ -25,6 +25,8 @@ const SSH_OPTIONS = [
   "ForwardX11=no",
   "LogLevel=ERROR",
 ].map((option) => `-o${option}`);
+/** A shared connection outlasts its last command by so long. */
+const LINGER_S = 10;
 
 /** Where a confined program sees its file system. Every machine has this directory. */
 export const VIEW = "/sys";
@@ -42,11 +44,13 @@ export class Machine {
   /** A command that takes {@link host} and a command line, as ssh(1) does. */
   readonly shell: readonly string[];
   readonly host: string;
+  readonly #sharedShell: readonly string[];
 
   private constructor(name: string, shell: readonly string[], host: string) {
     this.name = name;
     this.shell = shell;
     this.host = host;
+    this.#sharedShell = shell[0] === "ssh" ? shareConnection(shell) : shell;
   }
 
   /** Uses root's own keys and known hosts. */
@@ -105,8 +109,18 @@ export class Machine {
   }
 
   #wrap(command: readonly string[]): string[] {
-    return [...this.shell, this.host, ["env", "LC_ALL=C", ...command].map(shellWord).join(" ")];
+    const line = ["env", "LC_ALL=C", ...command].map(shellWord).join(" ");
+    return [...this.#sharedShell, this.host, line];
   }
+}
+
+/**
+ * Makes commands share one login, because each would lengthen the pause, and a firewall may limit
+ * their rate. ssh keeps the first value of an option.
+ */
+function shareConnection(ssh: readonly string[]): string[] {
+  const path = `-oControlPath=/run/pentad-ssh-${crypto.randomUUID()}`;
+  return ssh.toSpliced(1, 0, path, "-oControlMaster=auto", `-oControlPersist=${LINGER_S}`);
 }
 
 /**

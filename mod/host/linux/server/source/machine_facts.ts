@@ -32,11 +32,9 @@ export interface FileLayout extends MountSurvey {
 
 /** Returns what there is to copy. Swap files stay, and so do the files behind a node's disks. */
 export async function readLayout(machine: Machine, isNode: boolean): Promise<FileLayout> {
-  const [mounts, swaps, loops] = await Promise.all([
-    machine.run(["findmnt", "--json", "--list", "--output", MOUNT_COLUMNS]),
-    machine.run(["swapon", "--show=NAME", "--noheadings"]),
-    isNode ? machine.run(LIST_LOOP_FILES) : "",
-  ]);
+  const mounts = await machine.run(["findmnt", "--json", "--list", "--output", MOUNT_COLUMNS]);
+  const swaps = await machine.run(["swapon", "--show=NAME", "--noheadings"]);
+  const loops = isNode ? await machine.run(LIST_LOOP_FILES) : "";
   const images = `${swaps}\n${loops}`.split("\n").map((line) => line.trim()).filter(isLiteralPath);
   return { ...surveyMounts(mounts, isNode), excluded: [...listPrivatePaths(isNode), ...images] };
 }
