@@ -16,6 +16,8 @@ import { setUp } from "../../tests/support/set_up.ts";
 export interface LabOptions {
   /** Number of hosts, h1 to hN; at most 19. */
   readonly hosts: number;
+  /** So many of them, counted from the last, are left for the caller to make and switch on. */
+  readonly spares?: number;
   /**
    * Number of network interfaces of each host: the first one carries commands, the others are under
    * test.
@@ -195,8 +197,9 @@ export class Lab {
     const key = `${this.share}/keys/lab`;
     await must("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "lab", "-f", key);
     await this.network.build();
-    for (const host of this.hosts) await host.make(diskBytes, kernel);
+    const hosts = this.hosts.slice(0, options.hosts - (options.spares ?? 0));
+    for (const host of hosts) await host.make(diskBytes, kernel);
     await installDisks?.(this);
-    await Promise.all(this.hosts.map((host) => host.boot()));
+    await Promise.all(hosts.map((host) => host.boot()));
   }
 }

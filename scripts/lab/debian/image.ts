@@ -16,7 +16,7 @@ import { chrootCommand, runWithPrivateMounts } from "./chroot.ts";
 const BASE = "systemd systemd-sysv udev dbus ifupdown iproute2 kmod e2fsprogs procps netbase " +
   "openssh-server logrotate";
 /** The hosts reach no mirror, so the disk has a repository with these packages. */
-const OFFERED = "nginx nginx-common";
+const OFFERED = "nginx nginx-common redis-server redis-tools libatomic1 libjemalloc2 liblzf1";
 /** Timers would start at a random time. The others serve hardware that a host lacks, and slow its boot. */
 const MASKED = [
   "timers.target getty.target getty-static.service e2scrub_reap.service systemd-pstore.service",

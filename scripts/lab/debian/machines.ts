@@ -16,12 +16,12 @@ export const MACHINE_NAMES = ["nodeA", "nodeB", "witness"] as const;
 export type MachineName = typeof MACHINE_NAMES[number];
 
 /** This machine's address in the network under test. */
-const ROUTER = "192.0.2.254";
+export const ROUTER = "192.0.2.254";
 /** A bridge without a MAC address of its own changes it when a host is unplugged. */
 const ROUTER_MAC = "52:54:00:77:01:fe";
 
 /** Spares the first boot the rebuilding of caches, which the packages have built already. */
-const MARK_UPDATED = "/usr/lib/systemd/systemd-update-done";
+export const MARK_UPDATED = "/usr/lib/systemd/systemd-update-done";
 
 export interface MachinesOptions {
   readonly image: DebianImage;
@@ -29,6 +29,8 @@ export interface MachinesOptions {
   readonly files: Readonly<Record<string, string>>;
   /** What the administrator has done to each disk before its first boot. */
   readonly scripts: Readonly<Record<MachineName, string>>;
+  /** The number of further hosts, which the caller makes. */
+  readonly spares?: number;
   /** With a directory, the lab outlives this process. */
   readonly folder?: string;
 }
@@ -54,7 +56,8 @@ export function bootMachines(options: MachinesOptions): Promise<Lab> {
     for (const name of MACHINE_NAMES) await installDisk(lab, name, options);
   };
   const { kernel } = options.image;
-  return Lab.make({ ...options, hosts: MACHINE_NAMES.length, memory: "1G", kernel, installDisks });
+  const hosts = MACHINE_NAMES.length + (options.spares ?? 0);
+  return Lab.make({ ...options, hosts, memory: "1G", kernel, installDisks });
 }
 
 /** Runs a script on the disk of a machine that is off, with the lab's shared directory at /mnt. */

@@ -15,11 +15,10 @@
 import { EXIT } from "../../../mod/base/problem/exit.ts";
 import { labMissing } from "../../../scripts/lab/missing.ts";
 import { parseArguments, refuseArguments, wholeArgument } from "../../../scripts/usage.ts";
-import { buildPackage } from "../../twin/packages.ts";
 import { describeResult, playScene } from "./play.ts";
 import { type SceneName, SCENES } from "./scenes.ts";
 import { SERVICE_NAMES } from "./services.ts";
-import { BootedSite } from "./site.ts";
+import { BootedSite, provideSite } from "./site.ts";
 
 const { values } = parseArguments({
   options: {
@@ -39,24 +38,6 @@ function select<Name extends string>(known: readonly Name[], list?: string): rea
   }) ?? known;
 }
 
-async function provideSite(): Promise<BootedSite> {
-  const kept = values.keep === undefined ? null : await BootedSite.open(values.keep);
-  if (kept !== null) {
-    if (values.package !== undefined) await kept.replacePackage(values.package);
-    return kept;
-  }
-
-  const work = Deno.makeTempDirSync({ prefix: "pentad-scenes-" });
-  try {
-    const deb = values.package ?? await buildPackage(work);
-    return await BootedSite.make(
-      values.keep === undefined ? { deb } : { deb, folder: values.keep },
-    );
-  } finally {
-    Deno.removeSync(work, { recursive: true });
-  }
-}
-
 async function main(): Promise<void> {
   const scenes = select(Object.keys(SCENES) as SceneName[], values.only);
   const services = select(SERVICE_NAMES, values.services);
@@ -65,7 +46,7 @@ async function main(): Promise<void> {
   const missing = labMissing();
   if (missing !== null) throw new Error(`The lab cannot run here: ${missing}`);
 
-  const site = await provideSite();
+  const site = await provideSite(values, BootedSite.make);
   try {
     await site.protect(services);
     for (let round = 0; round < times; round++) {

@@ -7,7 +7,7 @@
  */
 import { infoAt } from "../../../mod/host/linux/fs/files.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
-import { provideImage } from "../../../scripts/lab/debian/image.ts";
+import { provideImage, provideMinimalImage } from "../../../scripts/lab/debian/image.ts";
 import {
   bootMachines,
   editDisk,
@@ -20,6 +20,7 @@ import { Lab } from "../../../scripts/lab/lab.ts";
 import { must, until } from "../../../scripts/lab/shell.ts";
 import { shellWord } from "../../../mod/base/text/shell_word.ts";
 import { writeGuest } from "../../host/guests.ts";
+import { buildPackage } from "../../twin/packages.ts";
 import { BEGIN_SECONDS, isWhole } from "../forming.ts";
 import { LabNode } from "../lab_node.ts";
 import { INSTALL_PLAIN_SERVER, SERVICE_NAMES, type ServiceName, SERVICES } from "./services.ts";
@@ -72,6 +73,19 @@ export class BootedSite {
     } finally {
       Deno.removeSync(guest);
     }
+  }
+
+  /** Boots new machines that have only the package, in a lab with room for `spares` further ones. */
+  static async makeBare(options: BootedSiteOptions, spares: number): Promise<BootedSite> {
+    const witness = `${INSTALL_PENTAD}; systemctl disable pentad`;
+    const lab = await bootMachines({
+      ...options,
+      spares,
+      image: await provideMinimalImage(),
+      files: { "pentad.deb": options.deb },
+      scripts: { nodeA: INSTALL_PENTAD, nodeB: INSTALL_PENTAD, witness },
+    });
+    return new BootedSite(lab);
   }
 
   /** Returns the site that `folder` keeps; null if there is no such directory. */
@@ -198,6 +212,26 @@ export class BootedSite {
     const printed = await this.run("witness", "pentad witness install --ticket; sync");
     const [ticket] = /^pentad-witness-\S+$/m.exec(printed) ?? [];
     await this.run("nodeA", `pentad storage witness set ${ticket}`);
+  }
+}
+
+/** Returns the site that `keep` has, with the `package` if one is given; or else a new one. */
+export async function provideSite(
+  { keep, package: given }: { readonly keep?: string; readonly package?: string },
+  make: (options: BootedSiteOptions) => Promise<BootedSite>,
+): Promise<BootedSite> {
+  const kept = keep === undefined ? null : await BootedSite.open(keep);
+  if (kept !== null) {
+    if (given !== undefined) await kept.replacePackage(given);
+    return kept;
+  }
+
+  const work = Deno.makeTempDirSync({ prefix: "pentad-scenes-" });
+  try {
+    const deb = given ?? await buildPackage(work);
+    return await make(keep === undefined ? { deb } : { deb, folder: keep });
+  } finally {
+    Deno.removeSync(work, { recursive: true });
   }
 }
 
