@@ -15,7 +15,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs"),
-  ...nameTests("twin/servers", "life", "rollback"),
+  ...nameTests("twin/servers", "life", "node", "rollback"),
   ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
   ...nameTests("twin/servers", "run/life"),
   ...nameTests("twin/stories", "updates", "update_troubles"),

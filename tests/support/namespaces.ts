@@ -41,6 +41,8 @@ export class Namespaces {
   readonly #net = `10.${Math.floor(Math.random() * 200) + 20}.${Math.floor(Math.random() * 255)}`;
   readonly #count: number;
   readonly #isRouted: boolean;
+  /** The addresses of the nodes that configure their own network, and so have none after `renew`. */
+  readonly selfConfigured = new Set<string>();
   /** The gateway of a routed network. */
   readonly router = `${this.#net}.254`;
 
@@ -184,7 +186,8 @@ export class Namespaces {
     await must("ip", "link", "add", "eth0", "address", mac, "netns", own, ...pair);
     await must("ip", "-n", hub, "link", "set", `p${at}`, "master", "br0", "up");
     const ip = (space: string, line: string) => must("ip", "-n", space, ...line.split(" "));
-    for (const address of [this.address(at), this.second(at)]) {
+    const isBare = this.selfConfigured.has(this.address(at));
+    for (const address of isBare ? [] : [this.address(at), this.second(at)]) {
       await ip(own, `addr add ${address}/${this.#isRouted ? 32 : 24} dev eth0`);
     }
     for (const link of ["eth0", "lo"]) await must("ip", "-n", own, "link", "set", link, "up");

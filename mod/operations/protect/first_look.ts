@@ -21,6 +21,7 @@ import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
 import {
   applyChange,
   isRestarting,
+  isServer,
   pickRouting,
   type Plan,
   type ProtectRequest,
@@ -28,6 +29,7 @@ import {
 } from "./plan.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeFor } from "./recipes.ts";
+import { mustBeUnparked } from "./server/source_node.ts";
 import { look } from "./task.ts";
 import { planJobs } from "../jobs/plan.ts";
 import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
@@ -46,6 +48,7 @@ export function* firstLook(
     mustKnowRouting(cluster.status.nodes, `ignore --${routing}`);
   }
   const standby = standbyOf(request, source, cluster);
+  if (!isServer(request)) mustBeUnparked([source, standby], others);
   mustBeArmed(cluster);
   mustAllTakePart(cluster, request.with?.length ? SEVERAL_UNITS : THIRD_RELEASE.version);
   if (request.recover_on === "storage") mustAllTakePart(cluster, SEVERAL_UNITS);

@@ -9,6 +9,7 @@ import type { Lack } from "./host_calls.ts";
 import { checkNeeds, type Needs, reportAbsent } from "./needs.ts";
 import { judgeUsers, listUsers } from "./other_users.ts";
 import { type HostFacts, pickRouting, type Plan, type UnitFacts } from "./plan.ts";
+import { handsAddressOver } from "./server/source_node.ts";
 import { lookForLines } from "./task.ts";
 
 /** The programs that a host with a copy of the disk needs, each with its package in Debian. */
@@ -65,11 +66,13 @@ export function* survey(
   }
   const volume = yield* volumeOf(plan);
   if (volume !== null && typeof volume !== "string") lacks.push(volume);
-  const obstacle = plan.address === null ? null : yield* ask("checkAddress", {
-    name: plan.service.name,
-    node,
-    properties: { address: plan.address, ...pickRouting(plan.request) },
-  });
+  const obstacle = plan.address === null || handsAddressOver(plan)
+    ? null
+    : yield* ask("checkAddress", {
+      name: plan.service.name,
+      node,
+      properties: { address: plan.address, ...pickRouting(plan.request) },
+    });
   if (obstacle !== null) lacks.push(obstacle);
   return {
     facts: { units, directories, settings, volume: typeof volume === "string" ? volume : null },

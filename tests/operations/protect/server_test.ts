@@ -1,6 +1,6 @@
 /** The two promises of `protect/server/DESIGN.md`, with an accident at every moment; and the refusals. */
 import assert from "node:assert/strict";
-import { RESOURCES_FILE } from "../../../mod/ha/mod.ts";
+import { RESOURCES_FILE, RULES_FILE } from "../../../mod/ha/mod.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
 import { promised } from "../../support/promised.ts";
 import { type Name, setNode } from "../interrupted/pair.ts";
@@ -8,6 +8,7 @@ import { ServerWorld, SURVEY } from "./server_world.ts";
 
 const REMOTE = { service: "server:office", source: "root@office" };
 const OWN_HOST = { service: "server:office", address: "192.0.2.60/24" };
+const OWN_ADDRESS = { service: "server:office", address: "192.0.2.50/24" };
 const COMPARISON = "comparing its units and ports";
 const LAST_COPY_BACK = "copying the last changes back";
 
@@ -21,6 +22,7 @@ const ACCIDENTS: Readonly<Record<string, (world: ServerWorld, by: Name) => unkno
 /** The request, the tasks that fail, and how `protect` ends if nothing else happens. */
 const COURSES = [
   ["protect and unprotect", REMOTE, [], "done"],
+  ["a node hands its address over, and back", OWN_ADDRESS, [], "done"],
   ["a failed last copy", REMOTE, ["copying the last changes"], "undone"],
   ["a failed comparison", REMOTE, [COMPARISON], "undone"],
   ["a failed comparison, on a node", OWN_HOST, [COMPARISON], "undone"],
@@ -40,7 +42,7 @@ for (const [name, request, failing, usual] of COURSES) {
     world.failing = failing;
     world.onMoment = (by, task) => {
       // Until its first failure, a course is the same as the first one.
-      const isNew = moments > 0 || request === OWN_HOST && world.isParked ||
+      const isNew = moments > 0 || request !== REMOTE && world.isParked ||
         task === (failing.at(0) ?? "preparing office");
       if (isNew && ++moments === moment) ACCIDENTS[accident]?.(world, by);
     };
@@ -58,6 +60,7 @@ for (const [name, request, failing, usual] of COURSES) {
 
   Deno.test(`${name}: one side serves, with every write, after an accident at any moment`, async () => {
     const moments = await run("nothing", 0);
+    assert.ok(moments > 0);
     for (let moment = 1; moment <= moments; moment++) {
       await Promise.all(Object.keys(ACCIDENTS).map((accident) => run(accident, moment)));
     }
@@ -102,6 +105,35 @@ Deno.test("after a failed way back, unprotect still returns the server", async (
   world.failing = [];
   await world.request("/v1/unprotect", { service: "server:office" });
   expectServing(world, "source");
+});
+
+Deno.test("a server does not take an address at which the cluster reaches its node", async () => {
+  using world = new ServerWorld();
+  world.nodeAddresses = ["10.0.0.1/8", "192.0.2.7/24", "192.0.2.1/24"];
+  const { why } = await world.request("/v1/protect", { ...OWN_HOST, address: "192.0.2.1/24" });
+  assert.match(why, /readdress nodeA --link 192.0.2.7:5405 --peer 192.0.2.7:5406/);
+  expectServing(world, "source");
+});
+
+Deno.test("a server is not left waiting for a node that dies on the way back", async () => {
+  using world = new ServerWorld();
+  const { pair } = world;
+  await world.request("/v1/protect", OWN_ADDRESS);
+  world.holder = "nodeB";
+  world.manage();
+  world.revives = false;
+  world.onMoment = (by) =>
+    by === "nodeA" && /nodes nodeA$/m.test(pair.node.text(RULES_FILE)) && pair.kill(by);
+
+  const { why } = await world.request("/v1/unprotect", { service: "office" });
+  assert.match(why, /nodeA, which is down.*gone for good.* tar /s);
+  expectServing(world, "server");
+});
+
+Deno.test("a parked node gets no service whose units might not start", async () => {
+  using world = new ServerWorld();
+  await world.request("/v1/protect", OWN_HOST);
+  assert.match((await world.request("/v1/protect", { service: "nginx" })).why, /are parked/);
 });
 
 Deno.test("options that do not fit a server are refused", async () => {

@@ -3,7 +3,7 @@
  * whichever side serves, at every turn. Unlike the real verbs, these refuse nothing, so only the order
  * of the tasks keeps the promises.
  */
-import type { SourceSurvey } from "../../../mod/base/server/source/verbs.ts";
+import type { SourceRequest, SourceSurvey } from "../../../mod/base/server/source/verbs.ts";
 import { RESULT_PREFIX, type WorkerCall } from "../../../mod/base/shell/data_verbs.ts";
 import { diskPath } from "../../../mod/base/cluster/replicated_disk.ts";
 import { parseSections, propertiesOf, RESOURCES_FILE, RULES_FILE } from "../../../mod/ha/mod.ts";
@@ -33,6 +33,9 @@ export const SURVEY: SourceSurvey = {
   obstacles: [],
 };
 
+/** The cluster reaches nodeA at the first of these, and clients at the second. */
+const NODE_ADDRESSES = ["192.0.2.1/24", "192.0.2.50/24"];
+
 /** The files of a side whose copy is incomplete, or was taken while the other side wrote. */
 const TORN = -1;
 
@@ -41,6 +44,7 @@ export class ServerWorld {
   /** The promises that have been broken. */
   readonly wrongs = new Set<string>();
   survey = SURVEY;
+  nodeAddresses = NODE_ADDRESSES;
   /** The tasks whose calls fail halfway. */
   failing: readonly string[] = [];
   /** The source is off for so many more calls. */
@@ -50,15 +54,21 @@ export class ServerWorld {
   onMoment: (by: Name, task: string) => void = () => {};
   /** False while a host that has lost power stays off. */
   revives = true;
+  /** The host that has the disk. */
+  holder = "nodeA";
   /** The number of the last write that has been confirmed, and of the last that each side has. */
   readonly #writes = { confirmed: 0, source: 0, server: TORN };
-  #holder = "nodeA";
+  #enrollment: SourceRequest | null = null;
 
   constructor() {
     const { pair, pair: { node } } = this;
     withHosts(node);
     for (const name of ["nodeA", "nodeB"]) setNode(node, name, { version: "0.4.0" });
 
+    node.checkAddress = ({ properties: { address = "" } }) => {
+      const lack = { what: `${address} is in use`, remedy: "choose another" };
+      return Promise.resolve(this.nodeAddresses.includes(address) ? lack : null);
+    };
     const look = node.lookAtHost;
     node.lookAtHost = (command) => {
       if (!("verb" in command)) return look(command);
@@ -105,15 +115,15 @@ export class ServerWorld {
     const allowed = /^\s+nodes (.*)/m.exec(node.text(RULES_FILE))?.[1] ?? "";
     const hosts = node.document.nodes.map(({ name }) => name)
       .filter((name) => allowed.includes(name) && this.#isOn(name));
-    if (!hosts.includes(this.#holder)) this.#holder = hosts[0] ?? "";
+    if (!hosts.includes(this.holder)) this.holder = hosts[0] ?? "";
     const resources = parseSections(node.text(RESOURCES_FILE)).sections.map((section) => {
       const wanted = propertiesOf(section).get("state") ?? "started";
-      const state = this.#holder === "" ? "stopped" : wanted;
+      const state = this.holder === "" ? "stopped" : wanted;
       return {
         id: idOf(section),
         state,
         wanted,
-        node: this.#holder || null,
+        node: this.holder || null,
         reason: "",
         detail: "",
       };
@@ -142,7 +152,10 @@ export class ServerWorld {
     );
   }
 
-  #answer({ verb }: WorkerCall): unknown {
+  #answer({ verb, request }: WorkerCall): unknown {
+    if (verb === "survey-source" && request.login === null) {
+      return { ...this.survey, network: { ...this.survey.network, addresses: this.nodeAddresses } };
+    }
     if (verb === "survey-source") return this.survey;
     return verb === "is-server-running" ? this.serving.includes("server") : [];
   }
@@ -152,10 +165,16 @@ export class ServerWorld {
     const host = env?.HOSTNAME as Name;
     if (!/-(source|server)$/.test(verb)) return 0;
     const isCut = () =>
-      host !== this.#holder || !this.#isOn(host) || (verb.endsWith("source") && this.outage-- > 0);
+      host !== this.holder || !this.#isOn(host) || (verb.endsWith("source") && this.outage-- > 0);
     const to = verb === "copy-to-source" ? "source" : "server";
     const from = to === "source" ? "server" : "source";
     if (isCut()) return TRY_AGAIN;
+
+    if (verb === "enroll-source") this.#enrollment = request;
+    if (verb.endsWith("source") && this.#enrollment?.login === null) {
+      if (host !== "nodeA") this.wrongs.add(`${host} is taken for the source`);
+      if (this.#enrollment.address === undefined) this.wrongs.add("the node keeps the address");
+    }
 
     const before = this.#writes[from];
     if ("pass" in request || verb === "try-server") this.#writes[to] = TORN;

@@ -53,6 +53,7 @@ testOffice("a whole server keeps its address and every confirmed write", {
     await awaitTask(bed, "copying the last changes back");
     await bed.rack.cutPower("plain");
     assert.equal(await awaitEnd(bed), "undone");
+    await bed.shell("nodeB", "pentad operation list --all --json | grep 'plain is gone for good'");
     await bed.boot("plain");
     await expectServing(bed, "server");
   },

@@ -20,17 +20,32 @@ echo welcome > /var/www/html/index.html
 install -Dm 600 /given/keys /root/.ssh/authorized_keys
 systemctl -q enable --now nginx redis-server cron ssh`;
 
-/** Returns an open bed, whose nodes and client may log in to the plain server. The caller must close it. */
-export async function openBed(deb: string): Promise<Bed> {
+/** This unit passes the trial: it fails only in a container that reaches the client. */
+export const INSTALL_PICKY = `cat > /etc/systemd/system/picky.service <<END
+[Unit]
+After=network.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=sh -c '! { systemd-detect-virt -q --private-users && ping -qc1 -w5 client; }'
+[Install]
+WantedBy=multi-user.target
+END
+systemctl -q enable --now picky`;
+
+/** Returns an open bed, whose nodes and client may log in to the source. The caller must close it. */
+export async function openBed(deb: string, source = "plain"): Promise<Bed> {
   const bed = await Bed.make({
     root: await provideServerRoot(),
     diskMib: 2048,
     prepareBoot: (host, rack) =>
-      host !== "plain" ? "" : `ip address flush dev eth0; ip link set eth0 down
+      host !== source ? "" : `ip address flush dev eth0; ip link set eth0 down
+        grep -qs eth0 /etc/network/interfaces ||
         printf 'auto eth0\\niface eth0 inet static\\n address ${rack.address(host)}/24\\n' \\
           > /etc/network/interfaces; systemctl -q enable networking`,
   });
   try {
+    bed.rack.network.selfConfigured.add(bed.rack.address(source));
     await bed.open(deb, []);
     Deno.copyFileSync(new URL("client.py", import.meta.url), `${bed.rack.given}/client.py`);
     for (const host of ["nodeA", "client"]) {
@@ -40,7 +55,7 @@ export async function openBed(deb: string): Promise<Bed> {
         cat id_ed25519.pub >> /given/keys; echo plain $(cat /etc/ssh/ssh_host_ed25519_key.pub) >> known_hosts`,
       );
     }
-    await bed.shell("plain", INSTALL_OFFICE);
+    await bed.shell(source, INSTALL_OFFICE);
     return bed;
   } catch (error) {
     await bed.close();

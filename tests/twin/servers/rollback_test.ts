@@ -1,21 +1,8 @@
 /** The comparison after the switch fails while a client writes, and machines lose power on the way. */
 import assert from "node:assert/strict";
 import { deriveMac } from "../../../mod/base/server/boot.ts";
-import { awaitEnd, awaitTask, expectServing, listConfirmed } from "./office.ts";
+import { awaitEnd, awaitTask, expectServing, INSTALL_PICKY, listConfirmed } from "./office.ts";
 import { beginProtect, expectProtected, resetSource, testOffice } from "./steps.ts";
-
-/** This unit passes the trial: it fails only in a container that reaches the client. */
-const INSTALL_PICKY = `cat > /etc/systemd/system/picky.service <<END
-[Unit]
-After=network.target
-[Service]
-Type=oneshot
-RemainAfterExit=yes
-ExecStart=sh -c '! { systemd-detect-virt -q --private-users && ping -qc1 -w5 client; }'
-[Install]
-WantedBy=multi-user.target
-END
-systemctl -q enable --now picky`;
 
 testOffice("a failed comparison returns every confirmed write to the source", {
   async "the source loses power just after it is parked"(bed) {

@@ -14,15 +14,16 @@ const MISSING = await findMissing();
 export function testOffice(
   name: string,
   steps: Readonly<Record<string, (bed: Bed) => Promise<void>>>,
+  source = "plain",
 ): void {
   Deno.test({ name, ignore: isSkipped(name, MISSING) }, async (test) => {
     await using cleanup = new AsyncDisposableStack();
     const folder = Deno.makeTempDirSync({ prefix: "pentad-twin-" });
     cleanup.defer(() => Deno.remove(folder, { recursive: true }));
-    const bed = await openBed(await buildPackage(folder));
+    const bed = await openBed(await buildPackage(folder), source);
     cleanup.defer(() => bed.close());
 
-    await startClient(bed, bed.rack.address("plain"));
+    await startClient(bed, bed.rack.address(source));
     for (const [title, step] of Object.entries(steps)) {
       if (!await test.step(title, () => step(bed))) return console.log(await bed.collectEvidence());
     }

@@ -6,6 +6,7 @@
  */
 import * as z from "zod/mini";
 import { parseAnswer } from "./answer.ts";
+import { ADDRESS_UNIT_PATHS } from "./node_address.ts";
 import { PARKING_PATHS } from "./parking.ts";
 import type { Obstacle } from "./verbs.ts";
 
@@ -22,7 +23,9 @@ const NODE_IDENTITY = [
   ...["/var/backups/pentad", "/var/spool/pentad*", "/etc/systemd/system.conf.d/*pentad*"],
   ...["/etc/drbd.d/*.res", "/var/lib/drbd/*", "/etc/ssh/ssh_host_*", "/etc/ssh/pentad*"],
   ...["/root/.ssh/id_ed25519*", "/root/.ssh/id_ecdsa*", "/root/.ssh/id_rsa*"],
-  ...["/root/.ssh/authorized_keys2", "/root/.ssh/known_hosts2"],
+  ...["/root/.ssh/authorized_keys2", "/root/.ssh/known_hosts2", "/var/tmp/pentad*"],
+  ...["/var/lib/private/pentad*", "/var/cache/private/pentad*", "/var/lib/systemd/coredump/*"],
+  ...ADDRESS_UNIT_PATHS,
 ];
 
 /** The way back leaves these alone, because they are made for the machine's own disks. */

@@ -20,6 +20,7 @@ const LINK = z.object({
     prefixlen: z.int().check(z.gte(0), z.lte(128)),
     scope: z.string(),
     dynamic: z.optional(z.boolean()),
+    secondary: z.optional(z.boolean()),
   })).check(z.maxLength(256)),
 });
 const ROUTE = z.object({ dev: z.optional(z.string()), gateway: z.optional(IP) });

@@ -10,6 +10,12 @@ import type { CopyPass } from "../../shell/data_worker.ts";
 /** An SSH login as root. Null stands for the node on which the worker runs. */
 export type SourceLogin = { readonly host: string; readonly port: number | null } | null;
 
+export interface SourceRequest {
+  readonly login: SourceLogin;
+  /** For a node: the address of its server. */
+  readonly address?: string | undefined;
+}
+
 /** Something that the user must know before a machine is copied. `key` names it in a waiver. */
 export interface Obstacle {
   readonly key: string;
@@ -56,9 +62,9 @@ export interface SourceSurvey {
 /** `root` is where the server's disk is mounted. A node's verbs must run on that node. */
 export interface SourceVerbs {
   /** Changes nothing. */
-  "survey-source"(request: { login: SourceLogin }): SourceSurvey;
+  "survey-source"(request: SourceRequest): SourceSurvey;
   /** Lets whichever host has the disk reach the machine, with or without its address. */
-  "enroll-source"(request: { root: string; login: SourceLogin }): void;
+  "enroll-source"(request: SourceRequest & { root: string }): void;
   "copy-from-source"(request: { root: string; pass: CopyPass }): void;
   /** Returns once the machine has stopped serving, and would not serve after a reboot either. */
   "park-source"(request: { root: string }): void;

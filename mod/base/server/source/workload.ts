@@ -12,7 +12,7 @@ import type { Workload } from "./verbs.ts";
 export const UNIT_PROPERTIES =
   "Id,Type,LoadState,ActiveState,UnitFileState,TriggeredBy,BusName,Before,ConditionResult," +
   "ConditionTimestampMonotonic";
-const UNIT_NAME = /^[\w:.@\\-]{1,255}$/;
+export const UNIT_NAME = /^[\w:.@\\-]{1,255}$/;
 /** The kernel picks a port from this range for a program that asks for any. */
 const EPHEMERAL = { first: 32768, last: 60999 };
 /** These belong to the clients of DHCP and DHCPv6, and to the control socket of the clock. */

@@ -1,5 +1,5 @@
 /** Looks at the source, for the plan and again before the pause. Changes nothing. Pure. @module */
-import type { Obstacle, SourceSurvey } from "../../../base/server/source/verbs.ts";
+import type { Obstacle, SourceLogin, SourceSurvey } from "../../../base/server/source/verbs.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { predates } from "../../../base/build/build.ts";
@@ -11,6 +11,7 @@ import { cannotProtect } from "../recipe.ts";
 import { askDataWorker } from "../task.ts";
 import { nameSource, type ServerDetails, type ServerPlan } from "./plan.ts";
 import { readLogin, readServerName } from "./request.ts";
+import { mustSpareAddress } from "./source_node.ts";
 
 /** An older daemon could claim the operation in the pause, and would not know how to end that. */
 const FIRST_VERSION = "0.4.0";
@@ -35,8 +36,7 @@ export function* inspectSource(
     );
   }
 
-  const survey = yield* askDataWorker("survey-source", { login });
-  mustHaveNoObstacle(survey, request);
+  const survey = yield* surveySource(login, request);
 
   const { fileSystems, network, workload } = survey;
   const sourceNode = login === null ? status.node?.name ?? "" : null;
@@ -62,13 +62,20 @@ export function* inspectSource(
 /** Throws if the plan no longer fits the source. The first copy may have taken hours. */
 export function* mustBeAsPlanned(plan: ServerPlan): Asking<void> {
   const { login, fileSystems, network } = plan.service.details;
-  const now = yield* askDataWorker("survey-source", { login });
-  mustHaveNoObstacle(now, plan.request);
+  const now = yield* surveySource(login, plan.request);
 
   const isSame = now.fileSystems.join() === fileSystems.join() &&
     now.network.addresses[0] === network.addresses[0];
   if (isSame) return;
   throw cannotProtect(`the address or file systems of ${nameSource(plan)} changed during the copy`);
+}
+
+function* surveySource(login: SourceLogin, request: ProtectRequest): Asking<SourceSurvey> {
+  const { address } = request;
+  const survey = yield* askDataWorker("survey-source", { login, address });
+  mustHaveNoObstacle(survey, request);
+  if (address !== undefined) yield* mustSpareAddress(address, survey.network);
+  return survey;
 }
 
 /** Adds what a server loses if pentad sets its address, in place of the source's own configuration. */

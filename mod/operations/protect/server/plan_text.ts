@@ -2,9 +2,11 @@
 import { formatBytes } from "../../../base/size.ts";
 import { counted } from "../../../base/text/counted.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
+import { rootOf } from "../group/members.ts";
 import { listLinkLines } from "../link.ts";
 import { isWaived } from "../plan.ts";
 import { findServerAddress, keepsLease, nameSource, planBoot, type ServerPlan } from "./plan.ts";
+import { handsAddressOver } from "./source_node.ts";
 
 const NAMED_MAX = 30;
 
@@ -32,10 +34,13 @@ export function describeProtect(plan: ServerPlan): string[] {
     `these ports must be open: ${list(workload.ports)}`,
     sourceNode === null
       ? `${source} is then parked: even after a reboot, it runs no service or job, and has no address`
-      : `${source} is then parked: it keeps pentad, SSH and its address, and runs no other service or job`,
+      : `${source} is then parked: it keeps its own address, and runs only pentad, SSH and its firewall`,
     ...sourceNode === null
       ? []
       : ["the server gets new SSH host keys, and none of root's private SSH keys"],
+    ...handsAddressOver(plan)
+      ? [`${source} gives up ${plan.address}, so logins at that address end; the command goes on`]
+      : [],
     `clients reach the server at ${findServerAddress(plan)}, with the MAC ${mac}`,
     ...staticNetwork
       ? ["pentad sets that address, and its own network configuration stays off"]
@@ -63,8 +68,22 @@ export function describeUnprotect(plan: ServerPlan): string[] {
     `${resource} is removed, and ${source} runs its services and jobs again`,
     ...details.sourceNode === null ? [`${source} takes the address ${address} back`] : [
       `whoever is root in the server becomes root on ${source}; replaced files are kept in /.pentad-replaced`,
-      `the address ${address} goes away`,
+      `from its next boot, ${source} has the server's firewall, which must admit the cluster`,
+      `${source} takes the address ${address}, besides its own`,
     ],
     "the disk is no longer replicated; both hosts keep their volumes",
   ];
+}
+
+/** Says how to save the files of a server and remove it, without its source. */
+export function describeSalvage(plan: ServerPlan): string {
+  const { name, resource } = plan.service;
+  const commands = [
+    `pentad ha stop server:${name} --wait 600`,
+    `tar -cSf /root/${name}.tar --numeric-owner --acls --xattrs -C ${rootOf(plan)}/rootfs .`,
+    `pentad ha remove ${resource}`,
+    `pentad disk remove ${name}`,
+  ];
+  return `if ${nameSource(plan)} is gone for good, the server can stay; to save its files and ` +
+    `remove it, on its host, run: ${commands.join(" && ")}`;
 }

@@ -10,6 +10,7 @@ import { isWaived } from "../plan.ts";
 import { DONE, type Task } from "../task.ts";
 import { mustBeAsPlanned } from "./inspection.ts";
 import { nameSource, planBoot, planResource, planTrialBoot, type ServerPlan } from "./plan.ts";
+import { mustReplicateElsewhere } from "./source_node.ts";
 import {
   callBesideDisk,
   callSource,
@@ -67,9 +68,11 @@ export function listProtectTasks(plan: ServerPlan): Task[] {
 /** The source serves by the time that this is undone, so the undo does not insist. */
 function enrollSource(plan: ServerPlan): Task {
   const source = nameSource(plan);
-  const request = { root: rootOf(plan), login: plan.service.details.login };
+  const { login } = plan.service.details;
+  const request = { root: rootOf(plan), login, address: plan.address ?? undefined };
   return {
     ...callSource(plan, `preparing ${source}`, { verb: "enroll-source", request }),
+    check: () => mustReplicateElsewhere(plan),
     *undo(cluster) {
       try {
         return yield* releaseSource(plan, cluster);

@@ -44,7 +44,7 @@ export function readLogin({ source, address }: ProtectRequest): SourceLogin {
     if (address !== undefined) return null;
     throw usage(
       "name the machine to copy with --source root@HOST; " +
-        "or, to copy this host, give the server a new --address",
+        "or, to copy this host, give the server an --address",
     );
   }
   if (address !== undefined) {

@@ -2,6 +2,7 @@
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { CopyPass } from "../../../base/shell/data_verbs.ts";
 import { RESOURCES_FILE } from "../../../ha/mod.ts";
+import { diskIn } from "../../disks/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
 import { type Cluster, OverdueError, waitOrFail } from "../../operation.ts";
 import { remountDisk, removeDisk } from "../group/disk_tasks.ts";
@@ -12,19 +13,26 @@ import { plansIn, removeRecord, writeRecord } from "../record.ts";
 import { askDataWorker, DONE, type Task, type TaskStep } from "../task.ts";
 import { taken } from "../task_list.ts";
 import { nameSource, planResource, type ServerPlan } from "./plan.ts";
-import { callSource, limitPatience, moveDisk, releaseDisk, unpark } from "./source_tasks.ts";
+import { describeSalvage } from "./plan_text.ts";
+import {
+  callSource,
+  isTaskFailure,
+  limitPatience,
+  moveDisk,
+  releaseDisk,
+  unpark,
+} from "./source_tasks.ts";
 
 /** Returns the tasks of `unprotect`, which are also the only way back from a failed `protect`. */
 export function listUnprotectTasks(plan: ServerPlan): Task[] {
   const { sourceNode } = plan.service.details;
   const { id } = planResource(plan);
   const catchUp = copyBack(plan, "copying back what has changed", "live");
-  const check = (cluster: Cluster) => mustBeAlone([...storageOf(plan), id], cluster);
 
   return [
     endRetries(plan),
     ...plan.isOrphaned ? remountDisk(plan) : [],
-    ...sourceNode === null ? [] : [{ ...moveDisk(plan, sourceNode), check }],
+    ...sourceNode === null ? [] : [moveToSource(plan, sourceNode)],
     { name: "releasing the disk", run: (cluster) => releaseDisk(plan, cluster) },
     copyBack(plan, "copying the files back", "live"),
     { ...catchUp, run: (cluster) => isWanted(cluster, id) ? catchUp.run(cluster) : DONE },
@@ -38,6 +46,31 @@ export function listUnprotectTasks(plan: ServerPlan): Task[] {
     },
     { name: "removing the disk", run: (cluster) => removeDisk(plan, cluster, true) },
   ];
+}
+
+/** The server stops if it is confined to a node that cannot run it, so this never waits for one. */
+function moveToSource(plan: ServerPlan, node: string): Task {
+  const task = moveDisk(plan, node);
+  const mustBeReady = ({ status, files }: Cluster) => {
+    const state = status.nodes.find(({ name }) => name === node)?.state ?? "no member";
+    if (state === "online" && diskIn(files, plan.service.name).current.includes(node)) return;
+    const why = state === "online"
+      ? "has no current copy of the disk; wait until pentad status shows one"
+      : `is ${state}; bring it online\n${describeSalvage(plan)}`;
+    throw new ProblemError("ha.cannot-unprotect", `the server returns to ${node}, which ${why}`);
+  };
+
+  return {
+    ...task,
+    check(cluster) {
+      mustBeAlone([...storageOf(plan), planResource(plan).id], cluster);
+      mustBeReady(cluster);
+    },
+    run(cluster) {
+      mustBeReady(cluster);
+      return task.run(cluster);
+    },
+  };
 }
 
 /** The way back replaces a node's packages and accounts, which other resources may rely on. */
@@ -73,9 +106,10 @@ function copyBack(plan: ServerPlan, name: string, pass: CopyPass): Task {
       try {
         return yield* taken(task.run(limitPatience(cluster)));
       } catch (error) {
-        // The usual remedy of a timeout says that the operation may still go on.
-        if (!(error instanceof OverdueError)) throw error;
-        throw new ProblemError("ha.task-failed", error.problem.why);
+        // A lost machine does not answer, but a lost node may have been replaced.
+        const mayBeLost = error instanceof OverdueError || plan.service.details.sourceNode !== null;
+        if (!mayBeLost || !isTaskFailure(error)) throw error;
+        throw new ProblemError("ha.task-failed", `${error.problem.why}\n${describeSalvage(plan)}`);
       }
     },
   };

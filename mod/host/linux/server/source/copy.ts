@@ -26,6 +26,7 @@ import { Enrollment } from "./enrollment.ts";
 import { confine, Machine, quoteComplaint } from "./machine.ts";
 import { type FileLayout, listExcluded, readLayout, REPLACED } from "./machine_facts.ts";
 import { type Mirror, mirrorFileSystem } from "./mirror.ts";
+import { gateNewUnits } from "./node.ts";
 import { mustBeParked } from "./park.ts";
 
 const ROOTFS = "rootfs";
@@ -85,6 +86,7 @@ export async function copyToSource({ root, pass }: DataRequest<"copy-to-source">
   const isNode = enrollment.record.access === null;
   const kept = [...layout.excluded, ...BOOT_FILES];
   if (isNode) kept.push(...NODE_FILES, ...pass === "live" ? ENABLED_UNITS : []);
+  if (isNode && pass === "last") await gateNewUnits(enrollment, machine, rootfs);
   const spared = await listRunningKernelPaths(machine);
   const stamps = await openStamps(enrollment, "to-source", Machine.atLogin(null));
   for (const [index, mount] of layout.fileSystems.entries()) {

@@ -25,14 +25,17 @@ import { makeKeyPair } from "../../net/ssh.ts";
 import { Enrollment, readNodeId, type SourceRecord } from "./enrollment.ts";
 import { Machine, pollUntil, UnreachableError } from "./machine.ts";
 import { readLayout, readNetwork } from "./machine_facts.ts";
+import { enrollAddress } from "./node.ts";
 import { mustBeVacant } from "./survey.ts";
 
 const ACCESS_WAIT_MS = 30_000;
 
 /** Installs the files for parking, which have no effect yet. */
-export async function enrollSource({ root, login }: DataRequest<"enroll-source">): Promise<void> {
+export async function enrollSource(
+  { root, login, address }: DataRequest<"enroll-source">,
+): Promise<void> {
   const enrollment = await Enrollment.open(root);
-  if (!enrollment.exists) enrollment.save(await describeSource(login));
+  if (!enrollment.exists) enrollment.save({ ...await describeSource(login), address });
   enrollment.mustBeIn(["enrolled"], "enroll");
   const { access } = enrollment.record;
   const enrolled = await enrollment.connect();
@@ -43,7 +46,7 @@ export async function enrollSource({ root, login }: DataRequest<"enroll-source">
   await enrollment.install(machine, { ...renderCommonFiles(), ...more });
   await machine.run(["mkdir", "-p", READY]);
   await machine.run(["sync", "-f", READY]);
-  if (access === null) return;
+  if (access === null) return await enrollAddress(enrollment, machine);
 
   await machine.run(["systemctl", "restart", ACCESS_UNIT]);
   if (await pollUntil(ACCESS_WAIT_MS, () => isReachable(enrolled))) return;

@@ -30,6 +30,8 @@ export interface SourceRecord {
   /** The machine ID of the node that has made the record. */
   readonly nodeId: string;
   readonly network: SourceNetwork;
+  /** For a node: the address of its server, with its prefix length. */
+  readonly address?: string | undefined;
   readonly fileSystems: readonly string[];
   /** The units that ran before parking. */
   readonly running: readonly string[];
@@ -89,7 +91,7 @@ export class Enrollment {
     const { name, access, nodeId } = this.record;
     if (access === null) {
       if (nodeId === readNodeId()) return Machine.atLogin(null);
-      throw new Error(`this server came from the node ${name}; move it there first`);
+      throw new Error(`this is not the machine ${name} from which the server came`);
     }
 
     const file = `${this.directory}/ssh_config`;
@@ -109,7 +111,8 @@ export class Enrollment {
 
   /** Returns this host's interface in the machine's subnet. The route may lead to the server instead. */
   findInterface(): string {
-    const { name, network: { addresses } } = this.record;
+    const { name, network, address: given } = this.record;
+    const addresses = given === undefined ? network.addresses : [given];
     for (const address of addresses) {
       const found = new LinuxAddressPort().find(stripPrefix(address));
       if (found !== null) return found.interface;

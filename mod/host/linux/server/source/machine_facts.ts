@@ -18,7 +18,7 @@ import type { Machine } from "./machine.ts";
 
 /** In each file system of a node, this directory keeps what the way back has replaced. */
 export const REPLACED = ".pentad-replaced";
-const NETWORK_CONFIGURATION = [
+export const NETWORK_CONFIGURATION = [
   ...["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf", "/etc/netplan"],
   ...["/etc/network/interfaces", "/etc/network/interfaces.d", "/etc/systemd/network"],
   "/etc/NetworkManager/system-connections",

@@ -27,6 +27,7 @@ import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { Enrollment, type SourceRecord } from "./enrollment.ts";
 import { type Machine, pollUntil } from "./machine.ts";
 import { readLinks, readProcessUnits } from "./machine_facts.ts";
+import { dropAddress } from "./node.ts";
 import { readUnits } from "./server_state.ts";
 
 /** Units are ordered through these targets only if the targets stop and start with them. */
@@ -55,7 +56,7 @@ export async function parkSource({ root }: DataRequest<"park-source">): Promise<
 
   const { record } = enrollment;
   await stopServer(machine, record);
-  if (record.access !== null) await silence(machine);
+  await (record.access === null ? dropAddress(enrollment, machine) : silence(machine));
   enrollment.update({ phase: "parked" });
 }
 
@@ -107,7 +108,9 @@ async function recordUnits(enrollment: Enrollment, machine: Machine): Promise<vo
     .filter(({ name, precedesNetwork }) => !isNodeUnit(name) && !precedesNetwork)
     .map(({ name }) => name);
 
-  if (gated.length > 0) await enrollment.install(machine, renderGates(gated));
+  // The way back may bring further instances of a template. The node's own logins need user@.
+  const gates = gated.map((name) => name.replace(/(?<!^user)@.*\./, "@."));
+  if (gates.length > 0) await enrollment.install(machine, renderGates(gates));
   enrollment.update({ phase: "parking", running, gated });
 }
 

@@ -15,6 +15,7 @@ import {
   readNetwork,
   readProcessUnits,
 } from "./machine_facts.ts";
+import { findNodeObstacles } from "./node.ts";
 import { readServerState } from "./server_state.ts";
 
 /** Debian 12 has this version. */
@@ -29,7 +30,9 @@ const COMMON_DEVICE =
   /^\/dev\/((null|zero|full|u?random|tty\d*|console|ptmx|kmsg|fuse|net\/tun)\b|(pts|shm|mqueue)\b)/;
 
 /** Surveys a machine through root's own login. */
-export async function surveySource({ login }: DataRequest<"survey-source">): Promise<SourceSurvey> {
+export async function surveySource(
+  { login, address }: DataRequest<"survey-source">,
+): Promise<SourceSurvey> {
   const machine = Machine.atLogin(login);
   const isNode = login === null;
   await mustBeSupported(machine);
@@ -40,6 +43,7 @@ export async function surveySource({ login }: DataRequest<"survey-source">): Pro
   const state = await readServerState(machine.run);
   const ports = isNode ? await readNodePorts(machine) : state.ports;
   const found = [...layout.obstacles, ...obstacles, ...await findUsedDevices(machine)];
+  if (address !== undefined) found.push(...await findNodeObstacles(machine, address));
   if (!state.isBooted) {
     found.push({
       key: "boot",
@@ -128,7 +132,9 @@ async function mustHaveUsualPaths(): Promise<void> {
 /** Returns the listening ports, less those of pentad. */
 async function readNodePorts(node: Machine): Promise<string[]> {
   const sockets = (await node.run(["ss", "-Hlntu", "--cgroup"])).split("\n");
-  return parsePorts(sockets.filter((line) => !/cgroup:\S*\/pentad\.service/.test(line)).join("\n"));
+  return parsePorts(
+    sockets.filter((line) => !/cgroup:\S*\/pentad[\w-]*\.service/.test(line)).join("\n"),
+  );
 }
 
 /** Counts the blocks in use, once for all the names of a file. */

@@ -25,6 +25,7 @@ import { outputOf } from "../../system/command.ts";
 import { Enrollment, type SourceRecord, stripPrefix } from "./enrollment.ts";
 import { Machine, pollUntil } from "./machine.ts";
 import { readLinks } from "./machine_facts.ts";
+import { returnAddress } from "./node.ts";
 import { NETWORK_TARGETS, runJob, stopServer } from "./park.ts";
 
 const ADDRESS_WAIT_MS = 90_000;
@@ -78,6 +79,7 @@ async function resume(enrollment: Enrollment): Promise<void> {
   await machine.run(["sync", HOME]);
 
   if (record.access !== null) await machine.run(["sh", ADJUST_NETWORK]);
+  else await announce(enrollment, await returnAddress(enrollment, machine));
   await runJob(machine, "start", await listUnitsToStart(machine, record));
   if (record.access !== null) await announce(enrollment, await awaitAddresses(enrollment, machine));
 }
@@ -125,16 +127,19 @@ async function awaitAddresses(enrollment: Enrollment, machine: Machine): Promise
  * speaks for the machine, which may have no program for that.
  */
 async function announce(enrollment: Enrollment, present: readonly string[]): Promise<void> {
-  const { addresses, mac } = enrollment.record.network;
+  const { access, network } = enrollment.record;
   const link = linkOf(enrollment.findInterface());
   if (typeof link === "string") return;
   const socket = RawSocket.open(AF_PACKET, 0);
   if (typeof socket === "number") return;
 
-  for (const text of addresses.filter((each) => present.includes(each)).map(stripPrefix)) {
+  const isNode = access === null;
+  const mac = isNode ? link.mac : Uint8Array.fromHex(network.mac.replaceAll(":", ""));
+  const addresses = present.filter((each) => isNode || network.addresses.includes(each));
+  for (const text of addresses.map(stripPrefix)) {
     const address = parseIp(text);
     if (address === null) continue;
-    for (const frame of announceFrames(address, Uint8Array.fromHex(mac.replaceAll(":", "")))) {
+    for (const frame of announceFrames(address, mac)) {
       // A switch must not learn the machine's MAC address on this host's port.
       frame.set(link.mac, ETHERNET_SOURCE_OFFSET);
       socket.send(frame, packetAddress(link, address));

@@ -1,0 +1,54 @@
+/** What the cluster must be like for one of its own nodes to be a source. Pure. @module */
+import { hostOf } from "../../../base/address.ts";
+import type { SourceNetwork } from "../../../base/server/source/verbs.ts";
+import { isInNetwork, parseNetwork } from "../../../base/cluster/own_network.ts";
+import { ask, type Asking } from "../../calls.ts";
+import { isServer, type Plan } from "../plan.ts";
+import { cannotProtect } from "../recipe.ts";
+import type { ServerPlan } from "./plan.ts";
+
+/** True if a node has the address of its future server, and gives it up when it is parked. */
+export function handsAddressOver(plan: Plan): boolean {
+  if (!isServer(plan.request) || plan.address === null) return false;
+  return (plan as ServerPlan).service.details.network.addresses.includes(plan.address);
+}
+
+/** Throws if the cluster reaches a node at a secondary address that its server is to take. */
+export function* mustSpareAddress(address: string, { addresses }: SourceNetwork): Asking<void> {
+  const [ip = ""] = address.split("/");
+  const subnet = parseNetwork(addresses.find((each) => each.startsWith(`${ip}/`)) ?? "");
+  if (subnet === null) return;
+  const members = yield* ask("memberAddresses");
+  const node = members.find(({ links, peer }) => [...links, peer].map(hostOf).includes(ip));
+  if (node === undefined) return;
+
+  const own = addresses.map((each) => each.replace(/\/.*/, ""))
+    .find((each) => isInNetwork(each, subnet));
+  const other = members.find((each) => each !== node)?.name;
+  const options = `--link ${node.links.join(" ")} --peer ${node.peer}`
+    .replaceAll(` ${ip}:`, ` ${own}:`);
+  throw cannotProtect([
+    `the cluster still reaches ${node.name} at ${ip}; move it to ${own}, also in any firewall`,
+    `on ${node.name}, run: sed -i 's/"${ip}:/"${own}:/g' /etc/pentad/settings.json && ` +
+    "systemctl restart pentad",
+    `on ${other}, run: pentad node readdress ${node.name} ${options} --accept-risk cut-off`,
+  ].join("\n"));
+}
+
+/** Throws if the disk would be replicated over the address that the server takes. */
+export function mustReplicateElsewhere({ address, link }: Plan): void {
+  const ip = Object.values(link?.hosts ?? {}).find((each) => address?.startsWith(`${each}/`));
+  if (ip !== undefined) throw cannotProtect(`the server takes ${ip}, so choose another --link`);
+}
+
+/** Throws if one of these hosts is parked, so that a service's units would not start there. */
+export function mustBeUnparked(hosts: readonly string[], plans: readonly Plan[]): void {
+  for (const { service } of plans.filter(({ request }) => isServer(request)) as ServerPlan[]) {
+    const node = hosts.find((each) => each === service.details.sourceNode);
+    if (node === undefined) continue;
+    throw cannotProtect(
+      `the services of ${node} have moved into server:${service.name}, and are parked on the host; ` +
+        "install this one in that server, which protects it too",
+    );
+  }
+}
