@@ -1,4 +1,5 @@
 /** The overall state of a resource group. @module */
+import { DEGRADED } from "../base/problem/running_faults.ts";
 import type { GroupMembers, InstanceStatus, ResourceStatus } from "../node/view.ts";
 import { worstOf } from "./protection.ts";
 
@@ -42,7 +43,8 @@ export function groupStatus(
   }
   const count = `${runs.length} of ${members.length} members running`;
   const reason = runs.length === members.length ? `all ${members.length} members running` : count;
-  return { ...common, state: wanted === "started" ? "started" : "stopped", reason, detail: "" };
+  const detail = runs.find((each) => each.detail.includes(DEGRADED))?.detail ?? "";
+  return { ...common, state: wanted === "started" ? "started" : "stopped", reason, detail };
 }
 
 /** True if a resource is in its wanted state. */

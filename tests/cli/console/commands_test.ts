@@ -68,7 +68,10 @@ function usesOf(status: StatusDocument, api: OpenApi): Record<string, readonly U
       [TASKS.editTask("ocf:db", stored, api), { params: "keep=1\nalter=z z\nnew=3", comment: "" }],
     ],
     GROUP_TASK: [[TASKS.GROUP_TASK, { name: "new", members: "exec:a\n exec:b \n" }]],
-    protectTask: [filled(TASKS.protectTask("nodeA"), api, { service: "nginx" })],
+    protectTask: ["nginx", "server:office"].map((service) =>
+      filled(TASKS.protectTask("nodeA"), api, { service })
+    ),
+    growServerTask: [filled(TASKS.growServerTask("office"), api, {})],
     changeServiceTask: [filled(TASKS.changeServiceTask("nginx"), api, {})],
     unprotectTask: [[TASKS.unprotectTask("nginx")]],
     startTask: both.map((each) => [TASKS.startTask(each)]),

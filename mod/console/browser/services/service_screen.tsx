@@ -3,7 +3,12 @@ import type { Definition, Story } from "../api/documents.ts";
 import { get } from "../api/request.ts";
 import { useAnswer } from "../api/use_answer.ts";
 import { TaskButton } from "../changes/task_button.tsx";
-import { changeServiceTask, editTask, unprotectTask } from "../changes/tasks/definitions.ts";
+import {
+  changeServiceTask,
+  editTask,
+  growServerTask,
+  unprotectTask,
+} from "../changes/tasks/definitions.ts";
 import * as tasks from "../changes/tasks/services.ts";
 import { useOpenApi } from "../changes/use_open_api.ts";
 import { useConsole } from "../shell/context.ts";
@@ -81,6 +86,8 @@ function Actions({ service }: { readonly service: Service }) {
   const { state, wanted, row } = service;
   const isWanted = wanted === "started";
   const isDatabase = service.id.startsWith("ocf:");
+  const isServer = service.members.some(({ id }) => id.startsWith("server:"));
+  const changeTask = isServer ? growServerTask : changeServiceTask;
   const canMove = state === "started" && tasks.targetsOf(service, status).length > 0;
   return (
     <>
@@ -90,7 +97,7 @@ function Actions({ service }: { readonly service: Service }) {
       {state === "started" && <TaskButton label="Restart" task={tasks.restartTask(service)} />}
       {canMove && <TaskButton label="Move" task={tasks.moveTask(service, status)} />}
       {isWanted && <TaskButton label="Stop" task={tasks.stopTask(service)} />}
-      {row && !isDatabase && <TaskButton label="Change" task={changeServiceTask(row.name)} />}
+      {row && !isDatabase && <TaskButton label="Change" task={changeTask(row.name)} />}
       {row && <TaskButton label="Unprotect" task={unprotectTask(row.name)} />}
       {(!row || isDatabase) && <TaskButton label="Remove" task={tasks.removeTask(service)} />}
     </>

@@ -36,15 +36,20 @@ export function protectTask(host: string): Task {
     verb: "Protect",
     intro: `Lets another host take over a systemd unit, database or compose project that runs on ` +
       `${host}, with its data. For a service on another host, open the console there. ` +
-      "For a whole machine, enter server:NAME and its source.",
+      `For a whole machine, enter server:NAME and its source, or an address to copy ${host}.`,
     form: {
-      fields(api) {
+      fields(api, { service = "" }) {
         const all = fieldsOf(api, "post /v1/protect");
+        if (service.startsWith("server:")) {
+          return {
+            main: named(all, "service", "source", "address"),
+            more: named(all, "size", "place", "standby", "privileged", "waive"),
+          };
+        }
         return {
           main: named(all, "service", "address", "data"),
           more: named(
             all,
-            "source",
             "with",
             "config",
             "name",
@@ -94,6 +99,16 @@ export function changeServiceTask(name: string): Task {
         };
       },
     },
+    change: (entries) => planProtect(name, entries),
+  };
+}
+
+/** A server has all its files and units already, so only its size can change. */
+export function growServerTask(name: string): Task {
+  return {
+    title: `Grow the disk of ${name}`,
+    verb: "Grow",
+    form: { fields: (api) => ({ main: named(fieldsOf(api, "post /v1/protect"), "size") }) },
     change: (entries) => planProtect(name, entries),
   };
 }
