@@ -36,6 +36,7 @@ const ETHERNET_SOURCE_OFFSET = 6;
 /** These apply what the base system reads only at a boot, and fail as harmlessly as they do there. */
 const REFRESHES = [
   ["hostname", "--file", "/etc/hostname"],
+  ["mount", "--all", "--types=none,bind,tmpfs"],
   ["systemd-tmpfiles", "--create"],
   ["systemctl", "try-reload-or-restart", "dbus.service", "apparmor.service"],
   ["systemctl", "try-restart", "systemd-sysctl.service", "systemd-resolved.service"],
