@@ -174,6 +174,24 @@ tcp LISTEN 0 511 [::]:80 [::]:*`);
   });
 });
 
+Deno.test("findWorkload() keeps an ephemeral port that is configured", () => {
+  const { ports } = findWorkload({ units: [], ports: ["udp/41234", "udp/51820"] }, ["udp/51820"]);
+  assert.deepEqual(ports, ["udp/51820"]);
+});
+
+Deno.test("compareWorkload() counts nested containers, whatever their IDs", () => {
+  const running = (ids: string) => ({
+    isBooted: true,
+    units: showUnits(...[...ids].map((id) => `engine-${id.repeat(64)}.scope ActiveState=active`)),
+    ports: [],
+  });
+  const expected = findWorkload(running("ab"));
+  assert.deepEqual(compareWorkload(expected, running("ac")), []);
+  assert.deepEqual(compareWorkload(expected, running("a")), [
+    { key: "containers", what: "it runs 1 of 2 nested containers" },
+  ]);
+});
+
 Deno.test("compareWorkload() says why each unit is missing", () => {
   const units = showUnits(
     "a.service ActiveState=active",

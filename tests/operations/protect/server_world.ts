@@ -31,6 +31,7 @@ export const SURVEY: SourceSurvey = {
   },
   workload: { units: ["shop.service"], ports: ["tcp/80"] },
   obstacles: [],
+  notes: [],
 };
 
 /** The cluster reaches nodeA at the first of these, and clients at the second. */

@@ -30,6 +30,8 @@ export interface Workload {
   readonly units: readonly string[];
   /** Such as `tcp/80`. */
   readonly ports: readonly string[];
+  /** How many containers of its own it runs, if any. */
+  readonly containers?: number;
 }
 
 /** The interface through which a machine serves. */
@@ -57,6 +59,8 @@ export interface SourceSurvey {
   readonly network: SourceNetwork;
   readonly workload: Workload;
   readonly obstacles: readonly Obstacle[];
+  /** What else differs in a container, as sentences for the plan. */
+  readonly notes: readonly string[];
 }
 
 /** `root` is where the server's disk is mounted. A node's verbs must run on that node. */

@@ -1,10 +1,11 @@
 /**
- * Compares what a container runs with what its source ran: the active units and the listening ports.
+ * Compares what a container runs with what its source ran: its units, ports and nested containers.
  * Whatever comes and goes on a healthy machine is left out. Pure.
  *
  * @module
  */
 import { parseProperties } from "../../requirements/unit_properties.ts";
+import { counted } from "../../text/counted.ts";
 import { hasGatedType, isMachineUnit } from "./unit_roles.ts";
 import type { Workload } from "./verbs.ts";
 
@@ -15,6 +16,8 @@ export const UNIT_PROPERTIES =
 export const UNIT_NAME = /^[\w:.@\\-]{1,255}$/;
 /** The kernel picks a port from this range for a program that asks for any. */
 const EPHEMERAL = { first: 32768, last: 60999 };
+/** A container engine runs each container in such a unit. Its ID may change with a boot. */
+const CONTAINER_SCOPE = /^[a-z]+-[0-9a-f]{64}\.scope$/;
 /** These belong to the clients of DHCP and DHCPv6, and to the control socket of the clock. */
 const MACHINE_PORTS = ["udp/68", "udp/546", "udp/323"];
 
@@ -67,13 +70,19 @@ export function parsePorts(text: string): string[] {
   return [...new Set(sockets.map(([, protocol, port]) => `${protocol}/${port}`))].sort();
 }
 
-/** Returns what a container must run to stand in for a machine. */
-export function findWorkload({ units, ports }: Omit<ServerState, "isBooted">): Workload {
+/** Returns what a container must run to stand in for a machine. `configured` ports always count. */
+export function findWorkload(
+  { units, ports }: Omit<ServerState, "isBooted">,
+  configured: readonly string[] = [],
+): Workload {
   const lasting = units.filter(({ state, isOnDemand }) => isUp(state) && !isOnDemand);
   const names = lasting.map(({ name }) => name);
+  const isFixed = (port: string) => !isEphemeral(port) || configured.includes(port);
+  const containers = countContainers(units);
   return {
     units: names.filter((name) => hasGatedType(name) && !isMachineUnit(name)).sort(),
-    ports: ports.filter((port) => !MACHINE_PORTS.includes(port) && !isEphemeral(port)),
+    ports: ports.filter((port) => !MACHINE_PORTS.includes(port) && isFixed(port)),
+    ...containers > 0 && { containers },
   };
 }
 
@@ -88,12 +97,23 @@ export function compareWorkload(expected: Workload, found: ServerState): Workloa
 
   const ports = expected.ports.filter((port) => !found.ports.includes(port))
     .map((port) => ({ key: `port:${port}`, what: `nothing listens on ${port}` }));
-  return [...units, ...ports];
+
+  const { containers = 0 } = expected;
+  const running = countContainers(found.units);
+  const nested = {
+    key: "containers",
+    what: `it runs ${running} of ${counted(containers, "nested container")}`,
+  };
+  return [...units, ...ports, ...running < containers ? [nested] : []];
 }
 
 /** True if a unit in this state has nothing left to stop. */
 export function isDown(state: string): boolean {
   return ["inactive", "failed", "masked", "skipped"].includes(state);
+}
+
+function countContainers(units: ServerState["units"]): number {
+  return units.filter(({ name, state }) => CONTAINER_SCOPE.test(name) && isUp(state)).length;
 }
 
 function isUp(state: string): boolean {
@@ -114,7 +134,8 @@ function describeState(state: string): string {
   return `is still ${state}`;
 }
 
-function isEphemeral(port: string): boolean {
+/** True if the kernel may have picked this port. */
+export function isEphemeral(port: string): boolean {
   const number = Number(port.split("/")[1]);
   return number >= EPHEMERAL.first && number <= EPHEMERAL.last;
 }

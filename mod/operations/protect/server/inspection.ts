@@ -54,7 +54,7 @@ export function* inspectSource(
     extraFiles: survey.files,
     notes: listObstacles(survey, request).slice(0, OBSTACLES_MAX).map(({ what }) =>
       `accepted: ${what}`
-    ),
+    ).concat(survey.notes),
     details: { login, sourceNode, fileSystems, network, workload },
   };
 }

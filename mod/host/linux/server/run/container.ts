@@ -30,7 +30,14 @@ const COMMAND_BOUNDS = { limitMs: 60_000, bytesMax: 4 * 1024 ** 2 };
 /** This file on the disk exists while the server's files may contain the writes of a trial boot. */
 export const TRIAL_MANIFEST = "trial-manifest";
 
+/**
+ * In a user namespace, root can neither raise a hard limit nor lock memory beyond it. So the server
+ * begins with the limits that its units may ask for. Its priority stays below that of pentad.
+ */
+const LIMITS = ["NOFILE=1024:1048576", "MEMLOCK=infinity"];
+
 const UNIT_PROPERTIES = [
+  ...LIMITS.map((limit) => `Limit${limit}`),
   "Type=notify",
   "Slice=machine.slice",
   "Delegate=yes",
@@ -52,6 +59,7 @@ const UNIT_PROPERTIES = [
 ];
 
 const NSPAWN_OPTIONS = [
+  ...LIMITS.map((limit) => `--rlimit=RLIMIT_${limit}`),
   "--quiet",
   "--keep-unit",
   "--register=no",
@@ -77,9 +85,17 @@ const USER_NAMESPACE = [
 /** The server sees its unit's runtime directory here. */
 const SHARED = "/run/host/pentad";
 
-/** The server's first process takes its runtime files, waits for its network, and becomes its systemd. */
+/**
+ * The server's first process takes its runtime files, waits for its network, and becomes its systemd.
+ * systemd-nspawn gives it a small /dev/shm that it cannot resize, and locks the settings of its own
+ * IPC namespace, so it undoes both. The remount applies the options in its fstab.
+ */
 const PRE_INIT = `set -e
 cp -R ${SHARED}/systemd /run/
+mount -n -t tmpfs -o nosuid,nodev tmpfs /dev/shm && mount -n -o remount /dev/shm || :
+for path in /proc/sys/kernel/shm[am]* /proc/sys/kernel/msgm* /proc/sys/kernel/sem /proc/sys/fs/mqueue; do
+  mount -n --bind $path $path && mount -n -o remount,bind,rw $path || :
+done
 until [ -e ${SHARED}/connected ]; do sleep 0.02; done
 unset LANG
 exec /lib/systemd/systemd

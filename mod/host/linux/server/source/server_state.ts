@@ -14,7 +14,7 @@ export type ProgramRunner = (command: readonly string[]) => Promise<string>;
 /** Returns the units and the listening ports. */
 export async function readServerState(run: ProgramRunner): Promise<ServerState> {
   const system = await run(["systemctl", "show", "--property=SystemState", "--value"]);
-  const units = await readUnits(run, GATED_TYPES);
+  const units = await readUnits(run, [...GATED_TYPES, "scope"]);
   return {
     isBooted: ["running", "degraded"].includes(system.trim()),
     units: units.map(({ name, state, isOnDemand }) => ({ name, state, isOnDemand })),

@@ -1,4 +1,5 @@
 /** Finds out what a machine consists of, and what keeps it from becoming a container. @module */
+import { surveyKernelUse } from "../../../../base/server/source/kernel_use.ts";
 import { surveyNetwork } from "../../../../base/server/source/network.ts";
 import { PARKED, UNIT_DIRECTORY } from "../../../../base/server/source/parking.ts";
 import { isMachineUnit } from "../../../../base/server/source/unit_roles.ts";
@@ -6,6 +7,7 @@ import type { Obstacle, SourceSurvey } from "../../../../base/server/source/verb
 import { findWorkload, parsePorts } from "../../../../base/server/source/workload.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { safeText } from "../../../../base/text/safe_text.ts";
+import { findConfiguredPorts, readKernelFacts } from "./kernel_facts.ts";
 import { confine, Machine, UnreachableError } from "./machine.ts";
 import {
   type FileLayout,
@@ -53,12 +55,18 @@ export async function surveySource(
     });
   }
 
+  const configured = await findConfiguredPorts(machine, ports);
+  const workload = findWorkload({ units: state.units, ports }, configured);
+  const kernel = surveyKernelUse(await readKernelFacts(machine, workload.units));
+  found.push(...kernel.obstacles);
+
   const survey = {
     hostname: safeText((await machine.run(["uname", "--nodename"])).trim()),
     fileSystems: layout.fileSystems.map(safeText),
     ...await measureFiles(machine, layout),
     network,
-    workload: findWorkload({ units: state.units, ports }),
+    workload,
+    notes: kernel.notes.map(safeText),
     obstacles: found.map((each) => ({
       ...each,
       key: safeText(each.key),
