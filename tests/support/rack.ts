@@ -12,6 +12,7 @@ export interface RackOptions {
   /** The hosts' files; by default those of this machine. */
   readonly root?: string;
   readonly isRouted?: boolean;
+  readonly diskGib?: number | undefined;
 }
 
 /** The caller must close it. */
@@ -38,7 +39,9 @@ export class Rack {
 
   /** Gives a host that is off an empty disk. */
   async wipe(name: string): Promise<void> {
-    await must("mkfs.ext4", "-qF", "-m0", "-Jsize=16", "-N50000", this.#image(name), "4G");
+    const { diskGib = 4 } = this.#options;
+    const inodes = `-N${12_500 * diskGib}`;
+    await must("mkfs.ext4", "-qF", "-m0", "-Jsize=16", inodes, this.#image(name), `${diskGib}G`);
   }
 
   address(name: string): string {

@@ -27,8 +27,13 @@ export interface BedOptions {
   readonly packages?: string;
   /** The hosts' files, in place of the usual root with those packages. */
   readonly root?: string;
+  /** The files of single hosts, by their names. */
+  readonly roots?: Readonly<Record<string, string>>;
+  /** The names of further plain servers. */
+  readonly moreHosts?: readonly string[];
   readonly disks?: number;
   readonly diskMib?: number;
+  readonly hostDiskGib?: number;
   /** Returns shell lines that run on a host before each of its boots. */
   readonly prepareBoot?: (host: string, rack: Rack) => string;
   readonly isRouted?: boolean;
@@ -79,9 +84,10 @@ export class Bed {
   }
 
   static async make(options: BedOptions = {}): Promise<Bed> {
-    const { packages, isRouted = false } = options;
+    const { packages, isRouted = false, hostDiskGib: diskGib } = options;
     const root = options.root ?? await provideDebianRoot(packages);
-    return new Bed(await Rack.make({ names: HOSTS, root, isRouted }), root, options);
+    const names = [...HOSTS, ...options.moreHosts ?? []];
+    return new Bed(await Rack.make({ names, root, isRouted, diskGib }), root, options);
   }
 
   get liveNodes(): Node[] {
@@ -101,7 +107,7 @@ export class Bed {
     const { rack } = this;
     await this.#disk.open();
     this.givePackage(deb);
-    await finishAll(HOSTS.map(async (host) => {
+    await finishAll([...HOSTS, ...this.#options.moreHosts ?? []].map(async (host) => {
       await this.boot(host, this.#scriptDifferences(host === "nodeB"));
       if (host === "client") return await this.#installWitness();
       for (const service of services) {
@@ -109,7 +115,7 @@ export class Bed {
         await rack.must(host, host === "nodeB" ? `systemctl start ${unit}` : seed);
         await rack.must(host, `systemctl -q --no-reload add-wants multi-user.target ${unit}`);
       }
-      if (host !== "plain") await this.#installNode(host);
+      if (NODES.some((node) => node === host)) await this.#installNode(host);
     }));
     await this.formCluster();
   }
@@ -193,6 +199,7 @@ export class Bed {
       ${this.#options.prepareBoot?.(host, this.rack) ?? ""}
       ${prepare}
       mkdir -p /var/log/journal; mount --make-rshared /; target=multi-user.target`,
+      this.#options.roots?.[host],
     );
   }
 

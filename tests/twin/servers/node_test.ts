@@ -143,4 +143,4 @@ testOffice("a node's services become a server, and the node stays a member", {
     );
     await expectIntact(bed, bed.rack.address("nodeB"));
   },
-}, "nodeA");
+}, { source: "nodeA" });

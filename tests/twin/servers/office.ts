@@ -1,24 +1,27 @@
 /** The twin's bed, with its plain server as the machine that `protect server:office` copies. @module */
 import assert from "node:assert/strict";
+import { shellWord } from "../../../mod/base/text/shell_word.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { promised } from "../../support/promised.ts";
-import { Bed, COMMAND_LIMIT_S, type Node, NODES } from "../bed/bed.ts";
+import { Bed, type BedOptions, COMMAND_LIMIT_S, type Node, NODES } from "../bed/bed.ts";
 import { provideServerRoot } from "./root.ts";
 
 export const PROTECT = "pentad protect server:office --source root@plain --size 2G --yes";
 export const UNPROTECT = "pentad unprotect office --yes";
 
-/** Makes a machine small, and gives it services that keep their state in several places. */
-export const INSTALL_OFFICE = `
+/** Makes a machine small, so that it is copied sooner. */
+const SHRINK = `
 rm -rf /var/cache/apt/* /var/lib/apt/lists /var/lib/mysql /var/lib/postgresql /usr/lib/postgresql \\
   /usr/*bin/*aria* /usr/bin/my* /usr/lib/*/libLLVM* /usr/lib/*/libz3* /usr/lib/python3* \\
-  /usr/share/doc /usr/share/man /usr/share/locale /usr/share/i18n /usr/share/perl /etc/rc?.d/*
+  /usr/share/doc /usr/share/man /usr/share/locale /usr/share/i18n /usr/share/perl`;
+
+/** Gives a machine services that keep their state in several places. */
+export const INSTALL_OFFICE = `
 printf 'bind 0.0.0.0\\nprotected-mode no\\nappendonly yes\\nappendfsync always\\n' >> /etc/redis/redis.conf
 ln -sf /usr/share/zoneinfo/America/New_York /etc/localtime
 useradd -m -u 100000 ann; echo '@daily true' | crontab -u ann -; setfacl -m u:www-data:x /home/ann
 echo welcome > /var/www/html/index.html
-install -Dm 600 /given/keys /root/.ssh/authorized_keys
-systemctl -q enable --now nginx redis-server cron ssh`;
+systemctl -q enable --now nginx redis-server cron`;
 
 /** This unit passes the trial: it fails only in a container that reaches the client. */
 export const INSTALL_PICKY = `cat > /etc/systemd/system/picky.service <<END
@@ -33,29 +36,46 @@ WantedBy=multi-user.target
 END
 systemctl -q enable --now picky`;
 
+export interface OfficeOptions extends BedOptions {
+  /** The host that becomes the server; by default `plain`. */
+  readonly source?: string;
+  /** The script that gives it its services. */
+  readonly install?: string;
+  /** False if the test brings its own clients. */
+  readonly hasLedger?: false;
+}
+
 /** Returns an open bed, whose nodes and client may log in to the source. The caller must close it. */
-export async function openBed(deb: string, source = "plain"): Promise<Bed> {
+export async function openBed(deb: string, options: OfficeOptions = {}): Promise<Bed> {
+  const { source = "plain", install = SHRINK + INSTALL_OFFICE } = options;
   const bed = await Bed.make({
     root: await provideServerRoot(),
     diskMib: 2048,
+    ...options,
     prepareBoot: (host, rack) =>
-      host !== source ? "" : `ip address flush dev eth0; ip link set eth0 down
+      `${options.prepareBoot?.(host, rack) ?? ""}\n` +
+      (host !== source ? "" : `ip address flush dev eth0; ip link set eth0 down
         grep -qs eth0 /etc/network/interfaces ||
         printf 'auto eth0\\niface eth0 inet static\\n address ${rack.address(host)}/24\\n' \\
-          > /etc/network/interfaces; systemctl -q enable networking`,
+          > /etc/network/interfaces; systemctl -q enable networking`),
   });
   try {
     bed.rack.network.selfConfigured.add(bed.rack.address(source));
     await bed.open(deb, []);
     Deno.copyFileSync(new URL("client.py", import.meta.url), `${bed.rack.given}/client.py`);
+    const hostKey = await bed.rack.must(source, "cat /etc/ssh/ssh_host_ed25519_key.pub");
     for (const host of ["nodeA", "client"]) {
       await bed.shell(
         host,
         `mkdir -p /root/.ssh; cd /root/.ssh; [ -e id_ed25519 ] || ssh-keygen -qt ed25519 -N '' -f id_ed25519
-        cat id_ed25519.pub >> /given/keys; echo plain $(cat /etc/ssh/ssh_host_ed25519_key.pub) >> known_hosts`,
+        cat id_ed25519.pub >> /given/keys; echo '${source} ${hostKey}' >> known_hosts`,
       );
     }
-    await bed.shell(source, INSTALL_OFFICE);
+    await bed.shell(
+      source,
+      `rm -f /etc/rc?.d/*; install -Dm 600 /given/keys /root/.ssh/authorized_keys
+      systemctl -q enable --now ssh\n${install}`,
+    );
     return bed;
   } catch (error) {
     await bed.close();
@@ -145,4 +165,10 @@ export async function deleteVolumes(bed: Bed): Promise<void> {
     await bed.expectTrue(node, "[ ! -e /etc/drbd.d/office.res ]");
     await bed.shell(node, "rm /var/lib/pentad-disks/office.img");
   }
+}
+
+/** Returns the client's command that runs a script on whatever has the address of `host`. */
+export function overSsh(host: string, script: string): string {
+  const command = `cd /; LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive sh -ec ${shellWord(script)}`;
+  return `ssh ${host} ${shellWord(command)}`;
 }

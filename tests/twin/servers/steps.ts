@@ -4,7 +4,7 @@ import { until } from "../../../scripts/lab/shell.ts";
 import { isSkipped } from "../../support/skip.ts";
 import { type Bed, COMMAND_LIMIT_S, findMissing, findPeer, type Node } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
-import { expectServing, openBed, PROTECT, startClient } from "./office.ts";
+import { expectServing, type OfficeOptions, openBed, PROTECT, startClient } from "./office.ts";
 
 /** A command that copies a whole machine, perhaps in both directions, may take so long. */
 const COPY_LIMIT_S = 5 * COMMAND_LIMIT_S;
@@ -14,16 +14,19 @@ const MISSING = await findMissing();
 export function testOffice(
   name: string,
   steps: Readonly<Record<string, (bed: Bed) => Promise<void>>>,
-  source = "plain",
+  options: OfficeOptions | (() => Promise<OfficeOptions>) = {},
 ): void {
   Deno.test({ name, ignore: isSkipped(name, MISSING) }, async (test) => {
     await using cleanup = new AsyncDisposableStack();
     const folder = Deno.makeTempDirSync({ prefix: "pentad-twin-" });
     cleanup.defer(() => Deno.remove(folder, { recursive: true }));
-    const bed = await openBed(await buildPackage(folder), source);
+    const chosen = typeof options === "function" ? await options() : options;
+    const bed = await openBed(await buildPackage(folder), chosen);
     cleanup.defer(() => bed.close());
 
-    await startClient(bed, bed.rack.address(source));
+    if (chosen.hasLedger !== false) {
+      await startClient(bed, bed.rack.address(chosen.source ?? "plain"));
+    }
     for (const [title, step] of Object.entries(steps)) {
       if (!await test.step(title, () => step(bed))) return console.log(await bed.collectEvidence());
     }
