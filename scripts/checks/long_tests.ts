@@ -17,7 +17,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs"),
   ...nameTests("twin/servers", "life", "node", "rollback"),
   ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
-  ...nameTests("twin/servers", "run/life", "services/services"),
+  ...nameTests("twin/servers", "run/life", "services/services", "services/actions"),
   ...nameTests("twin/stories", "updates", "update_troubles"),
   ...nameTests("twin/servers/source", "variants"),
   ...nameTests("daemon", "systemd", "files/mount", "operations/killed"),

@@ -39,12 +39,12 @@ export class Side {
 
   /** Runs a script on the host that serves, without flushing anything. */
   async inspect(script: string): Promise<string> {
-    return await this.#bed.rack.must(await this.findHost(), this.#logIn(script), COMMAND_LIMIT_S);
+    return await this.#bed.rack.must(...await this.route(this.#logIn(script)), COMMAND_LIMIT_S);
   }
 
   /** Runs a script on the host that serves. It flushes, or one server could lose its files too. */
   async shell(script: string): Promise<string> {
-    return await this.#bed.shell(await this.findHost(), this.#logIn(script));
+    return await this.#bed.shell(...await this.route(this.#logIn(script)));
   }
 
   /** Runs a script on each host, on the standby first. */
@@ -94,9 +94,7 @@ export class Side {
     options: Partial<Pick<Request, "login" | "session" | "isPassive" | "awaitsClose">> = {},
   ): Promise<Reply> {
     const { service } = this;
-    const address = this.isProtected
-      ? this.#bed.address(service)
-      : this.#bed.rack.address(await this.findHost());
+    const address = await this.findAddress();
     const usual: Login = service === "redis" ? { password: this.password } : {};
     const { isOk, text } = await this.#bed.client.send({
       ...options,
@@ -116,6 +114,16 @@ export class Side {
   /** Returns the node that has the pair's service. */
   async findNode(): Promise<Node> {
     return this.#isManaged ? await this.#bed.findActive(this.service) : this.home;
+  }
+
+  /** Returns what to run where, so that a script runs beside the service. */
+  protected async route(script: string): Promise<[host: string, script: string]> {
+    return [await this.findHost(), script];
+  }
+
+  protected async findAddress(): Promise<string> {
+    if (this.isProtected) return this.#bed.address(this.service);
+    return this.#bed.rack.address(await this.findHost());
   }
 
   get #isManaged(): boolean {

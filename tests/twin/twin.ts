@@ -72,12 +72,17 @@ export class Twin {
   #rewinds: (() => void)[] = [];
   #caveats: OpenCaveat[] = [];
 
-  constructor(bed: Bed, service: Service, observer: Observer) {
+  constructor(
+    bed: Bed,
+    service: Service,
+    observer: Observer,
+    pair = new Side(bed, "pair", service),
+  ) {
     this.#bed = bed;
     this.#observer = observer;
     this.service = service;
     this.plain = new Side(bed, "plain", service);
-    this.pair = new Side(bed, "pair", service);
+    this.pair = pair;
     this.plainLedger = new Ledger(this.plain);
     this.ledger = new Ledger(this.pair);
   }

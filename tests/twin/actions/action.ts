@@ -143,7 +143,9 @@ export function listPackageRows(service: Service, packages: string): Record<stri
       manual: "systemctl(1), Unit Commands",
       impact: "restarts",
       run: restart,
-      probes: [prints(`grep -E '^(Umask|NoNewPrivs|Seccomp):' ${process}/status`)],
+      // In a container, every process inherits seccomp filters, so only the unit's own ones count.
+      probes: [prints(`grep -E '^(Umask|NoNewPrivs):' ${process}/status
+        grep -h ^Seccomp_filters: /proc/1/status ${process}/status | uniq | wc -l`)],
     },
     "stop-and-start": {
       manual: "systemctl(1), Unit Commands",
