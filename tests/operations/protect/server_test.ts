@@ -1,6 +1,7 @@
 /** The two promises of `protect/server/DESIGN.md`, with an accident at every moment; and the refusals. */
 import assert from "node:assert/strict";
 import { RESOURCES_FILE, RULES_FILE } from "../../../mod/ha/mod.ts";
+import { NOTIFICATIONS_FILE } from "../../../mod/operations/files/notification_targets.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
 import { promised } from "../../support/promised.ts";
 import { type Name, setNode } from "../interrupted/pair.ts";
@@ -128,6 +129,23 @@ Deno.test("a server is not left waiting for a node that dies on the way back", a
   const { why } = await world.request("/v1/unprotect", { service: "office" });
   assert.match(why, /nodeA, which is down.*gone for good.* tar /s);
   expectServing(world, "server");
+});
+
+Deno.test("a node is not parked while notifications need its services", async () => {
+  const cases = [
+    ["mail: ann\n\tto ann@example.org\n\tserver localhost:25", "tcp/25", true],
+    ["mail: ann\n\tto ann@example.org\n\tserver smtp.example.org", "tcp/25", false],
+    ["webhook: ann\n\turl http://127.0.0.1/hook", "tcp/80", true],
+    ["script: ann\n\tcommand /usr/local/bin/page", "tcp/25", true],
+    ["script: ann\n\tcommand /usr/local/bin/page", "tcp/80", false],
+  ] as const;
+  for (const [target, port, isRefused] of cases) {
+    using world = new ServerWorld();
+    world.survey = { ...SURVEY, workload: { units: [], ports: [port] } };
+    world.pair.node.put(NOTIFICATIONS_FILE, `${target}\n`);
+    const { why = "" } = await world.request("/v1/protect", { ...OWN_HOST, plan_only: true });
+    assert.match(why, isRefused ? /--waive notify:ann/ : /^$/, target);
+  }
 });
 
 Deno.test("a parked node gets no service whose units might not start", async () => {

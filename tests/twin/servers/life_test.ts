@@ -37,7 +37,10 @@ testOffice("a whole server keeps its address and every confirmed write", {
     await expectProtected(bed, "nodeB");
   },
 
-  async "an update of the hosts moves it there"(bed) {
+  async "an update of the hosts moves it there, once"(bed) {
+    const countBoots = async () =>
+      Number(await bed.shell("client", "ssh plain journalctl -q --list-boots | wc -l"));
+    const boots = await countBoots();
     await bed.shell("nodeA", "systemd-run pentad update --command true --reboot always --yes");
     const rebooted = [];
     await until("both hosts reboot", 3 * COMMAND_LIMIT_S, async () => {
@@ -46,6 +49,7 @@ testOffice("a whole server keeps its address and every confirmed write", {
     assert.equal(await awaitEnd(bed), "done");
     await bed.expectAllOn("nodeA");
     await expectServing(bed, "server");
+    assert.equal(await countBoots(), boots + 1);
   },
 
   async "it goes on if the source dies in the pause of unprotect"(bed) {

@@ -6,7 +6,12 @@ import { command, expectProtected, testOffice } from "./steps.ts";
 
 const COPY = "/var/lib/pentad-services/office/rootfs";
 const INSIDE = "pentad ha shell server:office --";
-const IS_PARKED = "if systemctl is-active nginx redis-server cron later; then exit 1; fi";
+const IS_PARKED = `nft list table inet filter
+  if systemctl is-active nginx redis-server cron router later; then exit 1; fi`;
+/** Both precede the network, but only the firewall may stay on the node. */
+const INSTALL_NETWORK_UNITS = `cd /etc/systemd/system
+  printf '[Unit]\\nBefore=network.target\\n[Service]\\nExecStart=sleep 1d\\n' > router.service
+  systemctl add-wants multi-user.target router; systemctl start router; systemctl enable --now nftables`;
 /** Prints the files of the copy that contain a line of one of the node's private keys, or a secret of the cluster. */
 const FIND_SECRETS = `{ sed -sn 5p /root/.ssh/id_ed25519 /etc/ssh/ssh_host_*_key
   cat /var/lib/pentad/*.json /etc/drbd.d/office.res | grep -iE 'key|secret' | grep -oE '[[:alnum:]+/]{20,}'
@@ -46,7 +51,10 @@ testOffice("a node's services become a server, and the node stays a member", {
   async "the server gets a new address, and all that was written to the old one"(bed) {
     await awaitWrites(bed);
     await bed.shell("client", `systemd-run -u second python3 /given/client.py ${newAddress(bed)}`);
-    assert.match(await protect(bed, newAddress(bed)), /office survives the loss of any one host/);
+    await bed.shell("nodeA", INSTALL_NETWORK_UNITS);
+    const said = await protect(bed, newAddress(bed));
+    assert.match(said, /both the host and the server run nftables.service, ssh.service$/m);
+    assert.match(said, /office survives the loss of any one host/);
     await expectServing(bed, newAddress(bed));
     await bed.shell("nodeA", IS_PARKED);
   },
@@ -86,6 +94,13 @@ testOffice("a node's services become a server, and the node stays a member", {
     await bed.boot("nodeA");
     await bed.shell("nodeA", IS_PARKED);
     await expectProtected(bed, "nodeA");
+  },
+
+  async "another machine with the node's name does not get the files"(bed) {
+    await bed.shell("nodeA", "systemd-id128 new > /run/id; mount --bind /run/id /etc/machine-id");
+    assert.match(await command(bed, "nodeB", UNPROTECT, 1), /not the machine.*gone for good/s);
+    await bed.shell("nodeA", "umount /etc/machine-id");
+    await expectServing(bed, newAddress(bed));
   },
 
   async "unprotect gives the node the files and the address, also after a power cut"(bed) {

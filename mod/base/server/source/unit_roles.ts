@@ -31,6 +31,7 @@ export const BASE_EXCEPTIONS = [
 const HARDWARE_UNITS = [
   ...nameUnits("service", "networking ifup@ ifupdown- dhcpcd dhcpcd@ networkd-dispatcher netplan-"),
   ...nameUnits("service", "NetworkManager NetworkManager- wpa_supplicant ModemManager cloud-"),
+  ...nameUnits("service", "wpa_supplicant@ iwd connman teamd@ ovs- ovsdb-server openvswitch-"),
   ...nameUnits("service", "chrony ntpsec openntpd smartmontools irqbalance thermald lm-sensors"),
   ...nameUnits("service", "mdmonitor mdmonitor- zfs- fstrim e2scrub_all e2scrub_reap udisks2"),
   ...nameUnits("service", "auditd audit-rules haveged binfmt-support kdump-tools drbd drbd- drbd@"),

@@ -14,6 +14,7 @@ export const UNIT_PROPERTIES =
   "Id,Type,LoadState,ActiveState,UnitFileState,TriggeredBy,BusName,Before,ConditionResult," +
   "ConditionTimestampMonotonic";
 export const UNIT_NAME = /^[\w:.@\\-]{1,255}$/;
+const NETWORK_STAGES = ["network-pre", "network"] as const;
 /** The kernel picks a port from this range for a program that asks for any. */
 const EPHEMERAL = { first: 32768, last: 60999 };
 /** A container engine runs each container in such a unit. Its ID may change with a boot. */
@@ -29,8 +30,8 @@ export interface UnitStatus {
   readonly type: string;
   /** True if it runs only because a login, a client or a timer has asked for it. */
   readonly isOnDemand: boolean;
-  /** True if it sets up the network or a firewall. */
-  readonly precedesNetwork: boolean;
+  /** The first target of the network that waits for it. A firewall precedes `network-pre`. */
+  readonly precedes: "network-pre" | "network" | null;
 }
 
 /** What runs on a machine or in a container. */
@@ -59,8 +60,9 @@ export function parseUnits(text: string): UnitStatus[] {
     const isActivatable = read("TriggeredBy") !== "" || read("BusName") !== "";
     const isOnDemand = name.startsWith("user@") || read("UnitFileState") === "transient" ||
       (isActivatable && read("UnitFileState") !== "enabled");
-    const precedesNetwork = /(^| )network(-pre)?\.target( |$)/.test(read("Before"));
-    return [{ name, state, type: read("Type"), isOnDemand, precedesNetwork }];
+    const before = read("Before").split(" ");
+    const precedes = NETWORK_STAGES.find((stage) => before.includes(`${stage}.target`)) ?? null;
+    return [{ name, state, type: read("Type"), isOnDemand, precedes }];
   });
 }
 

@@ -11,7 +11,7 @@ import { cannotProtect } from "../recipe.ts";
 import { askDataWorker } from "../task.ts";
 import { nameSource, type ServerDetails, type ServerPlan } from "./plan.ts";
 import { readLogin, readServerName } from "./request.ts";
-import { mustSpareAddress } from "./source_node.ts";
+import { checkNotifications, mustSpareAddress } from "./source_node.ts";
 
 /** An older daemon could claim the operation in the pause, and would not know how to end that. */
 const FIRST_VERSION = "0.4.0";
@@ -21,7 +21,7 @@ const NAMED_MAX = 3;
 /** Returns the service that the source would become. Throws if something is in the way. */
 export function* inspectSource(
   request: ProtectRequest,
-  { status }: Cluster,
+  { status, files }: Cluster,
 ): Asking<Service<ServerDetails>> {
   const name = readServerName(request);
   const login = readLogin(request);
@@ -36,7 +36,10 @@ export function* inspectSource(
     );
   }
 
-  const survey = yield* surveySource(login, request);
+  const found = yield* surveySource(login, request);
+  const silenced = login === null ? checkNotifications(files, found.workload) : [];
+  const survey = { ...found, obstacles: [...found.obstacles, ...silenced] };
+  mustHaveNoObstacle(survey, request);
 
   const { fileSystems, network, workload } = survey;
   const sourceNode = login === null ? status.node?.name ?? "" : null;

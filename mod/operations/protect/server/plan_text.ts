@@ -34,7 +34,7 @@ export function describeProtect(plan: ServerPlan): string[] {
     `these ports must be open: ${list(workload.ports)}`,
     sourceNode === null
       ? `${source} is then parked: even after a reboot, it runs no service or job, and has no address`
-      : `${source} is then parked: it keeps its own address, and runs only pentad, SSH and its firewall`,
+      : `${source} is then parked: it keeps pentad and its own address, but runs no cron job and delivers no mail`,
     ...sourceNode === null
       ? []
       : ["the server gets new SSH host keys, and none of root's private SSH keys"],

@@ -1,11 +1,15 @@
 /** What the cluster must be like for one of its own nodes to be a source. Pure. @module */
 import { hostOf } from "../../../base/address.ts";
-import type { SourceNetwork } from "../../../base/server/source/verbs.ts";
+import type { Obstacle, SourceNetwork, Workload } from "../../../base/server/source/verbs.ts";
 import { isInNetwork, parseNetwork } from "../../../base/cluster/own_network.ts";
 import { ask, type Asking } from "../../calls.ts";
+import type { Draft } from "../../draft.ts";
+import { NOTIFICATIONS_FILE, readTargets } from "../../files/notification_targets.ts";
 import { isServer, type Plan } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
 import type { ServerPlan } from "./plan.ts";
+
+const LOOPBACK = /^(localhost\b|127\.|\[?::1\]?$)/;
 
 /** True if a node has the address of its future server, and gives it up when it is parked. */
 export function handsAddressOver(plan: Plan): boolean {
@@ -33,6 +37,19 @@ export function* mustSpareAddress(address: string, { addresses }: SourceNetwork)
     "systemctl restart pentad",
     `on ${other}, run: pentad node readdress ${node.name} ${options} --accept-risk cut-off`,
   ].join("\n"));
+}
+
+/** Returns the notifications that depend on a node's services. A script may call its sendmail. */
+export function checkNotifications(files: Draft, { ports }: Workload): Obstacle[] {
+  return readTargets(files.read(NOTIFICATIONS_FILE)).targets.filter((target) => {
+    if (target.kind === "script") return ports.includes("tcp/25");
+    return LOOPBACK.test(target.kind === "mail" ? target.host : new URL(target.url).hostname);
+  }).map(({ name }) => ({
+    key: `notify:${name}`,
+    what: `notifications to ${name} may need a service of this host, which will be parked`,
+    remedy: "send them through another machine with pentad notify set",
+    isWaivable: true,
+  }));
 }
 
 /** Throws if the disk would be replicated over the address that the server takes. */

@@ -12,7 +12,7 @@ import {
   hasGatedType,
   isNodeUnit,
 } from "../../../../base/server/source/unit_roles.ts";
-import type { Obstacle } from "../../../../base/server/source/verbs.ts";
+import type { Obstacle, Workload } from "../../../../base/server/source/verbs.ts";
 import { isDown, UNIT_NAME } from "../../../../base/server/source/workload.ts";
 import { NOTE } from "../../../../base/shell/data_worker.ts";
 import { hasPmxcfs } from "../../fs/pmxcfs.ts";
@@ -20,7 +20,7 @@ import { readableText } from "../../fs/readable.ts";
 import type { PathHandle } from "../../fs/resolver.ts";
 import { type Enrollment, stripPrefix } from "./enrollment.ts";
 import type { Machine } from "./machine.ts";
-import { NETWORK_CONFIGURATION, readLinks } from "./machine_facts.ts";
+import { NETWORK_CONFIGURATION, readLinks, readProcessUnits } from "./machine_facts.ts";
 import { readUnits } from "./server_state.ts";
 
 /** These may assign an address too. */
@@ -50,6 +50,26 @@ export async function findNodeObstacles(node: Machine, address: string): Promise
     listeners: [...units].filter((unit) => isNodeUnit(unit) && unit !== "pentad.service"),
   };
   return [...checkAddressUse(ip, use), ...checkResolver(ip)];
+}
+
+/**
+ * Returns the units that a node parks. It keeps a firewall, and whatever sets up its network and then
+ * exits. A daemon for routing or a VPN leaves, because its peers would otherwise see it twice.
+ */
+export async function listLeavingUnits(node: Machine): Promise<string[]> {
+  const busy = new Set((await readProcessUnits(node)).values());
+  const units = await readUnits(node.run, GATED_TYPES);
+  return units.filter(({ name, type, precedes }) => {
+    const onlyConfigures = precedes === "network" && type === "oneshot" && !busy.has(name);
+    return !isNodeUnit(name) && precedes !== "network-pre" && !onlyConfigures;
+  }).map(({ name }) => name);
+}
+
+/** Says which of the server's units a node goes on running, as sentences for the plan. */
+export async function describeKeptUnits(node: Machine, { units }: Workload): Promise<string[]> {
+  const leaving = await listLeavingUnits(node);
+  const kept = units.filter((unit) => !leaving.includes(unit));
+  return kept.length === 0 ? [] : [`both the host and the server run ${kept.join(", ")}`];
 }
 
 /** Makes the server's address depend on the parking. If the node has it, it keeps it until then. */

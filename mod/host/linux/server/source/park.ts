@@ -20,14 +20,13 @@ import {
   GATED_TYPES,
   hasGatedType,
   isBaseUnit,
-  isNodeUnit,
 } from "../../../../base/server/source/unit_roles.ts";
 import { isDown } from "../../../../base/server/source/workload.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { Enrollment, type SourceRecord } from "./enrollment.ts";
 import { type Machine, pollUntil } from "./machine.ts";
 import { readLinks, readProcessUnits } from "./machine_facts.ts";
-import { dropAddress } from "./node.ts";
+import { dropAddress, listLeavingUnits } from "./node.ts";
 import { readUnits } from "./server_state.ts";
 
 /** Units are ordered through these targets only if the targets stop and start with them. */
@@ -104,9 +103,7 @@ async function recordUnits(enrollment: Enrollment, machine: Machine): Promise<vo
   const units = await readUnits(machine.run, GATED_TYPES);
   const running = units.filter(({ state, isOnDemand }) => !isDown(state) && !isOnDemand)
     .map(({ name }) => name);
-  const gated = enrollment.record.access !== null ? [] : units
-    .filter(({ name, precedesNetwork }) => !isNodeUnit(name) && !precedesNetwork)
-    .map(({ name }) => name);
+  const gated = enrollment.record.access === null ? await listLeavingUnits(machine) : [];
 
   // The way back may bring further instances of a template. The node's own logins need user@.
   const gates = gated.map((name) => name.replace(/(?<!^user)@.*\./, "@."));

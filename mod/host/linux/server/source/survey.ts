@@ -17,7 +17,7 @@ import {
   readNetwork,
   readProcessUnits,
 } from "./machine_facts.ts";
-import { findNodeObstacles } from "./node.ts";
+import { describeKeptUnits, findNodeObstacles } from "./node.ts";
 import { readServerState } from "./server_state.ts";
 
 /** Debian 12 has this version. */
@@ -59,6 +59,7 @@ export async function surveySource(
   const workload = findWorkload({ units: state.units, ports }, configured);
   const kernel = surveyKernelUse(await readKernelFacts(machine, workload.units));
   found.push(...kernel.obstacles);
+  const kept = isNode ? await describeKeptUnits(machine, workload) : [];
 
   const survey = {
     hostname: safeText((await machine.run(["uname", "--nodename"])).trim()),
@@ -66,7 +67,7 @@ export async function surveySource(
     ...await measureFiles(machine, layout),
     network,
     workload,
-    notes: kernel.notes.map(safeText),
+    notes: [...kernel.notes, ...kept].map(safeText),
     obstacles: found.map((each) => ({
       ...each,
       key: safeText(each.key),
