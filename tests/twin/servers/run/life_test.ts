@@ -2,12 +2,10 @@
 import assert from "node:assert/strict";
 import { serverLinks, serverUnit } from "../../../../mod/base/server/boot.ts";
 import { promised } from "../../../support/promised.ts";
-import { isSkipped } from "../../../support/skip.ts";
-import { type Bed, findMissing } from "../../bed/bed.ts";
-import { buildPackage } from "../../packages.ts";
-import { expectServing, openBed, PROTECT, startClient } from "../office.ts";
+import type { Bed } from "../../bed/bed.ts";
+import { awaitWrites, expectServing, PROTECT } from "../office.ts";
+import { command, testOffice } from "../steps.ts";
 
-const NAME = "a server reboots, powers off, pauses and dies like a machine";
 const SHELL = "pentad ha shell server:office --";
 const BOOT_ID = `${SHELL} cat /proc/sys/kernel/random/boot_id`;
 const UNIT = serverUnit("office");
@@ -65,6 +63,18 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
   "a crash boots it again": (bed) =>
     expectNewBoot(bed, `systemctl kill --kill-whom=main -s KILL ${UNIT}`),
 
+  async "it gains and loses the host's privileges, and its files keep their owners"(bed) {
+    for (const [level, firstId] of [["host", "0"], ["none", "2013265920"]]) {
+      const set = `pentad ha set server:office --privileges ${level}`;
+      await expectNewBoot(bed, `${set}; pentad ha restart server:office`);
+      const ids = await bed.rack.must("nodeA", `${SHELL} cat /proc/self/uid_map`);
+      assert.equal(ids.split(/ +/)[1], firstId);
+      await awaitWrites(bed);
+      await bed.expectTrue("client", "ssh plain systemctl is-system-running");
+      assert.equal(await bed.rack.must("client", "ssh plain stat -c %u /home/ann"), "100000");
+    }
+  },
+
   async "it outlives a pause, in which it is silent"(bed) {
     const boot = await bed.rack.must("nodeA", BOOT_ID);
 
@@ -82,6 +92,13 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     assert.equal(await bed.rack.must("nodeA", BOOT_ID), boot);
   },
 
+  async "it outlives a restart of the daemon"(bed) {
+    const boot = await bed.rack.must("nodeA", BOOT_ID);
+    await bed.shell("nodeA", "systemctl restart pentad");
+    await bed.expectAllOn("nodeA");
+    assert.equal(await bed.rack.must("nodeA", BOOT_ID), boot);
+  },
+
   async "the keeper ends it if the daemon hangs"(bed) {
     await bed.rack.network.isolate(0);
     await bed.shell("nodeA", "systemctl kill --kill-whom=main -s STOP pentad");
@@ -90,20 +107,24 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
   },
 };
 
-Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async (test) => {
-  await using cleanup = new AsyncDisposableStack();
-  const folder = await Deno.makeTempDir({ prefix: "pentad-twin-" });
-  cleanup.defer(() => Deno.remove(folder, { recursive: true }));
-  const bed = await openBed(await buildPackage(folder));
-  cleanup.defer(() => bed.close());
-  await startClient(bed, bed.rack.address("plain"));
-  await bed.rack.must("nodeA", PROTECT);
+/** Leaves the server down. */
+async function expectRefusedStart(bed: Bed): Promise<void> {
+  await bed.shell("nodeB", "pentad ha stop server:office");
+  await bed.expectTrue("nodeB", `[ ! -e /sys/class/net/${uplink} ]`);
+  await bed.shell("client", `ip address add ${bed.rack.address("plain")}/32 dev eth0`);
+  await bed.shell("nodeB", "pentad ha start server:office");
+  await bed.expectTrue("nodeB", `pentad events | grep 'is in use'; [ ! -e ${GROUP} ]`);
+}
 
-  for (const [name, step] of Object.entries(STEPS)) {
-    const hasPassed = await test.step(
-      name,
-      () => step(bed).then(() => expectServing(bed, "server")),
-    );
-    if (!hasPassed) return console.log(await bed.collectEvidence());
-  }
+testOffice("a server reboots, powers off, pauses and dies like a machine", {
+  async "one command protects it"(bed) {
+    await command(bed, "nodeA", PROTECT);
+  },
+  ...Object.fromEntries(
+    Object.entries(STEPS).map(([title, step]) => [
+      title,
+      (bed: Bed) => step(bed).then(() => expectServing(bed, "server")),
+    ]),
+  ),
+  "it does not start while another machine has its address": expectRefusedStart,
 });
