@@ -12,7 +12,7 @@ export const LONG_TESTS: readonly string[] = nameTests("daemon", "upgrade");
 export const SERIES_ONLY: readonly string[] = [
   "tests/lab: two machines and a witness",
   ...nameTests("lab", "machines", "san", "thin_copies", "judgement"),
-  ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin"),
+  ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin", "booted/single_unit"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs"),
   ...nameTests("twin/servers", "life", "node", "rollback"),

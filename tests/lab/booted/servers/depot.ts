@@ -48,7 +48,7 @@ rm -f /etc/ssh/ssh_host_* /var/lib/dbus/machine-id /var/lib/apt/lists/*Translati
 /** Installs the machine. The shell swallows the arguments that the lab has for a user-mode kernel. */
 export async function installDepot(depot: Source): Promise<void> {
   const { disk, name } = depot.host;
-  const qemu = "exec qemu-system-x86_64 -nodefaults -display none -serial stdio -m 768 " +
+  const qemu = "exec qemu-system-x86_64 -nodefaults -vga std -display none -serial stdio -m 768 " +
     `-drive file=${disk},format=raw,if=virtio -netdev tap,id=lan,ifname=${name}.1,script=no ` +
     `-device virtio-net-pci,netdev=lan,mac=${MAC},addr=3,romfile= -device virtio-rng-pci`;
   const image = { disk: await provideDisk(), kernel: ["sh", "-c", qemu], offset: ROOT_OFFSET };
