@@ -96,7 +96,10 @@ async function mustBeSupported(machine: Machine): Promise<void> {
   const version = await machine.attempt(["systemctl", "show", "--property=Version", "--value"])
     .catch((error) => {
       if (!(error instanceof UnreachableError)) throw error;
-      throw new Error(`${error.message}; make "ssh root@${name}" work here without a prompt`);
+      throw new Error(
+        `${error.message}; make "ssh root@${name}" work here without a prompt and without an ` +
+          "SSH agent, for example with ssh-keygen and ssh-copy-id",
+      );
     });
   if (
     !(parseInt(version.out) >= SYSTEMD_VERSION_MIN) || !await machine.has("/etc/debian_version")

@@ -52,9 +52,12 @@ export async function unparkSource({ root }: DataRequest<"unpark-source">): Prom
 
   // The removal ends the cluster's access, so a repetition cannot tell whether it has worked.
   try {
-    const isUnproven = phase === "enrolled" && login !== null;
-    const machine = isUnproven ? Machine.atLogin(login) : await enrollment.connect();
-    await machine.run(["sh", REMOVE]);
+    const machine = await enrollment.connect();
+    await machine.run(["sh", REMOVE]).catch((error) => {
+      // The cluster's access may never have worked. Root's own login works only on the first host.
+      if (phase !== "enrolled" || login === null) throw error;
+      return Machine.atLogin(login).run(["sh", REMOVE]);
+    });
   } catch {
     console.error(`${NOTE}if ${name} still has ${HOME}, run "sh ${REMOVE}" there`);
   }
