@@ -71,6 +71,7 @@ export async function cutEachTask(round: Round): Promise<void> {
       const side = isDone ? serving.done : serving.undone;
       await office.expectServing(side);
       log(await ledger.check());
+      if (victim === "host") assert.equal(await office.run("find /etc -name '*pentad*'"), "");
       await (side === "source" ? deleteVolumes(site, office.name) : site.heal());
     }
     assert.deepEqual([...uncut], [], "every task has been cut");

@@ -1,11 +1,13 @@
 /** The stories of whole servers on booted hosts. Each leaves the site without a service. @module */
 import assert from "node:assert/strict";
 import { infoAt } from "../../../../mod/host/linux/fs/files.ts";
+import { findAddress } from "../../../../scripts/lab/debian/machines.ts";
+import { BEGIN_SECONDS, isWhole } from "../../forming.ts";
 import type { BootedSite } from "../site.ts";
 import { cutEachTask } from "./cuts.ts";
 import { installDepot, serveDhcp } from "./depot.ts";
-import { Ledger } from "./ledger.ts";
-import { installOffice, Source } from "./source.ts";
+import { CONFIGURE_REDIS, Ledger } from "./ledger.ts";
+import { DROP_DOCUMENTS, installOffice, Source } from "./source.ts";
 import { command, deleteVolumes, log, loseHost } from "./steps.ts";
 
 const INSTALLERS = { office: installOffice, depot: installDepot };
@@ -18,6 +20,8 @@ export const STORIES: Readonly<Record<string, (site: BootedSite) => Promise<void
   "debian-12": playDepot,
   "source-cuts": (site) => playCuts(site, "source"),
   "host-cuts": (site) => playCuts(site, "host"),
+  // It comes last, because it changes nodeA for good.
+  "node": playNode,
 };
 
 /** Boots a source, which a kept site may have already. */
@@ -73,4 +77,38 @@ async function playDepot(site: BootedSite): Promise<void> {
 
   await depot.host.cut();
   await deleteVolumes(site, "depot");
+}
+
+/** The server keeps nodeA's address. Two refusals print the commands that give the host a new one. */
+async function playNode(site: BootedSite): Promise<void> {
+  const address = findAddress("nodeA");
+  const protect = `pentad protect server:own --address ${address}/24 --waive interface:vec0 --yes`;
+  const listRemedies = async () =>
+    (await command(site, "nodeA", `! ${protect}`)).match(/(?<=run: ).*/g) ?? assert.fail();
+  const install = [DROP_DOCUMENTS, "apt-get install -y redis-server", CONFIGURE_REDIS];
+  await site.run("nodeA", `${install.join("\n")}\nsystemctl restart redis-server; sync`);
+  await using ledger = await Ledger.start(site.lab, address);
+  const expectOnHost = async (state: "active" | "inactive") => {
+    log(await ledger.check());
+    assert.equal(await site.run("nodeA", "systemctl is-active redis-server || :"), state);
+  };
+
+  await command(site, "nodeA", `NEW=192.0.2.11; ${(await listRemedies())[0]}`);
+  const [here, there = ""] = await listRemedies();
+  await command(site, "nodeA", here);
+  await command(site, "nodeB", there);
+  await site.nodes.nodeA.until("it is whole", isWhole, BEGIN_SECONDS);
+
+  assert.match(await command(site, "nodeA", protect), SURVIVES);
+  await expectOnHost("inactive");
+  await loseHost(site);
+  await expectOnHost("inactive");
+
+  await command(site, "nodeB", "pentad unprotect own --yes");
+  await expectOnHost("active");
+  await deleteVolumes(site, "own");
+  await site.cutPower("nodeA");
+  await site.boot("nodeA");
+  await site.nodes.nodeA.until("it is whole", isWhole, BEGIN_SECONDS);
+  await expectOnHost("active");
 }
