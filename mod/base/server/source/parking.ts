@@ -60,6 +60,7 @@ and their files here are out of date. To bring them back with their present
 files, run "pentad unprotect" on a node.
 
 Only if the cluster is gone for good: ${UNPARK_COMMAND}
+That fails if an unfinished "pentad unprotect" has mixed old and new files.
 
 `,
     [REMOVE]: `# Removes all that pentad has added, unless this machine is parked.

@@ -32,6 +32,7 @@ export interface Workload {
   readonly ports: readonly string[];
   /** How many containers of its own it runs, if any. */
   readonly containers?: number;
+  readonly hasFirewall?: boolean;
 }
 
 /** The interface through which a machine serves. */

@@ -59,11 +59,14 @@ function buildCall(name: string, verb: string): OperationCall {
 }
 
 function findService(
-  { services = [], databases = [] }: StatusDocument,
+  { resources, services = [], databases = [] }: StatusDocument,
   given: string,
 ): ServiceStatus {
   const service = services.find(({ name, resource }) => [name, resource].includes(given));
   if (service !== undefined && service.directories.length > 0) return service;
+  if (resources.some(({ id }) => id === `server:${service?.name}`)) {
+    throw new ProblemError("cli.usage", `${given} is a whole server; run its backup inside it`);
+  }
   const why = databases.some(({ name }) => name === given)
     ? `a copy of a running database's files is no backup; use the server's own tools for ${given}`
     : `"${given}" is not a protected service with a disk`;

@@ -3,12 +3,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { messageOf } from "../../../base/problem/message_of.ts";
 import { matchesWaiver } from "../../../base/requirements/record.ts";
 import type { Comparison } from "../../../base/server/comparison_verbs.ts";
+import { filtersInput, LIST_RULES } from "../../../base/server/source/firewall.ts";
 import { compareWorkload, type WorkloadDifference } from "../../../base/server/source/workload.ts";
 import { TRY_AGAIN } from "../../../base/shell/data_worker.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { DataWorkerError } from "../data/worker_call.ts";
 import { findRunningServer, type ServerRunner } from "./run/container.ts";
+import { findReservedAttributes } from "./run/reserved_attributes.ts";
 import { withTrialBoot } from "./run/trial.ts";
 import { readServerState } from "./source/server_state.ts";
 
@@ -22,6 +24,10 @@ const GOOD_LOOKS = 3;
 const AWAIT_BOOT = ["timeout", "30", "systemctl", "is-system-running", "--wait"];
 const NAMED_MAX = 5;
 const QUOTE_MAX = 200;
+const NO_FIREWALL = {
+  key: "firewall",
+  what: "no firewall filters the input (save the source's rules, so that a boot loads them)",
+};
 
 interface Look {
   readonly isBooted: boolean;
@@ -31,6 +37,7 @@ interface Look {
 
 /** Boots the copy without a network. Throws if it differs from the source. */
 export async function tryServer(comparison: Comparison): Promise<void> {
+  await mustWriteOwnAttributes(comparison);
   const failure = await withTrialBoot(comparison.boot, (run) => awaitWorkload(run, comparison));
   if (failure === null) return;
   throw new Error(`${failure}; if it only lacks the network, use --waive trial`);
@@ -44,6 +51,21 @@ export async function compareServer(comparison: Comparison): Promise<void> {
 
   const failure = await awaitWorkload(run, comparison);
   if (failure !== null) throw new Error(failure);
+}
+
+async function mustWriteOwnAttributes({ boot, waived }: Comparison): Promise<void> {
+  if (boot.isPrivileged) return;
+  const found = [...await findReservedAttributes(`${boot.root}/rootfs`)]
+    .map(([name, path]) => ({ key: `attribute:${name}`, what: `${name} of ${quote(path)}` }))
+    .filter(({ key }) => !isWaived(key, waived)).slice(0, NAMED_MAX);
+  if (found.length === 0) return;
+
+  throw new Error(
+    `the server could not write the extended attribute ${
+      found.map(({ what }) => what).join(", ")
+    }; ` +
+      `use --privileged, or accept that with ${formatWaivers(found.map(({ key }) => key))}`,
+  );
 }
 
 /** Returns null once the container has matched for a while, or else what it lacks in the end. */
@@ -75,8 +97,9 @@ async function lookInside(
   try {
     await run(AWAIT_BOOT);
     const state = await readServerState(read);
-    const differences = compareWorkload(workload, state)
-      .filter(({ key }) => !waived.some((waiver) => matchesWaiver(key, waiver)));
+    const isExposed = workload.hasFirewall && !filtersInput(await read(LIST_RULES));
+    const differences = [...compareWorkload(workload, state), ...isExposed ? [NO_FIREWALL] : []]
+      .filter(({ key }) => !isWaived(key, waived));
     if (!(await read(["ip", "-oneline", "address"])).includes(` ${boot.address}/`)) {
       differences.unshift({ key: "", what: `it does not have the address ${boot.address}` });
     }
@@ -93,13 +116,21 @@ async function explain(all: readonly WorkloadDifference[], run: ServerRunner): P
   const unit = keys.find((key) => key.startsWith("unit:"))?.slice("unit:".length);
   const journal = ["journalctl", "--boot", "--quiet", "--output=cat", "--lines=2"];
   const log = unit && await run([...journal, `_SYSTEMD_UNIT=${unit}`]).catch(() => null);
-  const waivers = keys.map((key) => `--waive ${shellWord(key)}`).join(" ");
+  const waivers = formatWaivers(keys);
 
   return [
     `in the container, ${firstOf(all.map(({ what }) => what), NAMED_MAX)}`,
     ...log && log.out !== "" ? [`${unit} says: ${quote(log.out)}`] : [],
     ...waivers === "" ? [] : [`accept that with ${waivers}`],
   ].join("; ");
+}
+
+function isWaived(key: string, waived: readonly string[]): boolean {
+  return waived.some((waiver) => matchesWaiver(key, waiver));
+}
+
+function formatWaivers(keys: readonly string[]): string {
+  return keys.map((key) => `--waive ${shellWord(key)}`).join(" ");
 }
 
 function quote(untrusted: string): string {

@@ -41,6 +41,8 @@ export function describeProtect(plan: ServerPlan): string[] {
     ...handsAddressOver(plan)
       ? [`${source} gives up ${plan.address}, so logins at that address end; the command goes on`]
       : [],
+    "the server boots: all enabled units start, and unsaved rules, routes and processes are gone",
+    "the flags of chattr, such as +i, are not copied",
     `clients reach the server at ${findServerAddress(plan)}, with the MAC ${mac}`,
     ...staticNetwork
       ? ["pentad sets that address, and its own network configuration stays off"]
@@ -65,6 +67,7 @@ export function describeUnprotect(plan: ServerPlan): string[] {
 
   return [
     `the present files of server:${name} replace those of ${source}, which must be switched on`,
+    `files that only ${source} has are deleted; even if the copy fails, its old state is gone`,
     `${resource} is removed, and ${source} runs its services and jobs again`,
     ...details.sourceNode === null ? [`${source} takes the address ${address} back`] : [
       `whoever is root in the server becomes root on ${source}; replaced files are kept in /.pentad-replaced`,

@@ -54,7 +54,7 @@ interface Round {
 
 /** A cut may take a command back. The other side must then serve, and a repetition must succeed. */
 export async function cutEachTask(round: Round): Promise<void> {
-  const { site, office } = round;
+  const { site, office, victim } = round;
   await using ledger = await Ledger.start(site.lab, office.address);
 
   for (const [verb, { input, tasks, serving }] of Object.entries(COMMANDS)) {

@@ -66,6 +66,12 @@ export class Machine {
     return new Machine(name, ["ssh", ...SSH_OPTIONS, "-F", file], "source");
   }
 
+  /** What an administrator types on this host before a command for the machine. */
+  get prefix(): string {
+    if (this.shell[0] !== "ssh") return "";
+    return `${this.shell.filter((word) => !SSH_OPTIONS.includes(word)).join(" ")} ${this.host} `;
+  }
+
   /** Returns a program's output; throws if it fails. */
   readonly run = async (command: readonly string[], input?: Uint8Array): Promise<string> => {
     const { code, out, err } = await this.attempt(command, input);

@@ -91,7 +91,13 @@ export async function transfer(mirror: Mirror, options: readonly string[]): Prom
   }
   await machine.run(["true"]);
   const why = err.replaceAll(`"${VIEW}/`, () => mount === "/" ? '"/' : `"${mount}/`);
-  const message = `cannot copy ${quoteComplaint(`${mount} of ${machine.name}: ${why}`)}`;
+  const isLocked = direction === "to-source" && err.includes("Operation not permitted");
+  const remedy = isLocked
+    ? ` (if the file is immutable, run: ${machine.prefix}chattr -ia FILE)`
+    : "";
+  const message = `cannot copy ${quoteComplaint(mount)} of ${machine.name}${remedy}: ${
+    quoteComplaint(why)
+  }`;
   const isPartial = code === PARTIAL_TRANSFER || code === FILE_VANISHED;
   throw isPartial ? new PartialCopyError(message) : new Error(message);
 }

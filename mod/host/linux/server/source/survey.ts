@@ -1,4 +1,5 @@
 /** Finds out what a machine consists of, and what keeps it from becoming a container. @module */
+import { filtersInput, LIST_RULES } from "../../../../base/server/source/firewall.ts";
 import { surveyKernelUse } from "../../../../base/server/source/kernel_use.ts";
 import { surveyNetwork } from "../../../../base/server/source/network.ts";
 import { PARKED, UNIT_DIRECTORY } from "../../../../base/server/source/parking.ts";
@@ -66,7 +67,7 @@ export async function surveySource(
     fileSystems: layout.fileSystems.map(safeText),
     ...await measureFiles(machine, layout),
     network,
-    workload,
+    workload: { ...workload, hasFirewall: filtersInput(await machine.run(LIST_RULES)) },
     notes: [...kernel.notes, ...kept].map(safeText),
     obstacles: found.map((each) => ({
       ...each,
