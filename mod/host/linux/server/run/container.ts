@@ -92,7 +92,8 @@ const SHARED = "/run/host/pentad";
  */
 const PRE_INIT = `set -e
 cp -R ${SHARED}/systemd /run/
-mount -n -t tmpfs -o nosuid,nodev tmpfs /dev/shm && mount -n -o remount /dev/shm || :
+mount -n -t tmpfs -o nosuid,nodev tmpfs /dev/shm &&
+  grep -qs '^[^#]*/dev/shm' /etc/fstab && mount -n -o remount /dev/shm || :
 for path in /proc/sys/kernel/shm[am]* /proc/sys/kernel/msgm* /proc/sys/kernel/sem /proc/sys/fs/mqueue; do
   mount -n --bind $path $path && mount -n -o remount,bind,rw $path || :
 done
