@@ -19,6 +19,7 @@ import {
 import type { Obstacle } from "../../../mod/base/server/source/verbs.ts";
 import {
   compareWorkload,
+  findUnwantedUnits,
   findWorkload,
   parsePorts,
   parseUnits,
@@ -190,6 +191,17 @@ Deno.test("compareWorkload() counts nested containers, whatever their IDs", () =
   assert.deepEqual(compareWorkload(expected, running("a")), [
     { key: "containers", what: "it runs 1 of 2 nested containers" },
   ]);
+});
+
+Deno.test("findUnwantedUnits() names what runs, but would not after a boot", () => {
+  const units = showUnits(
+    "a.service ActiveState=active UnitFileState=disabled",
+    "b.service ActiveState=active UnitFileState=disabled RequiredBy=e.service",
+    "c.service ActiveState=active UnitFileState=disabled TriggeredBy=c.socket",
+    "d.service ActiveState=inactive UnitFileState=disabled",
+    "e.service ActiveState=active UnitFileState=enabled",
+  );
+  assert.deepEqual(findUnwantedUnits({ units }).map(({ key }) => key), ["unit:a.service"]);
 });
 
 Deno.test("compareWorkload() says why each unit is missing", () => {

@@ -7,12 +7,12 @@
 import { parseProperties } from "../../requirements/unit_properties.ts";
 import { counted } from "../../text/counted.ts";
 import { hasGatedType, isMachineUnit } from "./unit_roles.ts";
-import type { Workload } from "./verbs.ts";
+import type { Obstacle, Workload } from "./verbs.ts";
 
 /** {@link parseUnits} reads these properties of `systemctl show`. */
 export const UNIT_PROPERTIES =
   "Id,Type,LoadState,ActiveState,UnitFileState,TriggeredBy,BusName,Before,ConditionResult," +
-  "ConditionTimestampMonotonic";
+  "ConditionTimestampMonotonic,WantedBy,RequiredBy,BoundBy,UpheldBy";
 export const UNIT_NAME = /^[\w:.@\\-]{1,255}$/;
 const NETWORK_STAGES = ["network-pre", "network"] as const;
 /** The kernel picks a port from this range for a program that asks for any. */
@@ -30,6 +30,8 @@ export interface UnitStatus {
   readonly type: string;
   /** True if it runs only because a login, a client or a timer has asked for it. */
   readonly isOnDemand: boolean;
+  /** True if it is disabled, and no other unit starts it. */
+  readonly isUnwanted: boolean;
   /** The first target of the network that waits for it. A firewall precedes `network-pre`. */
   readonly precedes: "network-pre" | "network" | null;
 }
@@ -37,7 +39,7 @@ export interface UnitStatus {
 /** What runs on a machine or in a container. */
 export interface ServerState {
   readonly isBooted: boolean;
-  readonly units: readonly Pick<UnitStatus, "name" | "state" | "isOnDemand">[];
+  readonly units: readonly Pick<UnitStatus, "name" | "state" | "isOnDemand" | "isUnwanted">[];
   readonly ports: readonly string[];
 }
 
@@ -62,7 +64,9 @@ export function parseUnits(text: string): UnitStatus[] {
       (isActivatable && read("UnitFileState") !== "enabled");
     const before = read("Before").split(" ");
     const precedes = NETWORK_STAGES.find((stage) => before.includes(`${stage}.target`)) ?? null;
-    return [{ name, state, type: read("Type"), isOnDemand, precedes }];
+    const isUnwanted = read("UnitFileState") === "disabled" &&
+      ["WantedBy", "RequiredBy", "BoundBy", "UpheldBy"].every((property) => read(property) === "");
+    return [{ name, state, type: read("Type"), isOnDemand, isUnwanted, precedes }];
   });
 }
 
@@ -86,6 +90,17 @@ export function findWorkload(
     ports: ports.filter((port) => !MACHINE_PORTS.includes(port) && isFixed(port)),
     ...containers > 0 && { containers },
   };
+}
+
+/** Names the units that no boot would start. The trial finds them too, but only after the first copy. */
+export function findUnwantedUnits({ units }: Pick<ServerState, "units">): Obstacle[] {
+  const unwanted = findWorkload({ units: units.filter((unit) => unit.isUnwanted), ports: [] });
+  return unwanted.units.map((name) => ({
+    key: `unit:${name}`,
+    what: `${name} runs but is disabled, so the server would not start it`,
+    remedy: "enable it there with systemctl enable, or stop it",
+    isWaivable: true,
+  }));
 }
 
 /** Lists what a container lacks. A unit that is masked there has been left out on purpose. */

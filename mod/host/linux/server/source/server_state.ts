@@ -17,7 +17,7 @@ export async function readServerState(run: ProgramRunner): Promise<ServerState> 
   const units = await readUnits(run, [...GATED_TYPES, "scope"]);
   return {
     isBooted: ["running", "degraded"].includes(system.trim()),
-    units: units.map(({ name, state, isOnDemand }) => ({ name, state, isOnDemand })),
+    units,
     ports: parsePorts(await run(["ss", "-Hlntu"])),
   };
 }

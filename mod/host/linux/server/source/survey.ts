@@ -5,7 +5,11 @@ import { surveyNetwork } from "../../../../base/server/source/network.ts";
 import { PARKED, UNIT_DIRECTORY } from "../../../../base/server/source/parking.ts";
 import { isMachineUnit } from "../../../../base/server/source/unit_roles.ts";
 import type { Obstacle, SourceSurvey } from "../../../../base/server/source/verbs.ts";
-import { findWorkload, parsePorts } from "../../../../base/server/source/workload.ts";
+import {
+  findUnwantedUnits,
+  findWorkload,
+  parsePorts,
+} from "../../../../base/server/source/workload.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { safeText } from "../../../../base/text/safe_text.ts";
 import { findConfiguredPorts, readKernelFacts } from "./kernel_facts.ts";
@@ -59,7 +63,7 @@ export async function surveySource(
   const configured = await findConfiguredPorts(machine, ports);
   const workload = findWorkload({ units: state.units, ports }, configured);
   const kernel = surveyKernelUse(await readKernelFacts(machine, workload.units));
-  found.push(...kernel.obstacles);
+  found.push(...kernel.obstacles, ...findUnwantedUnits(state));
   const kept = isNode ? await describeKeptUnits(machine, workload) : [];
 
   const survey = {
