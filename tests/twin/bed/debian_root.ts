@@ -37,9 +37,13 @@ rm /usr/sbin/policy-rc.d
 
 /**
  * Returns the root, which is made once and kept in the user's cache. Nobody may modify it. With `more`
- * packages, it is a further root with this `name`.
+ * packages, it is a further root with this `name`, and with the `cached` ones in apt's cache.
  */
-export async function provideDebianRoot(more = "", name = "extended"): Promise<string> {
+export async function provideDebianRoot(
+  more = "",
+  name = "extended",
+  cached = "",
+): Promise<string> {
   const base = more === "" ? null : await provideDebianRoot();
   const cache = Deno.env.get("XDG_CACHE_HOME") || `${Deno.env.get("HOME")}/.cache`;
   const folder = `${cache}/pentad-twin${base === null ? "" : `/${name}`}`;
@@ -47,7 +51,8 @@ export async function provideDebianRoot(more = "", name = "extended"): Promise<s
   using lock = Deno.openSync(`${folder}/lock`, { create: true, write: true });
   await lock.lock(true);
   const packages = `${INSTALLED} ${more}`.trim();
-  const [download, install] = [scriptDownload(packages), scriptInstall(packages)];
+  const download = scriptDownload(`${packages} ${cached}`.trim());
+  const install = scriptInstall(packages);
   const [root, stamp, recipe] = [`${folder}/trixie`, `${folder}/recipe`, download + install];
   if (infoAt(stamp) !== null && Deno.readTextFileSync(stamp) === recipe) return root;
   if (infoAt(root) === null) {

@@ -6,7 +6,7 @@
  */
 
 export interface OfficeService {
-  /** Those of the server and of its client. */
+  /** Debian's packages, separated by spaces. */
   readonly packages: string;
   /** Runs on the server, which has the user `bob` with the password `secret`. */
   readonly install: string;
