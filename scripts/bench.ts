@@ -1,7 +1,7 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage |
- * protect | observation | volumes [writes] | console | soak [minutes]]`:
+ * protect | server | observation | volumes [writes] | console | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -18,6 +18,7 @@
  * `console`: the heartbeats and the processor time of a node with the web console off, on, and with
  * 20 open pages; the size of the page, and how soon Chromium shows 10 and 1,000 resources.
  * `protect`: the copies of `pentad protect`, beside rsync; it needs root.
+ * `server`: throughput, memory and takeover of a whole server, beside its host; it needs root.
  * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage; it needs lab hosts and qemu-img.
  * `observation`: what it costs a service to be observed; it needs root, systemd, nginx and wrk.
  *
@@ -67,6 +68,7 @@ import { benchMount } from "./bench/mount.ts";
 import { benchPowerCuts } from "./bench/power_cuts/mod.ts";
 import { benchProtect } from "./bench/protect.ts";
 import { benchRest } from "./bench/rest.ts";
+import { benchServer } from "./bench/server.ts";
 import { benchSoak } from "./bench/soak/mod.ts";
 import { benchTakeover } from "./bench/takeover.ts";
 import { benchVolumes } from "./bench/volumes.ts";
@@ -107,6 +109,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   disks: () => benchDisks({ lab: words[1] === "lab" }),
   witness: benchWitness,
   protect: benchProtect,
+  server: benchServer,
   observation: benchObservation,
   console: benchConsole,
   takeover: () => benchTakeover(words.slice(1)),
@@ -121,7 +124,7 @@ const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];
 if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "outage" || words[0] === "soak") await alone();
-else if (words[0] === "power-cuts" || words[0] === "volumes") await withLoad(alone);
+else if (["power-cuts", "volumes", "server"].includes(words[0] ?? "")) await withLoad(alone);
 else await withExecutable(alone);
 
 async function withLoad(part: () => Promise<void>): Promise<void> {
