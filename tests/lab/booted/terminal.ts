@@ -4,8 +4,8 @@ import type { LabHost } from "../../../scripts/lab/host.ts";
 
 /** The last line, if it is a question from pentad or apt. */
 const QUESTION = /.*\[(?:yes\/no|Y\/n)\] $/;
-/** A command that takes this long hangs. */
-const LIMIT_MS = 10 * 60_000;
+/** A command that takes this long hangs. Copying a whole server takes about five minutes. */
+const LIMIT_MS = 20 * 60_000;
 
 /** Runs a command, and answers its questions. Returns its exit code and what it has printed. */
 export async function typeCommand(
