@@ -251,7 +251,7 @@ function services(): SectionSchema {
       description: "A unit, server:NAME, or the path of a compose file; default: the name",
     }),
     source: LINE.optional().meta({ description: "The machine from which a server is copied" }),
-    privileged: z.boolean().optional().meta({ description: "A server's root is its host's root" }),
+    privileged: z.boolean().optional().meta({ description: "Gives a server root on its host" }),
     with: names("Further units").optional(),
     address: LINE.optional(),
     interface: LINE.optional(),

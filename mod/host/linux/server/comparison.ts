@@ -60,10 +60,9 @@ async function mustWriteOwnAttributes({ boot, waived }: Comparison): Promise<voi
     .filter(({ key }) => !isWaived(key, waived)).slice(0, NAMED_MAX);
   if (found.length === 0) return;
 
+  const attributes = found.map(({ what }) => what).join(", ");
   throw new Error(
-    `the server could not write the extended attribute ${
-      found.map(({ what }) => what).join(", ")
-    }; ` +
+    `the server could not write the extended attribute ${attributes}; ` +
       `use --privileged, or accept that with ${formatWaivers(found.map(({ key }) => key))}`,
   );
 }

@@ -53,7 +53,7 @@ export function describeProtect(plan: ServerPlan): string[] {
       ]
       : [],
     plan.request.privileged
-      ? "it is PRIVILEGED: whoever is root in it can become root on both hosts"
+      ? "it is PRIVILEGED: its administrator can gain root on both hosts"
       : "it uses the kernel of its host, where its root has no privileges",
     `if a unit or port is missing then, ${source} gets the present files back, and serves again`,
   ];
@@ -70,7 +70,7 @@ export function describeUnprotect(plan: ServerPlan): string[] {
     `files that only ${source} has are deleted; even if the copy fails, its old state is gone`,
     `${resource} is removed, and ${source} runs its services and jobs again`,
     ...details.sourceNode === null ? [`${source} takes the address ${address} back`] : [
-      `whoever is root in the server becomes root on ${source}; replaced files are kept in /.pentad-replaced`,
+      `the server's administrator gains root on ${source}; replaced files are kept in /.pentad-replaced`,
       `from its next boot, ${source} has the server's firewall, which must admit the cluster`,
       `${source} takes the address ${address}, besides its own`,
     ],

@@ -95,9 +95,8 @@ export async function transfer(mirror: Mirror, options: readonly string[]): Prom
   const remedy = isLocked
     ? ` (if the file is immutable, run: ${machine.prefix}chattr -ia FILE)`
     : "";
-  const message = `cannot copy ${quoteComplaint(mount)} of ${machine.name}${remedy}: ${
-    quoteComplaint(why)
-  }`;
+  const files = `${quoteComplaint(mount)} of ${machine.name}`;
+  const message = `cannot copy ${files}${remedy}: ${quoteComplaint(why)}`;
   const isPartial = code === PARTIAL_TRANSFER || code === FILE_VANISHED;
   throw isPartial ? new PartialCopyError(message) : new Error(message);
 }
