@@ -718,6 +718,15 @@ function servicesSchema() {
     directories: z.array(z.string()),
     inspected_by: z.array(z.string()),
     ports: z.array(z.string()).optional().meta({ description: "Such as tcp/*:80" }),
+    stays_behind: z.array(z.string()).optional().meta({
+      description: "The paths that it writes to and that a takeover leaves behind",
+    }),
+    answered_at: z.record(z.string(), z.string()).optional().meta({
+      description: "When it last answered a client, by the node that ran it",
+    }),
+    direct_clients: z.array(z.string()).optional().meta({
+      description: "The clients that use its host's own address",
+    }),
     used_percent: z.int().optional().meta({
       description: "Of its disk; on other nodes, to within 5",
     }),

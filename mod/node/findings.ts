@@ -38,7 +38,7 @@ export function findFootprintGap(
     standby,
     waiving: `pentad protect ${name} --waive`,
   });
-  const isExcused = !awaitsInspection(overview) || findings.some(({ kind }) => kind === "doubt");
+  const isExcused = !awaitsInspection(overview) || findings.some(({ key }) => key === "inspection");
   if (gap !== null || isExcused || [active, ...others].includes(standby)) return gap;
   const reason = `${active === null ? "its host" : standby} has not inspected it yet`;
   return { cause: "uninspected", reason, remedy: "wait a moment", isUnknown: true, isSudden: true };
@@ -63,14 +63,16 @@ function judgeFindings(
   ).sort((a, b) => FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind));
   const [first] = open;
   if (first === undefined) return null;
-  if (first.kind === "doubt") {
+  if (first.key === "inspection") {
     return { cause: "uninspected", reason: first.what, remedy: first.remedy, isUnknown: true };
   }
-  const waive = `${waiving} ${shellWord(first.key)}`;
+  const waive = `accept that with ${waiving} ${shellWord(first.key)}`;
   return {
-    cause: first.kind === "lack" ? "requirement" : "unreplicated",
+    ...first.kind === "doubt"
+      ? { cause: "uninspected", isUnknown: true }
+      : { cause: first.kind === "lack" ? "requirement" : "unreplicated" },
     reason: firstOf(open.map(({ what }) => what), NAMED_MAX, "; "),
-    remedy: `${first.remedy}; or accept that with ${waive}`,
+    remedy: `${first.remedy}; or ${waive}`,
     // The service would run there all the same, so its host may still be drained.
     isSudden: true,
   };

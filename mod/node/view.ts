@@ -636,6 +636,12 @@ export interface ServiceStatus {
   readonly findings: readonly ServiceFinding[];
   /** Such as `tcp/*:80`. */
   readonly ports?: readonly string[] | undefined;
+  /** The paths that it writes to and that a takeover leaves behind, such as its logs. */
+  readonly stays_behind?: readonly string[] | undefined;
+  /** When it last answered a client, by the node that ran it. Absent if nobody can ask it. */
+  readonly answered_at?: Readonly<Record<string, string>> | undefined;
+  /** The clients that use its host's own address, and so would not follow it. */
+  readonly direct_clients?: readonly string[] | undefined;
   /** How full its disk is. On other nodes than its own, this may be five points off. */
   readonly used_percent?: number | undefined;
   /** Only the node that runs it knows this. */

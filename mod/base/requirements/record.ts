@@ -25,7 +25,7 @@ const REMEDY_MAX = 2 * EXACT_MAX + TEXT_MAX;
 /** The lists of three nodes must fit into one file. */
 const LIST_BYTES_MAX = 256 * 1024;
 
-/** `lack`: a node does not meet a requirement. `doubt`: the inspection fails. */
+/** `lack`: a node does not meet a requirement. `doubt`: something was not looked at. */
 export const FINDING_KINDS = ["unreplicated", "lack", "doubt", "advice", "note"] as const;
 
 export interface HostFinding extends Finding {
@@ -87,6 +87,7 @@ const REQUIREMENT_FIELDS: Readonly<Record<Requirement["kind"], readonly string[]
   port: ["name"],
   note: FINDING_FIELDS,
   unreplicated: FINDING_FIELDS,
+  doubt: FINDING_FIELDS,
   advice: FINDING_FIELDS,
 };
 const HOST_FIELDS = Object.fromEntries(FINDING_KINDS.map((kind) => [kind, FINDING_FIELDS]));

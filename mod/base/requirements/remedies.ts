@@ -7,6 +7,9 @@
 import { encodeText, toHex } from "../codec/bytes.ts";
 import { shellWord } from "../text/shell_word.ts";
 
+/** The remedy for whatever two commands cannot mend: a whole server takes everything along. */
+export const PROTECT_WHOLE_SERVER = "protect the whole server instead (see pentad protect --help)";
+
 /** Quotes a word for bash. Control characters are spelled out, because no terminal is sent any. */
 export function quoteForPasting(word: string): string {
   return shellWord(word).replace(

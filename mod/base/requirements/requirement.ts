@@ -39,5 +39,7 @@ export type Requirement =
   | Finding & { readonly kind: "note" }
   /** State that a move would lose. The service is not protected, unless its owner waives this. */
   | Finding & { readonly kind: "unreplicated" }
+  /** Something that could not be looked at. The verdict is unknown, unless its owner waives this. */
+  | Finding & { readonly kind: "doubt" }
   /** Worth a warning, but no danger to a takeover. */
   | Finding & { readonly kind: "advice" };

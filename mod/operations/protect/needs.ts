@@ -77,7 +77,7 @@ export function* addChecksums(
 /** Says what would keep the service from being protected, whichever host takes over. */
 export function describeGaps({ requirements = [] }: Needs, plan: Plan): readonly string[] {
   return requirements.flatMap((need) =>
-    need.kind === "unreplicated" && !isWaived(need.key, plan.request)
+    (need.kind === "unreplicated" || need.kind === "doubt") && !isWaived(need.key, plan.request)
       ? [`it will not count as protected yet: ${need.what}`]
       : []
   );
