@@ -1,7 +1,6 @@
 /** Reads a requirement's values off one host, and compares them with another host. Pure. @module */
-import { adviseInstall, type Distribution } from "../platform/distribution.ts";
-import { shellWord } from "../text/shell_word.ts";
-import { formatFetch, quoteForPasting } from "./remedies.ts";
+import type { Distribution } from "../platform/distribution.ts";
+import { adviseRemedy } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
 type Of<Kind> = Extract<Requirement, { readonly kind: Kind }>;
@@ -93,7 +92,7 @@ function nameDropIn(path: string): string {
   return encodeURI(path.slice(path.lastIndexOf("/") + 1));
 }
 
-type Difference = Omit<Shortfall, "key" | "requirement">;
+type Difference = Pick<Shortfall, "what" | "isMinor">;
 
 export function listShortfalls(
   requirements: readonly Requirement[],
@@ -101,12 +100,11 @@ export function listShortfalls(
   source: string,
 ): Shortfall[] {
   const all = requirements.flatMap((requirement) => {
-    const difference = requirement.kind === "account"
-      ? compareAccount(requirement, host, requirements)
-      : compare(requirement, host, source);
-    return difference
-      ? [{ ...difference, requirement, key: identifyRequirement(requirement) }]
-      : [];
+    const difference = compare(requirement, host, source);
+    if (difference === null) return [];
+
+    const remedy = adviseRemedy(requirement, host, source, requirements);
+    return [{ ...difference, remedy, requirement, key: identifyRequirement(requirement) }];
   });
   // The service's own package will bring most of what is missing without it.
   const lacksOwnPackage = requirements.some((need) =>
@@ -120,82 +118,51 @@ export function listShortfalls(
 function compare(need: Requirement, host: HostView, source: string): Difference | null {
   switch (need.kind) {
     case "file":
-      return host.exists(need.path) ? null : adviseCopy(need.path, "is missing", { host, source });
+      return host.exists(need.path) ? null : { what: `${need.path} is missing` };
     case "content": {
       const digest = host.digestFile(need.path, need.digest);
       const state = digest === null ? "is missing" : `differs from the one on ${source}`;
-      return digest === need.digest ? null : adviseCopy(need.path, state, { host, source });
+      return digest === need.digest ? null : { what: `${need.path} ${state}` };
     }
     case "package":
       return comparePackage(need, host);
+    case "account":
+      return compareAccount(need, host);
     case "password":
-      return comparePassword(need, host.digestPassword(need.name, need.digest), source);
+      return comparePassword(need, host.digestPassword(need.name, need.digest));
     case "unit":
       return compareUnit(need, host.listDropIns(need.name), source);
     case "link":
-      return host.readLink(need.path) === need.target ? null : {
-        what: `${need.path} is not a link to ${need.target}`,
-        remedy: `move away what is there, and run ln -sT ${quoteForPasting(need.target)} ${
-          quoteForPasting(need.path)
-        }`,
-      };
+      return host.readLink(need.path) === need.target
+        ? null
+        : { what: `${need.path} is not a link to ${need.target}` };
     case "mount":
-      return host.findMountSource(need.path) === need.source ? null : {
-        what: `${need.source} is not mounted at ${need.path}`,
-        remedy: `mount it as on ${source}`,
-      };
+      return host.findMountSource(need.path) === need.source
+        ? null
+        : { what: `${need.source} is not mounted at ${need.path}` };
     case "port":
-      return !host.isPortTaken(need.name) ? null : {
-        what: `another program listens on ${need.name}`,
-        remedy: "stop that program; ss -lntup names it",
-      };
+      return host.isPortTaken(need.name)
+        ? { what: `another program listens on ${need.name}` }
+        : null;
     default:
       return null;
   }
 }
 
-function adviseCopy(
-  path: string,
-  state: string,
-  { host, source }: { readonly host: HostView; readonly source: string },
-): Difference {
-  // Only dpkg is asked for the owner of a file, but dnf takes a path in place of a package.
-  if (host.distribution.manager === "dnf" && /^\/usr\/(?!local\/)/.test(path)) {
-    const remedy = `${adviseInstall(host.distribution, [path])}, in the version of ${source}`;
-    return { what: `${path} ${state}`, remedy };
-  }
-  const reload = path.includes("/systemd/") ? " && systemctl daemon-reload" : "";
-  const remedy = `run ${formatFetch(source, [path])}${reload}`;
-  return { what: `${path} ${state}`, remedy };
-}
-
 function comparePackage({ name, version }: Of<"package">, host: HostView): Difference | null {
   const own = host.findVersion(name);
-  if (own === null) {
-    return { what: `${name} is not installed`, remedy: adviseInstall(host.distribution, [name]) };
-  }
-  return version === "" || version === own ? null : {
-    what: `${name} has the version ${own} instead of ${version}`,
-    remedy: `${
-      adviseInstall(host.distribution, [`${name}=${version}`])
-    }, or upgrade it on both hosts`,
-    isMinor: true,
-  };
+  if (own === null) return { what: `${name} is not installed` };
+  return version === "" || version === own
+    ? null
+    : { what: `${name} has the version ${own} instead of ${version}`, isMinor: true };
 }
 
 /** Equal passwords that were set separately have different hashes, so a difference proves nothing. */
-function comparePassword(
-  { name, digest }: Of<"password">,
-  own: string | null,
-  source: string,
-): Difference | null {
+function comparePassword({ name, digest }: Of<"password">, own: string | null): Difference | null {
   if (own === digest) return null;
-  // The name passes through a shell on each host.
-  const word = shellWord(shellWord(name));
-  const remedy = `run ssh ${source} getent shadow ${word} | cut -d: -f1,2 | chpasswd -e`;
   return own === null
-    ? { what: `the user ${name} has no password`, remedy }
-    : { what: `the user ${name} may have another password`, remedy, isMinor: true };
+    ? { what: `the user ${name} has no password` }
+    : { what: `the user ${name} may have another password`, isMinor: true };
 }
 
 /** The drop-ins of the source are files, which are compared as such. */
@@ -204,54 +171,25 @@ function compareUnit(
   own: readonly string[] | null,
   source: string,
 ): Difference | null {
-  if (own === null) {
-    const remedy = `install, link or unmask it as on ${source}, and run systemctl daemon-reload`;
-    return { what: `systemd cannot load ${name}`, remedy };
-  }
+  if (own === null) return { what: `systemd cannot load ${name}` };
   const extra = own.find((path) => !dropIns.split(" ").includes(nameDropIn(path)));
-  return extra === undefined ? null : {
-    what: `${name} has the drop-in ${extra}, which it lacks on ${source}`,
-    remedy: `run rsync -aR ${
-      quoteForPasting(extra)
-    } ${source}:/ && ssh ${source} systemctl daemon-reload`,
-  };
+  return extra === undefined
+    ? null
+    : { what: `${name} has the drop-in ${extra}, which it lacks on ${source}` };
 }
 
 /** Files on the disk belong to numbers, so each number must mean the same account on both hosts. */
-function compareAccount(
-  { type, name, id, groups }: Account,
-  host: HostView,
-  all: readonly Requirement[],
-): Difference | null {
+function compareAccount({ type, name, id, groups }: Account, host: HostView): Difference | null {
   const own = host.findAccount(type, name);
-  if (own !== null && (id === "" || own.id === id)) {
-    const absent = groups.split(",").filter((each) => !`,${own.groups}`.split(",").includes(each));
-    return absent.length === 0 ? null : {
-      what: `the user ${name} is not in the group ${absent.join(", ")}`,
-      remedy: `run usermod --append --groups ${shellWord(absent.join())} ${shellWord(name)}`,
-    };
+  if (own === null) return { what: `the ${type} ${name} ${id && `(ID ${id}) `}is missing` };
+  if (id !== "" && own.id !== id) {
+    return { what: `the ${type} ${name} has the ID ${own.id} instead of ${id}` };
   }
-  const option = type === "user" ? "--uid" : "--gid";
-  const holder = id === "" ? null : host.findAccount(type, id);
-  const first = holder === null
-    ? ""
-    : `free that ID with ${type}mod ${option} NUMBER ${shellWord(holder.name)}, then `;
-  const hasGroup = type === "user" &&
-    all.some((each) => identifyRequirement(each) === `group:${name}`);
-  const command = [
-    ...own === null ? [`${type}add`, ...hasGroup ? ["--gid", name] : []] : [`${type}mod`],
-    ...own === null && type === "user" && isPerson(id)
-      ? ["--create-home", ...hasGroup ? [] : ["--no-user-group"]]
-      : [],
-    ...id === "" ? ["--system"] : [option, id],
-    name,
-  ];
-  return {
-    what: own === null
-      ? `the ${type} ${name} ${id && `(ID ${id}) `}is missing`
-      : `the ${type} ${name} has the ID ${own.id} instead of ${id}`,
-    remedy: `${first}run ${command.map(shellWord).join(" ")}`,
-  };
+
+  const absent = groups.split(",").filter((each) => !`,${own.groups}`.split(",").includes(each));
+  return absent.length === 0
+    ? null
+    : { what: `the user ${name} is not in the group ${absent.join(", ")}` };
 }
 
 /** True for the IDs that useradd(8) gives to people and their groups. */
