@@ -1,6 +1,6 @@
 /** Warnings about single-writer databases, and descriptions of their state. Pure. @module */
 import type { DatabaseStatus, Protection, StatusDocument } from "../node/view.ts";
-import { protectionText } from "./protection.ts";
+import { needsOwnWarning, protectionText } from "./protection.ts";
 import type { Warning } from "./warning.ts";
 
 /**
@@ -35,7 +35,7 @@ export function warningsOfDatabases(
       ...warnOfBlockage(database),
       ...refusals.length > 0 ? refusals : ofLast(database, nodes),
       ...ofFaults(database),
-      ...warnOfFindings(database),
+      ...warnOfFindings(database, resources),
     ];
   });
 }
@@ -52,10 +52,15 @@ function warnOfBlockage({ name, waits }: DatabaseStatus): Warning[] {
 }
 
 /** The findings that endanger a takeover are part of the verdict, which has a warning of its own. */
-function warnOfFindings({ name, writer, faults, findings = [] }: DatabaseStatus): Warning[] {
-  return findings.filter(({ kind, node, waived }) => {
+function warnOfFindings(
+  { name, writer, faults, findings = [] }: DatabaseStatus,
+  resources: StatusDocument["resources"],
+): Warning[] {
+  return findings.filter((finding) => {
+    const { kind, node, waived } = finding;
     if (waived || faults.some((fault) => fault.node === node)) return false;
-    return kind === "advice" || kind === "doubt" || (node !== null && node === writer);
+    const isOnWriter = kind !== "doubt" && node !== null && node === writer;
+    return isOnWriter || needsOwnWarning(finding, { resources });
   }).map(({ what, remedy }) => ({
     grade: "warn",
     code: "storage.database-finding",

@@ -32,3 +32,5 @@ export {
   type ServiceRow,
 } from "./services/folding.ts";
 export { describeTakeover, findNodeWait } from "./services/waiting.ts";
+export { listEvidence } from "./services/evidence.ts";
+export { markProtecting } from "./services/under_way.ts";

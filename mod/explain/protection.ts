@@ -19,6 +19,7 @@ import type { NodeWait } from "./services/waiting.ts";
 import { warnOfJobs } from "./services/job_warnings.ts";
 
 type Resources = { readonly resources: readonly ResourceStatus[] };
+type Inspected = Resources & Pick<StatusDocument, "services" | "databases">;
 
 /** Maximum number of services that a sentence names; further ones are only counted. */
 const NAMED_MAX = 3;
@@ -147,9 +148,31 @@ function allClear(
   return `${survivors} the loss of any one host${pinned === 0 ? "" : `; ${pins}`}`;
 }
 
-/** Warns about unprotected services, unless one of the warnings in `said` names the cause. */
-export function warningsOfProtection(status: Resources, said: readonly Warning[]): Warning[] {
-  return findingsOf(status, { code: "ha.unprotected", said });
+/**
+ * Warns about unprotected services, unless one of the warnings in `said` names the cause, and about
+ * those in which the inspection has left a doubt.
+ */
+export function warningsOfProtection(status: Inspected, said: readonly Warning[]): Warning[] {
+  const verdicts = servicesOf(status);
+  return [
+    ...findingsOf(verdicts, { code: "ha.unprotected", said }),
+    ...findingsOf(verdicts.filter(matchDoubts(status)), { code: "ha.protection-unknown", said }),
+  ];
+}
+
+/** Returns a test for verdicts that name a doubt. Unlike other unknowns, waiting does not end it. */
+function matchDoubts(
+  { services = [], databases = [] }: Inspected,
+): (verdict: Protection) => boolean {
+  const doubts = [...services, ...databases].flatMap(({ findings = [] }) => findings)
+    .filter(({ kind, waived }) => kind === "doubt" && !waived);
+  return ({ reason }) => doubts.some(({ what }) => reason.includes(what));
+}
+
+/** True for advice, and for a doubt that no verdict names. Verdicts have warnings of their own. */
+export function needsOwnWarning({ kind, what }: ServiceFinding, status: Resources): boolean {
+  if (kind !== "doubt") return kind === "advice";
+  return !servicesOf(status).some(({ reason }) => reason.includes(what));
 }
 
 /** Warns about paused services. Blocked writes have a warning about their disk or database. */
@@ -163,18 +186,21 @@ export function warnOfPauses({ resources }: Resources): Warning[] {
   }));
 }
 
-/** Like {@link warningsOfProtection}, for services about which too little is known. */
-export function doubtsOfProtection(status: Resources): Warning[] {
-  return findingsOf(status, { code: "ha.protection-unknown", said: [] })
-    .filter(({ cause }) => cause !== "no-view");
+/** Like {@link warningsOfProtection}, for the other services about which too little is known. */
+export function doubtsOfProtection(status: Inspected): Warning[] {
+  const namesDoubt = matchDoubts(status);
+  const verdicts = servicesOf(status).filter((each) =>
+    each.cause !== "no-view" && !namesDoubt(each)
+  );
+  return findingsOf(verdicts, { code: "ha.protection-unknown", said: [] });
 }
 
 function findingsOf(
-  status: Resources,
+  verdicts: readonly Protection[],
   { code, said }: { readonly code: Protection["code"]; readonly said: readonly Warning[] },
 ): Warning[] {
   const codes = new Set(said.map((warning) => warning.code));
-  const cases = casesOf(servicesOf(status), code)
+  const cases = casesOf(verdicts, code)
     .filter(({ protection }) => !SAID_BY[protection.cause]?.some((each) => codes.has(each)));
   const warnings = cases.slice(0, WARNINGS_MAX).map((each): Warning => {
     const { cause, remedy } = each.protection;
@@ -219,16 +245,17 @@ function nameOf({ service }: Protection): string {
 /** Describes one resource's verdict, to follow its name or to fill a table cell. */
 export function protectionText(protection: Protection): string {
   const { code, reason, outage_s: outageS } = protection;
+  const why = reason === "" ? "" : `: ${reason}`;
   switch (code) {
     case "ha.protected":
       return `protected: ${reason}${outageS === 0 ? "" : ` within ${outageS} s`}` +
         lossText(protection);
     case "ha.protection-unknown":
-      return `not known to be protected: ${reason}`;
+      return `not known to be protected${why}`;
     case "ha.unprotected":
-      return `NOT protected: ${reason}`;
+      return `NOT protected${why}`;
     default:
-      return `not protected: ${reason}`;
+      return `not protected${why}`;
   }
 }
 
@@ -288,10 +315,10 @@ export function obstacleOn(
 /** The findings that endanger a takeover are part of the verdict. These are the others. */
 export function listServiceFindings(
   { services = [] }: Pick<StatusDocument, "services">,
-  kinds: readonly ServiceFinding["kind"][],
+  isListed: (finding: ServiceFinding) => boolean,
 ): Omit<Warning, "grade">[] {
   const open = services.flatMap(({ name, findings }) =>
-    findings.filter(({ kind, waived }) => kinds.includes(kind) && !waived).slice(0, NAMED_MAX)
+    findings.filter((each) => !each.waived && isListed(each)).slice(0, NAMED_MAX)
       .map(({ what, remedy }) => ({ name, what, remedy }))
   );
   return [...Map.groupBy(open, ({ what, remedy }) => what + remedy).values()].flatMap((alike) => {
@@ -305,8 +332,8 @@ export function listServiceFindings(
 }
 
 export function warnOfServices(
-  status: Pick<StatusDocument, "at" | "services" | "jobs" | "job_findings">,
+  status: Pick<StatusDocument, "at" | "resources" | "services" | "jobs" | "job_findings">,
 ): Warning[] {
-  const findings = listServiceFindings(status, ["advice", "doubt"]);
+  const findings = listServiceFindings(status, (each) => needsOwnWarning(each, status));
   return [...findings.map((each) => ({ ...each, grade: "warn" } as const)), ...warnOfJobs(status)];
 }

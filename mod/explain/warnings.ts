@@ -55,6 +55,7 @@ import { noteGuestsOutsideHa, noteSoleOwners, warningsOfHost } from "./host_warn
 import { awaitedBy, awaitsStop, startsOf, startsUnderWay } from "./starts.ts";
 import { warnOfFileSystem } from "./services/file_system_warnings.ts";
 import { warnOfElectable } from "./services/removed_node.ts";
+import { awaitsProtect } from "./services/under_way.ts";
 import { describeTakeover } from "./services/waiting.ts";
 import type { Warning } from "./warning.ts";
 import { FORMER, wordOf } from "./outlook.ts";
@@ -113,7 +114,7 @@ export function notesOf(status: StatusDocument): Note[] {
   };
   return [
     ...doubtsOfProtection(status).map(({ code, what, fix }) => ({ code, what, fix })),
-    ...listServiceFindings(status, ["note"]),
+    ...listServiceFindings(status, ({ kind }) => kind === "note"),
     ...noteSoleOwners(status),
     ...notePublicLinks(status),
     ...noteGuestsOutsideHa(status),
@@ -574,6 +575,7 @@ function ofResource(
     return [{ grade: "bad", code: "ha.down", what, fix: "run pentad ha arm" }];
   }
   if (state === "stopped" && wanted === "started") {
+    if (awaitsProtect(resource, status)) return [];
     const what = `${id} should be running, but is not${reason === "" ? "" : `: ${reason}`}`;
     return [{ grade: "warn", code: "ha.waits", what, fix: log }];
   }

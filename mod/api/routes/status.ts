@@ -2,7 +2,13 @@
 import * as z from "zod";
 import manifest from "../../../deno.json" with { type: "json" };
 import { ProblemError } from "../../base/problem/problem.ts";
-import { findNodeWait, notesOf, protectionSummary, warningsOf } from "../../explain/mod.ts";
+import {
+  findNodeWait,
+  markProtecting,
+  notesOf,
+  protectionSummary,
+  warningsOf,
+} from "../../explain/mod.ts";
 import type { Advice, Overview, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { readItems } from "../http/listing.ts";
 import { jsonWithList } from "../http/long_json.ts";
@@ -112,12 +118,13 @@ export const statusRoutes: readonly Route[] = [
 export async function wholeStatus(shared: Shared): Promise<StatusDocument> {
   const { node } = shared;
   const overview = node.overview();
-  const [resources, files, notifications, operations] = await Promise.all([
+  const [judged, files, notifications, { protecting = [], ...operations }] = await Promise.all([
     resourcesById(node),
     haFilesForStatus(node, overview),
     notificationStatusOf(node, overview),
     operationStatusOf(shared, overview),
   ]);
+  const resources = markProtecting({ ...overview, resources: judged }, protecting);
   const remarks = files === null ? [] : ruleRemarksOf(files, overview);
   const ha = { ...overview.ha, ...(remarks.length > 0 && { remarks }) };
   const groups = files === null ? [] : groupsOf(files);

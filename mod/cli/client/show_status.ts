@@ -7,10 +7,10 @@ import { exitOf, printStatus } from "../output/status.ts";
  * Prints the status once, and sets the exit code to reflect the cluster's health. `clear` is an
  * optional escape sequence that clears the screen first.
  */
-export async function showStatus(cli: Cli, clear = ""): Promise<void> {
+export async function showStatus(cli: Cli, { clear = "", isFull = false } = {}): Promise<void> {
   const status = await cli.client.get<StatusDocument>("/v1/status");
   cli.exit = exitOf(status);
   if (cli.print.format === "json") return cli.print.json(status);
   cli.io.out(clear);
-  printStatus(cli.print, status);
+  printStatus(cli.print, status, isFull);
 }

@@ -20,9 +20,10 @@ export function statusCommand(cli: Cli): CommandUnknownOpts {
       "show the whole cluster; exit code 0: healthy, 3: degraded, 4: no quorum, 5: no daemon",
     )
     .option("-w, --watch", "refresh every second, until Ctrl-C")
-    .action(async ({ watch }) => {
+    .option("--full", "show every resource and all details, as a pipe gets them")
+    .action(async ({ watch, full: isFull = false }) => {
       do {
-        await showStatus(cli, watch && cli.io.terminal ? CLEAR : "");
+        await showStatus(cli, { clear: watch && cli.io.terminal ? CLEAR : "", isFull });
       } while (watch && await pause(cli.unwanted));
     });
 }

@@ -14,7 +14,7 @@ import type {
 import { type Printer, safeText } from "./print.ts";
 import { answerLine, WITNESS_HEAD, witnessRows } from "./protection.ts";
 import { RESOURCE_HEAD, resourceRows } from "./resources.ts";
-import { foldServices, SERVICE_HEAD } from "./services.ts";
+import { type Folded, foldServices, SERVICE_HEAD, tabulateEvidence } from "./services.ts";
 import { type Table, withVersions } from "./versions.ts";
 import { formatBytes } from "../../base/size.ts";
 import { formatMillis } from "../../base/time.ts";
@@ -41,52 +41,93 @@ export const DATABASE_HEAD: readonly string[] = [
   ...["DATABASE", "WRITER", "FOLLOWERS", "CURRENT", "SINCE", "IF THE WRITER DIES"],
 ];
 
+/** Matches the counters and test results that follow the gist of a stream's line. */
+const STREAM_DETAILS = /(?:; |, (?:view|term)=).*/;
+/** The verdicts whose reasons are in a warning or a note. */
+const EXPLAINED = ["ha.unprotected", "ha.protection-unknown"];
+
 /** The exit code for a status. */
 export function exitOf(status: StatusDocument): number {
   if (status.cluster !== null && !status.quorate) return EXIT.noQuorum;
   return warningsOf(status).length === 0 ? EXIT.ok : EXIT.degraded;
 }
 
-/** Prints the whole status. */
-export function printStatus(print: Printer, status: StatusDocument): void {
+/** Prints the status. A terminal gets the brief form, unless `isFull` is true. */
+export function printStatus(print: Printer, status: StatusDocument, isFull = false): void {
+  const isBrief = print.format === "table" && !isFull;
   if (status.protection !== undefined) print.line(answerLine(print, status.protection));
-  print.line(firstLine(print, status));
-  const part = (head: readonly string[], rows: readonly (readonly string[])[]) => {
-    if (rows.length === 0) return;
+  const isClusterFirst = !isBrief || status.protection === undefined;
+  if (isClusterFirst) print.line(firstLine(print, status));
+
+  const shown = isBrief ? abridge(status) : status;
+  const folded = foldServices(print, shown, isBrief);
+  const services = listServiceTables(print, shown, folded);
+  const evidence = tabulateEvidence(status, isBrief);
+  const hosts: Table[] = [nodeTable(print, folded.nodes), [
+    WITNESS_HEAD,
+    witnessRows(print, status),
+  ], [
+    ["STREAM", "STATE", "NOW"],
+    shown.streams.map(({ name, state, now }) => [name, print.state(state), safeText(now)]),
+  ]];
+  const tables = isBrief ? [...services, evidence, ...hosts] : [...hosts, ...services, evidence];
+  for (const [head, rows] of tables.filter(([, rows]) => rows.length > 0)) {
     print.line("");
     print.table(head, rows);
-  };
-  const { rows, nodes, resources, groups, disks = [] } = foldServices(print, status);
-  part(...nodeTable(print, nodes));
-  part(WITNESS_HEAD, witnessRows(print, status));
-  part(
-    ["STREAM", "STATE", "NOW"],
-    status.streams.map(({ name, state, now }) => [name, print.state(state), safeText(now)]),
-  );
-  part(SERVICE_HEAD, rows);
-  part(RESOURCE_HEAD, resourceRows(print, resources, groups));
-  const { scheduled_copies: scheduled = [] } = status;
-  part(DISK_HEAD, [...disks.map(diskRow), ...scheduled.map((each) => copyRow(each, status.at))]);
-  part(DATABASE_HEAD, (status.databases ?? []).map((each) => databaseRow(each, status)));
-  part(
-    ["OPERATION", "ID", "STATUS", "NODE", "NOW"],
-    (status.operations ?? []).map(({ title, id, status, node, progress }) =>
-      [title, id, status, node, progress].map(safeText)
-    ),
-  );
-  const all = warningsOf(status);
-  const warnings = print.format === "table" ? foldWarnings(all, status) : all;
-  const notes = notesOf(status);
-  if (warnings.length + notes.length > 0) print.line("");
-  const hint = (fix: string) => print.hint(`   fix: ${safeText(fix)}`);
-  for (const { grade, code, what, fix } of warnings) {
-    print.line(print.paint(`! ${code}  ${safeText(what)}${hint(fix)}`, grade));
   }
-  for (const { code, what, fix } of notes) {
-    print.line(print.paint(`- ${code}  ${safeText(what)}${hint(fix)}`, "warn"));
-  }
-  const last = lastIncident(status, print.format === "table");
+  if (!isClusterFirst) print.line(`\n${firstLine(print, status)}`);
+
+  printAdvice(print, status, isBrief);
+  const last = lastIncident(status, isBrief);
   if (last !== null) print.line(`\n${last}${print.hint("   see pentad explain")}`);
+}
+
+/** Leaves out the details of what is healthy, and the reasons that the warnings give anyway. */
+function abridge(status: StatusDocument): StatusDocument {
+  return {
+    ...status,
+    streams: status.streams.map((stream) =>
+      stream.state === "ok" ? { ...stream, now: stream.now.replace(STREAM_DETAILS, "") } : stream
+    ),
+    resources: status.resources.map((resource) =>
+      resource.protection !== undefined && EXPLAINED.includes(resource.protection.code)
+        ? { ...resource, protection: { ...resource.protection, reason: "" } }
+        : resource
+    ),
+  };
+}
+
+function listServiceTables(print: Printer, status: StatusDocument, folded: Folded): Table[] {
+  const { rows, resources, groups, disks = [], databases = [] } = folded;
+  const { scheduled_copies: scheduled = [], operations = [] } = status;
+  return [
+    [SERVICE_HEAD, rows],
+    [RESOURCE_HEAD, resourceRows(print, resources, groups)],
+    [DISK_HEAD, [...disks.map(diskRow), ...scheduled.map((each) => copyRow(each, status.at))]],
+    [DATABASE_HEAD, databases.map((each) => databaseRow(each, status))],
+    [
+      ["OPERATION", "ID", "STATUS", "NODE", "NOW"],
+      operations.map(({ title, id, status, node, progress }) =>
+        [title, id, status, node, progress].map(safeText)
+      ),
+    ],
+  ];
+}
+
+/** Prints the warnings and the notes. The brief form does not repeat its first line. */
+function printAdvice(print: Printer, status: StatusDocument, isBrief: boolean): void {
+  const all = warningsOf(status);
+  const warnings = isBrief ? foldWarnings(all, status) : all;
+  const advice = [
+    ...warnings.map((warning) => ({ ...warning, mark: "!" })),
+    ...notesOf(status).map((note) => ({ ...note, grade: "warn" as const, mark: "-" })),
+  ].filter(({ what }) => !isBrief || !status.protection?.summary.startsWith(what));
+
+  if (advice.length > 0) print.line("");
+  for (const { mark, grade, code, what, fix } of advice) {
+    const hint = print.hint(`   fix: ${safeText(fix)}`);
+    print.line(print.paint(`${mark} ${code}  ${safeText(what)}${hint}`, grade));
+  }
 }
 
 /** Incidents older than this are not shown in the status. */

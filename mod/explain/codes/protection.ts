@@ -16,8 +16,9 @@ export const PROTECTION: Explanations = {
   ],
   "ha.protection-unknown": [
     "a takeover would be tried, but nothing shows that it would work",
-    "the other node has only just started or runs an older version, or this node has no quorum",
-    "wait a moment, upgrade the other node, or run pentad status there",
+    "a part of the service could not be inspected, the other node has only just started or runs " +
+    "an older version, or this node has no quorum",
+    "apply the fix that pentad status prints, here or on the other node",
   ],
   "ha.not-ready": [
     "the move would have stopped a resource that could not start again there; nothing was changed",

@@ -13,7 +13,7 @@ function fold(format: Format, state: string) {
     nodes: [],
     resources: [...MEMBERS, "exec:other"].map((id) => ({ ...rest, id, state })),
     services: [{ ...service, directories: [], inspected_by: [], findings: [] }],
-  });
+  }, format === "table");
   return [rows.map(([name, , node, usage]) => [name, node, usage]), resources.map(({ id }) => id)];
 }
 

@@ -60,6 +60,9 @@ Deno.test("printStatus() shows the nodes, votes, streams, and where each resourc
     "prod-a   quorate 3 of 3 votes, needs 2   armed: softdog   config v412   leader nodeA   " +
     `dc nodeA   on nodeA, ${at}`,
     "",
+    "RESOURCE  STATE      NODE   WANTED   REASON",
+    "exec:web  started ✓  nodeA  started  placed",
+    "",
     "NODE     STATE     ROLE   VOTE  LINKS  RTT     DISK PULSE  WATCHDOG  RESOURCES",
     "nodeA *  online ✓  voter  yes   self   –       1 s ago     armed     exec:web",
     "nodeB    online ✓  voter  yes   1/1    0.4 ms  1 s ago     armed     –",
@@ -67,9 +70,6 @@ Deno.test("printStatus() shows the nodes, votes, streams, and where each resourc
     "STREAM     STATE  NOW",
     "heartbeat  ok ✓   view 88: nodeA nodeB",
     "storage    ok ✓   1/1 disks ready",
-    "",
-    "RESOURCE  STATE      NODE   WANTED   REASON",
-    "exec:web  started ✓  nodeA  started  placed",
     "",
   ];
   assert.equal(page(healthy()), expected.join("\n"));

@@ -1,0 +1,118 @@
+/** What `pentad status` says about a protected service: in which order, and how often. */
+import assert from "node:assert/strict";
+import { EXIT } from "../../../mod/base/problem/problem.ts";
+import type { ServiceFinding } from "../../../mod/base/requirements/record.ts";
+import { markProtecting, warningsOf } from "../../../mod/explain/mod.ts";
+import type { Protection, ServiceStatus } from "../../../mod/node/view.ts";
+import { NOT_READY, PINNED, PROTECTED, UNKNOWN, withVerdict } from "../../api/fakes/verdicts.ts";
+import { done, withDaemon } from "../world.ts";
+
+const TERMINAL = { terminal: true, env: { NO_COLOR: "1" } };
+const DOUBT: ServiceFinding = {
+  kind: "doubt",
+  key: "/srv",
+  what: "/srv is not watched",
+  remedy: "mount it",
+  node: null,
+  waived: false,
+};
+const DOUBTED: Protection = { ...UNKNOWN, cause: "uninspected", reason: DOUBT.what };
+
+function withService(verdict: Protection, change: Partial<ServiceStatus> = {}) {
+  const service: ServiceStatus = {
+    name: "web",
+    resource: "exec:web",
+    members: ["exec:web"],
+    directories: [],
+    inspected_by: ["nodeA", "nodeB"],
+    findings: [],
+    ...change,
+  };
+  return { ...withVerdict(verdict), services: [service] };
+}
+
+Deno.test("a terminal gets the services first; a pipe and --full get every detail", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const now = "leader, term=2, index=9, crc32=0x1";
+    node.document = { ...withService(PROTECTED), streams: [{ name: "config", state: "ok", now }] };
+    const listParts = (page: string) => page.split("\n\n").map((part) => part.split(/\s/)[0]);
+
+    const brief = done(await cli(["status"], TERMINAL)).out;
+    assert.deepEqual(listParts(brief), ["exec:web", "SERVICE", "NODE", "STREAM", "prod-a"]);
+    assert.match(brief, /\nconfig +ok ✓ +leader\n/);
+    for (const { out } of [await cli(["status"]), await cli(["status", "--full"], TERMINAL)]) {
+      assert.deepEqual(listParts(out), ["exec:web", "NODE", "STREAM", "RESOURCE"]);
+      assert.ok(out.includes(now), out);
+    }
+  });
+});
+
+Deno.test("a finding appears once, and a doubt reaches the exit code", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const both = { ...NOT_READY, reason: `${NOT_READY.reason}; ${DOUBT.what}` };
+    for (const verdict of [DOUBTED, NOT_READY, both]) {
+      node.document = withService(verdict, { findings: [DOUBT] });
+      const { code, out } = await cli(["status"], TERMINAL);
+      assert.equal(code, EXIT.degraded);
+      assert.ok(out.split("\n")[0]?.includes(verdict.reason), out);
+      for (const text of [verdict.reason, DOUBT.what]) {
+        assert.equal(out.replace(/\s+/g, " ").split(text).length, 2, out);
+      }
+      assert.equal((await cli(["status"])).out.match(/^[!-] .*not watched/gm)?.length, 1);
+    }
+
+    node.document = withService(PROTECTED, { findings: [{ ...DOUBT, waived: true }] });
+    done(await cli(["status"]));
+  });
+});
+
+Deno.test("the evidence is shown, and is no warning", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const at = "2026-11-22T07:00:00.000Z";
+    const table: readonly (readonly [Partial<ServiceStatus>, string])[] = [
+      [
+        { answered_at: { nodeA: at } },
+        "never answered on nodeB; try it with pentad protect web --prove",
+      ],
+      [{ answered_at: { nodeB: at } }, "last answered on nodeB 2 h 04 m ago"],
+      [{ stays_behind: ["/a", "/b", "/c", "/d", "/e"] }, "stays behind: /a, /b, /c and 2 more"],
+      [{ direct_clients: ["192.0.2.7"] }, "clients of the host's own address: 192.0.2.7"],
+    ];
+    for (const [evidence, text] of table) {
+      node.document = withService(PROTECTED, evidence);
+      const { out } = done(await cli(["status"], TERMINAL));
+      assert.ok(out.replace(/\s+/g, " ").includes(text), out);
+    }
+  });
+});
+
+Deno.test("protect's own steps are neither a pin nor an outage, but a failure is one", () => {
+  const down = (cause: string): Protection => ({ ...PINNED, code: "ha.not-running", cause });
+  const table = [
+    [withVerdict(PINNED), "web", "protecting"],
+    [withVerdict(down("stopped")), "web", "protecting"],
+    [withVerdict(PINNED), "mail", "rule"],
+    [withVerdict(down("error")), "web", "error"],
+    [withService(down("stopped")), "web", "stopped"],
+  ] as const;
+  for (const [status, name, cause] of table) {
+    const resources = markProtecting(status, [name]).map((each) => ({ ...each, state: "stopped" }));
+    assert.equal(resources[0]?.protection?.cause, cause);
+    assert.equal(warningsOf({ ...status, resources }).length, cause === "protecting" ? 0 : 1);
+  }
+});
+
+Deno.test("a resource that waits for its turn in a protect is no warning", () => {
+  const status = withService(PROTECTED);
+  const waiting = { id: "ip:web", state: "stopped", reason: "ip:web will start after exec:web" };
+  const resources = status.resources.flatMap((each) => [each, { ...each, ...waiting }]);
+  const operation = {
+    id: "1",
+    title: "protect web",
+    status: "running",
+    node: "nodeA",
+    progress: "",
+  };
+  assert.equal(warningsOf({ ...status, resources }).length, 1);
+  assert.deepEqual(warningsOf({ ...status, resources, operations: [operation] }), []);
+});
