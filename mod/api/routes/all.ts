@@ -6,6 +6,7 @@ import { previewRoute } from "../control/preview.ts";
 import { controlRoutes } from "../control/routes.ts";
 import { drillRoutes } from "../drills/routes.ts";
 import { diagnosisRoutes } from "../diagnosis/routes.ts";
+import { hostServicesRoute } from "../diagnosis/host_services.ts";
 import { sampleRoutes } from "../diagnosis/samples.ts";
 import { clusterFileRoutes } from "../cluster_file/routes.ts";
 import { operationRoutes } from "../operations/routes.ts";
@@ -41,6 +42,7 @@ export const ROUTES: readonly Route[] = [
   ...statusRoutes,
   ...eventRoutes,
   ...diagnosisRoutes,
+  hostServicesRoute,
   ...sampleRoutes,
   ...captureRoutes,
   ...notificationRoutes,

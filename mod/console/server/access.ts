@@ -32,6 +32,7 @@ const VIEW = `
 /** Any resource may run any command as root, so these amount to root on the hosts. */
 const CHANGE = `
   GET /v1/check
+  GET /v1/host-services
   POST /v1/preview
   GET /v1/notifications
   GET PUT DELETE /v1/notifications/{name}

@@ -123,14 +123,41 @@ async function oneService(browser: Browser, node: FakeNode, link: string): Promi
   node.document = {
     ...node.document,
     groups: [{ id: service.resource, members }],
-    services: [{ ...service, inspected_by: [], findings: [] }],
+    services: [{
+      ...service,
+      inspected_by: ["nodeA", "nodeB"],
+      findings: [],
+      answered_at: {},
+      stays_behind: ["/var/log/nginx"],
+    }],
   };
   const visitor = await Visitor.of(browser);
   await visitor.page.goto(link);
   assert.doesNotMatch(await visitor.row("nginx").innerText(), /ocf:/);
+  await visitor.sees("never answered on nodeB", visitor.row("nginx"));
   await visitor.follow("nginx");
+  await visitor.sees("Stays behind/var/log/nginx");
   await visitor.press("Unprotect");
   await visitor.sees("nodeA gets the present content of /etc/nginx, /var/www", visitor.dialog);
+  await visitor.inspect();
+  await visitor.page.close();
+}
+
+async function chooseService(browser: Browser, node: FakeNode, link: string): Promise<void> {
+  const out = ["cups", "getty@tty1", "nginx", "ssh"]
+    .map((name) => `${name}.service   loaded active running ${MARKUP}\n`).join("");
+  node.lookAtHost = () => Promise.resolve({ code: 0, out, err: "" });
+  const visitor = await Visitor.of(browser, PHONE);
+  await visitor.page.goto(link);
+  await visitor.press("Protect a service");
+
+  const choices = visitor.dialog.getByRole("combobox", { name: "Running services" });
+  await choices.selectOption("cups");
+  assert.deepEqual((await choices.locator("option").allTextContents()).slice(1), [
+    `cups: ${MARKUP}`,
+  ]);
+  const field = visitor.dialog.getByRole("textbox", { name: "Service", exact: true });
+  assert.equal(await field.inputValue(), "cups");
   await visitor.inspect();
   await visitor.page.close();
 }
@@ -198,6 +225,8 @@ Deno.test({
       await withLink(world, ["--changes"], async (link) => {
         await test.step("a protected service is one row, and has a way back", () =>
           oneService(browser, world.node, link));
+        await test.step("the host's other running services are offered for protection", () =>
+          chooseService(browser, world.node, link));
       });
     });
   },

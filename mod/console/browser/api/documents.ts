@@ -97,3 +97,7 @@ export type ChangeAnswer =
     readonly warnings: readonly string[];
   }
   | { readonly schema?: "pentad.done/1"; readonly warnings?: readonly { readonly why: string }[] };
+
+export interface HostServices {
+  readonly services: readonly { readonly name: string; readonly description: string }[];
+}

@@ -38,6 +38,8 @@ export interface Field {
   readonly type: "text" | "number" | "switch" | "choice" | "list" | "words";
   readonly isRequired: boolean;
   readonly choices: readonly string[];
+  /** True if the host's running services are offered for it. */
+  readonly offersServices?: boolean;
   /** The schema of its first alternative, with the annotations of the whole. */
   readonly schema: Schema;
 }

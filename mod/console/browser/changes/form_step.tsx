@@ -3,6 +3,7 @@ import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { Awaited } from "../ui/notice.tsx";
 import { Instruction } from "../ui/text.tsx";
 import { entriesOf, type Field, type Texts } from "./fields.ts";
+import { ServiceChoices } from "./service_choices.tsx";
 import type { Change, FormFields, Task } from "./task.ts";
 import { useOpenApi } from "./use_open_api.ts";
 
@@ -94,6 +95,7 @@ function Control(props: ControlProps) {
           <span class="muted small" aria-hidden="true">required</span>
         )}
       </label>
+      {props.field.offersServices && <ServiceChoices {...props} />}
       <Input {...props} id={id} />
       <p id={`${id}-help`} class="muted small">{help}</p>
     </div>

@@ -1,7 +1,9 @@
 /** A service is a group, or a resource that is in none. This file finds what is shown about one. @module */
 import { formatBytes } from "../../../base/size.ts";
 import { groupStatus } from "../../../explain/group_status.ts";
+import { listEvidence } from "../../../explain/services/evidence.ts";
 import { listServices, type ServiceRow } from "../../../explain/services/folding.ts";
+import { PROTECTING } from "../../../explain/services/under_way.ts";
 import { describeTakeover } from "../../../explain/services/waiting.ts";
 import type { ResourceStatus, StatusDocument } from "../../../node/view.ts";
 import { durationText } from "../ui/format.ts";
@@ -93,6 +95,12 @@ export function formatDiskUse({ row }: Service, { disks = [] }: StatusDocument):
     : null;
 }
 
+/** Returns what the verdict rests on, and what it leaves out, as pairs of a label and a text. */
+export function findEvidence({ id }: Service, status: StatusDocument, namedMax?: number) {
+  const service = status.services?.find(({ resource }) => resource === id);
+  return service === undefined ? [] : listEvidence(service, status, namedMax);
+}
+
 export function uptimeOf({ state, running_s: seconds = null }: ResourceStatus): string | null {
   return state === "started" && seconds !== null ? durationText(seconds) : null;
 }
@@ -113,6 +121,9 @@ export function verdictOf(
     case "ha.unprotected":
       return { tone: "warn", text: "Not protected", detail: reason };
     case "ha.protection-unknown":
+      if (protection.cause === PROTECTING) {
+        return { tone: "busy", text: "Being set up", detail: "" };
+      }
       return { tone: "warn", text: "Unknown", detail: reason };
     case "ha.pinned":
       return { tone: "idle", text: "Pinned", detail: reason };

@@ -14,7 +14,7 @@ import { useOpenApi } from "../changes/use_open_api.ts";
 import { useConsole } from "../shell/context.ts";
 import { hrefOf } from "../shell/route.ts";
 import { Card, Facts, ScreenHead, Table } from "../ui/card.tsx";
-import { zoneText } from "../ui/format.ts";
+import { capitalized, zoneText } from "../ui/format.ts";
 import { State } from "../ui/icon.tsx";
 import { Awaited, Notice } from "../ui/notice.tsx";
 import { shownState } from "../ui/states.ts";
@@ -25,6 +25,7 @@ import { copiesOf } from "./copies.ts";
 import { CopiesCard } from "./copies_card.tsx";
 import {
   endpointsOf,
+  findEvidence,
   formatDiskUse,
   hostsOf,
   isGroup,
@@ -71,6 +72,7 @@ export function ServiceScreen({ id }: { readonly id: string }) {
         <div class="stack wide">
           {isGroup(id) ? <Members service={service} /> : mayChange && <DefinitionCard id={id} />}
           <CopiesCard copies={copies} />
+          <TakeoverCard service={service} hasCopies={copies.length > 0} />
         </div>
       </div>
       {mayChange && (
@@ -141,6 +143,22 @@ function StateCard({ service }: { readonly service: Service }) {
   return (
     <Card title="State">
       <Facts facts={facts} />
+    </Card>
+  );
+}
+
+function TakeoverCard(
+  { service, hasCopies }: { readonly service: Service; readonly hasCopies: boolean },
+) {
+  const facts = findEvidence(service, useConsole().status);
+  if (service.row && !hasCopies) facts.unshift(["replicated data", "none: no file moves with it"]);
+  if (facts.length === 0) return null;
+  const shown = facts.map((
+    [label, text],
+  ) => [capitalized(label), <Instruction key={label} text={text} />]);
+  return (
+    <Card title="In a takeover">
+      <Facts facts={Object.fromEntries(shown)} />
     </Card>
   );
 }

@@ -10,6 +10,7 @@ import { State } from "../ui/icon.tsx";
 import { type Copies, copiesOf } from "./copies.ts";
 import {
   endpointsOf,
+  findEvidence,
   formatDiskUse,
   hostsOf,
   isGroup,
@@ -24,6 +25,8 @@ import {
 const PAGE_ROWS = 50;
 /** A shorter list needs no filter. */
 const FILTER_FROM = 9;
+/** A service's own screen names the other paths and clients. */
+const NAMED_MAX = 1;
 const HEAD = ["Service", "State", "Address", "Host", "Uptime", "Copies", "If its host dies"];
 /** What needs attention comes first, and what should not run comes last. */
 const RANKS: Readonly<Record<string, number>> = {
@@ -103,16 +106,21 @@ function rowOf(service: Service, copies: readonly Copies[], status: StatusDocume
       uptimeOf(service),
       summary
         ? (
-          <div key="copies">
+          <div key="copies" class="unbroken">
             <State {...summary} />
             <p class="detail indented">{formatDiskUse(service, status)}</p>
           </div>
         )
+        : row
+        ? <span key="copies" class="muted unbroken">No replicated data</span>
         : null,
       verdict && (
         <>
           <State {...verdict} />
-          <p class="detail indented">{verdict.detail}</p>
+          {verdict.tone !== "warn" && <p class="detail indented">{verdict.detail}</p>}
+          {findEvidence(service, status, NAMED_MAX).map(([label, text]) => (
+            <p key={label} class="detail indented evidence">{label}: {text}</p>
+          ))}
         </>
       ),
     ],

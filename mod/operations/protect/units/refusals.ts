@@ -9,7 +9,8 @@ import { lookForLines } from "../task.ts";
 import { mustRun } from "./unit_facts.ts";
 
 /** Without these, a standby could not be reached, or could not take over. */
-const HOST_OWN = /^(pentad(-witness)?|sshd?|dbus|networking|NetworkManager|systemd-.*)\.service$/;
+export const HOST_OWN =
+  /^(pentad(-witness)?|sshd?|dbus|networking|NetworkManager|systemd-.*)\.service$/;
 const BOOT_TARGET = /^(default|graphical|multi-user)\.target$/;
 const RUNS_CONTAINER = /\/(podman|docker) (\S+ )*?run /;
 const VOLUME = / (?:-v|--volume)[ =]([\w/][^\s:]*)(\S*)/g;

@@ -39,7 +39,8 @@ export function protectTask(host: string): Task {
       `For a whole machine, enter server:NAME and its source, or an address to copy ${host}.`,
     form: {
       fields(api, { service = "" }) {
-        const all = fieldsOf(api, "post /v1/protect");
+        const all = fieldsOf(api, "post /v1/protect")
+          .map((field) => ({ ...field, offersServices: field.name === "service" }));
         if (service.startsWith("server:")) {
           return {
             main: named(all, "service", "source", "address"),
@@ -52,6 +53,7 @@ export function protectTask(host: string): Task {
             all,
             "with",
             "config",
+            "check",
             "name",
             "size",
             "place",
@@ -95,7 +97,7 @@ export function changeServiceTask(name: string): Task {
         const all = fieldsOf(api, "post /v1/protect");
         return {
           main: named(all, "data", "config", "size"),
-          more: named(all, "with", "waive", "revoke", "recover_on"),
+          more: named(all, "with", "check", "waive", "revoke", "recover_on"),
         };
       },
     },
