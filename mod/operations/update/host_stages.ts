@@ -143,7 +143,7 @@ export function mustBeAcceptable(before: Round, host: Host): void {
 export function noteStaleUnits({ node, staleUnits }: Host, cluster: Cluster): void {
   if (staleUnits.length === 0) return;
   const units = firstOf(staleUnits, NAMED_MAX);
-  cluster.note(`${node}: these units run replaced code until you restart them: ${units}`);
+  cluster.note(`${node}: these units run their old version until you restart them: ${units}`);
 }
 
 /** Such a kernel would also be booted after a power cut, so it must not reach a further host. */

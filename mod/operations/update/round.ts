@@ -17,7 +17,7 @@ export const REBOOT_POLICIES = ["needed", "always", "never"] as const;
 export const STAGES = {
   refresh: "reading the package lists on %",
   survey: "looking for updates on %",
-  plan: "asking the services how they answer",
+  plan: "checking the services before the update",
   prepare: "choosing the services' own packages on %",
   copy: "preparing the services on % for their packages",
   repair: "applying the skipped updates on %",
@@ -187,7 +187,9 @@ export function formatPlan(round: Round, status: StatusDocument): string[] {
       }, and check the services`,
       staying.length > 0 && `leave ${firstOf(staying, NAMED_MAX)} there`,
       ...listWork(round, host),
-      ...listFailed(status, node).map((id) => `take it as repaired for ${id}`),
+      ...listFailed(status, node).map((id) =>
+        `let ${id} run there again, although it has failed there`
+      ),
       mayReboot && rebootObstacle !== null && `no reboot, because ${rebootObstacle}`,
       mayReboot && rebootObstacle === null && !wantsReboot(round, host) &&
       mustInstall(round, host) && "reboot if that becomes necessary",

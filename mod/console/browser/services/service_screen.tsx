@@ -151,7 +151,9 @@ function TakeoverCard(
   { service, hasCopies }: { readonly service: Service; readonly hasCopies: boolean },
 ) {
   const facts = findEvidence(service, useConsole().status);
-  if (service.row && !hasCopies) facts.unshift(["replicated data", "none: no file moves with it"]);
+  if (service.row && !hasCopies) {
+    facts.unshift(["replicated data", "none, so no file moves with it"]);
+  }
   if (facts.length === 0) return null;
   const shown = facts.map((
     [label, text],
