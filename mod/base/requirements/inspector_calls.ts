@@ -1,5 +1,6 @@
 /** What a daemon asks its inspector, the process in `host/linux/footprint/`. Pure. @module */
 import type { Shortfall } from "./compare.ts";
+import type { ServerSocket } from "./ports.ts";
 import type { HostFinding, Observed } from "./record.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 import type { JobOwner } from "../jobs/findings.ts";
@@ -28,6 +29,8 @@ export interface Outline {
   /** What its recipe names. The inspector fills in the versions, IDs and digests. */
   readonly needs: readonly Requirement[];
   readonly waived: readonly string[];
+  /** What the last inspection has recorded, for its ports. */
+  readonly recorded?: readonly Requirement[];
 }
 
 /** What pentad itself sets on each host that could run a service. */
@@ -62,7 +65,25 @@ export interface Survey {
   readonly disk: DiskUsage | null;
 }
 
+/** One look at the sockets of a running service, and at whether it works on them. */
+export interface Traffic {
+  readonly sockets: readonly ServerSocket[];
+  /** Changes whenever one of its units starts. */
+  readonly run: string;
+  /** The units that are not active. */
+  readonly down: readonly string[];
+  /** Changes whenever one of its threads runs; null if the kernel does not tell. */
+  readonly cpuTime: string | null;
+  /** While a queue is not empty: the processes that a signal has stopped. */
+  readonly stopped: readonly number[];
+  /** True if it waits for a disk or a debugger, or has been suspended. No restart helps then. */
+  readonly isHeldUp: boolean;
+  /** The other machines that are connected to another address than the service's. */
+  readonly directClients: readonly string[];
+}
+
 export interface InspectorQuestions {
+  readTraffic(units: readonly string[], address: string | null): Traffic;
   /** Looks at a service that runs on this host. */
   survey(outline: Outline, earlier: Observed): Survey;
   /** Says what this host lacks of the requirements that were found on `source`. */

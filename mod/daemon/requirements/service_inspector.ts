@@ -8,13 +8,13 @@ import { messageOf } from "../../base/problem/message_of.ts";
 import { adviseProtect } from "../../base/requirements/classify.ts";
 import type { Shortfall } from "../../base/requirements/compare.ts";
 import type { DiskUsage, Outline } from "../../base/requirements/inspector_calls.ts";
+import { awaitsPort } from "../../base/requirements/ports.ts";
 import {
   type HostFinding,
   NO_FOOTPRINT,
   PROOF_KEY,
   type RequirementsRecord,
 } from "../../base/requirements/record.ts";
-import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { Millis } from "../../base/time.ts";
 import type { InspectorProcess } from "./inspector_process.ts";
 import type { RecordEdit } from "./records.ts";
@@ -24,8 +24,8 @@ const INSPECT_MS: Millis = 20_000;
 const REST = { factor: 10, msMax: 300_000 } as const;
 /** A single failure says nothing: an unmount kills an inspector that is reading there. */
 const FAILURES_TOLD = 2;
-/** A server may need this many inspections to open its ports. */
-const SILENT_ROUNDS_MAX = 2;
+/** The pause while the verdict waits for a port of a server that has just started. */
+const STARTING_MS: Millis = 4000;
 /** A smaller change of the used room is not worth a commit. */
 const USE_STEP_PERCENT = 5;
 
@@ -50,8 +50,6 @@ export class ServiceInspector {
   #inspected = "";
   #dueAt = -Infinity;
   #failures = 0;
-  #silentRounds = 0;
-  #openPorts: readonly string[] | null = null;
 
   constructor(parts: ServiceParts) {
     this.#parts = parts;
@@ -62,7 +60,7 @@ export class ServiceInspector {
     const { findRole, read, update } = this.#parts;
     const [role, record, began] = [findRole(), read(), performance.now()];
     const [source] = record.footprint?.inspectors ?? [];
-    if (role !== "active") [this.disk, this.#silentRounds] = [null, 0];
+    if (role !== "active") this.disk = null;
     const state = JSON.stringify([
       role,
       outline,
@@ -78,6 +76,11 @@ export class ServiceInspector {
     const restMs = Math.min(REST.msMax, REST.factor * (performance.now() - began));
     this.#dueAt = performance.now() + Math.max(INSPECT_MS, this.#failures > 0 ? 0 : restMs);
     if (findRole() === role) await update(edit);
+
+    const isStarting = read().requirements.some((need) =>
+      need.kind === "doubt" && awaitsPort(need)
+    );
+    if (role === "active" && isStarting) this.#dueAt = performance.now() + STARTING_MS;
   }
 
   async #survey(outline: Outline, known: RequirementsRecord): Promise<RecordEdit> {
@@ -89,17 +92,13 @@ export class ServiceInspector {
     ];
     const survey = await process.call(
       "survey",
-      { ...outline, needs },
+      { ...outline, needs, recorded: known.requirements },
       known.footprint ?? NO_FOOTPRINT,
     );
-    const requirements = [
-      ...survey.requirements.filter(({ kind }) => kind !== "port"),
-      ...this.#judgePorts(survey.requirements, known),
-    ];
     [this.disk, this.#failures] = [survey.disk, 0];
     return (record) => ({
       ...record,
-      requirements,
+      requirements: survey.requirements,
       hosts: { ...record.hosts, [node]: keepProof(record, node) },
       footprint: {
         ...survey.observed,
@@ -109,25 +108,6 @@ export class ServiceInspector {
         ...(survey.disk && { usedPercent: dampUse(survey.disk, record.footprint?.usedPercent) }),
       },
     });
-  }
-
-  /** Its administrator may close a port at any time. But a server without any is of no use. */
-  #judgePorts(now: readonly Requirement[], known: RequirementsRecord): readonly Requirement[] {
-    const ports = known.requirements.filter((need) => need.kind === "port");
-    const open = now.filter((need) => need.kind === "port");
-    const isSilent = ports.length > 0 && open.length === 0;
-    // A resolver or an FTP server opens ports for a moment, and each new one would be a commit.
-    const lasting = open.filter(({ name }) => this.#openPorts?.includes(name) ?? true);
-    this.#openPorts = open.map(({ name }) => name);
-    this.#silentRounds = isSilent ? this.#silentRounds + 1 : 0;
-    if (this.#silentRounds <= SILENT_ROUNDS_MAX) return isSilent ? ports : lasting;
-    const what = `it no longer listens on any port, such as ${ports[0]?.name}`;
-    return [...ports, {
-      kind: "unreplicated",
-      key: "ports",
-      what,
-      remedy: "see its log, and restart it",
-    }];
   }
 
   async #check(

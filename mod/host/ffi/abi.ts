@@ -20,6 +20,7 @@ const COMMON = {
   // asm-generic/unistd.h; system call numbers from 424 up are the same on x86-64.
   SYS_pidfd_send_signal: 424,
   SYS_pidfd_open: 434,
+  SYS_pidfd_getfd: 438,
   // linux/time.h
   CLOCK_PROCESS_CPUTIME_ID: 2,
   CLOCK_THREAD_CPUTIME_ID: 3,
@@ -98,6 +99,10 @@ const COMMON = {
   IP_PMTUDISC_PROBE: 3,
   IP_MTU: 14,
   IP_RECVERR: 11,
+  IP_PKTINFO: 8,
+  IP_RECVORIGDSTADDR: 20,
+  IPV6_RECVPKTINFO: 49,
+  IPV6_RECVORIGDSTADDR: 74,
   IPV6_MTU_DISCOVER: 23,
   IPV6_PMTUDISC_PROBE: 3,
   IPV6_MTU: 24,

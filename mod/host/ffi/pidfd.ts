@@ -10,6 +10,7 @@ import { openLibc } from "./libc.ts";
 
 const SYS_PIDFD_SEND_SIGNAL = BigInt(HERE.SYS_pidfd_send_signal);
 const SYS_PIDFD_OPEN = BigInt(HERE.SYS_pidfd_open);
+const SYS_PIDFD_GETFD = BigInt(HERE.SYS_pidfd_getfd);
 const { CLOCK_BOOTTIME } = HERE;
 
 export const { SIGINT, SIGKILL, SIGTERM } = HERE;
@@ -19,6 +20,8 @@ const SYMBOLS = {
   syscall: { parameters: ["i64", "i64", "i64", "i64", "i64"], result: "i64" },
   // int close(int fd);
   close: { parameters: ["i32"], result: "i32" },
+  // int getsockopt(int sockfd, int level, int optname, void *optval, socklen_t *optlen);
+  getsockopt: { parameters: ["i32", "i32", "i32", "buffer", "buffer"], result: "i32" },
   // int poll(struct pollfd *fds, nfds_t nfds, int timeout);
   poll: { parameters: ["buffer", "u64", "i32"], result: "i32" },
   // int clock_gettime(clockid_t clockid, struct timespec *tp);
@@ -58,6 +61,30 @@ export function clockMs(clock: number): number {
 export function openPidfd(pid: number): number | null {
   const fd = Number(library().syscall(SYS_PIDFD_OPEN, BigInt(pid), 0n, 0n, 0n));
   return fd < 0 ? null : fd;
+}
+
+/**
+ * Reads integer options of another process's socket, by pidfd_getfd(2). An option that the socket
+ * lacks is 0. Returns null if the kernel does not lend the socket.
+ */
+export function readSocketOptions(
+  { pid, descriptor }: { readonly pid: number; readonly descriptor: number },
+  options: readonly (readonly [level: number, name: number])[],
+): number[] | null {
+  const libc = library();
+  const pidfd = openPidfd(pid);
+  if (pidfd === null) return null;
+  const fd = Number(libc.syscall(SYS_PIDFD_GETFD, BigInt(pidfd), BigInt(descriptor), 0n, 0n));
+  libc.close(pidfd);
+  if (fd < 0) return null;
+
+  const values = options.map(([level, name]) => {
+    const value = new Int32Array(1);
+    libc.getsockopt(fd, level, name, value, Uint32Array.of(value.byteLength));
+    return value[0] ?? 0;
+  });
+  libc.close(fd);
+  return values;
 }
 
 export function closePidfd(fd: number): void {

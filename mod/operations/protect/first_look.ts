@@ -2,6 +2,7 @@
 import { predates, THIRD_RELEASE } from "../../base/build/build.ts";
 import { isHostAddress, parseIp, sameNetwork } from "../../base/ip.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { awaitsPort } from "../../base/requirements/ports.ts";
 import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
@@ -33,6 +34,7 @@ import { mustBeUnparked } from "./server/source_node.ts";
 import { look } from "./task.ts";
 import { planJobs } from "../jobs/plan.ts";
 import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
+import { describeClients } from "./units/clients.ts";
 
 /** Returns a plan without hosts. `others` are the plans of the protected services. */
 export function* firstLook(
@@ -80,16 +82,18 @@ export function* addNeeds(
     ...plan.service.notes ?? [],
     ...yield* describeVolumes(plan.service, "protect"),
     ...describeGaps(needs, plan),
+    ...yield* describeClients(plan, needs.requirements ?? []),
     ...yield* planJobs(applyChange(plan), plan.before ? [] : plan.request.jobs ?? [], cluster),
     ...isRestarting(plan) ? describeRunningJobs(status, { service: plan.service.name }) : [],
     ...plan.before === undefined ? describeRecovery(plan, plan.request.recover_on, cluster) : [],
   ];
-  const accounts = needs.requirements?.filter(({ kind }) => kind === "account") ?? [];
+  const seeds = (needs.requirements ?? [])
+    .filter((need) => need.kind === "account" || need.kind === "port" || awaitsPort(need));
   const { version } = status.nodes.find(({ name }) => name === plan.standby) ?? {};
   const service = predates(version, SEVERAL_UNITS)
     ? yield* addChecksums(plan, needs, files)
     : plan.service;
-  return { plan: { ...plan, service: { ...service, notes }, owners: accounts }, needs };
+  return { plan: { ...plan, service: { ...service, notes }, owners: seeds }, needs };
 }
 
 /** Throws unless this is a host's address, with or without a prefix. */

@@ -154,7 +154,7 @@ export interface Plan<Details = unknown> {
   readonly isOrphaned?: true;
   /** For a change: the recorded plan. The units, directories and hosts here are then only what is added. */
   readonly before?: Plan<Details>;
-  /** The accounts that own its files, which only `protect` looks for everywhere. Not recorded. */
+  /** What only the plan sees: the owners of all its files, and its former ports. Not recorded. */
   readonly owners?: readonly Requirement[];
 }
 

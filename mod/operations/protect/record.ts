@@ -78,7 +78,10 @@ export function restartInspection(files: Draft, { service, request, owners = [] 
   files.write(
     path,
     printRequirements({
-      requirements: [...owners, ...record.requirements.filter(({ kind }) => kind === "account")],
+      requirements: [
+        ...owners,
+        ...record.requirements.filter(({ kind }) => kind === "account" || kind === "port"),
+      ],
       hosts: {},
       waived: request.waive ?? [],
       footprint: { ...record.footprint ?? NO_FOOTPRINT, inspectors: [], candidates: [] },

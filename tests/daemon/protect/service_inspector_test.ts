@@ -35,26 +35,6 @@ async function record(rounds: readonly (readonly string[] | null)[]): Promise<st
   return seen;
 }
 
-Deno.test("a port that is open for a moment is not recorded", async () => {
-  assert.deepEqual(await record([["53"], ["53", "7"], ["53", "8"], ["53", "8"]]), [
-    "53",
-    "53",
-    "53",
-    "53,8",
-  ]);
-});
-
-Deno.test("a server that stays without ports is reported, until it has one again", async () => {
-  assert.deepEqual(await record([["25"], [], [], [], ["25"], ["25"]]), [
-    "25",
-    "25",
-    "25",
-    "25,ports",
-    "",
-    "25",
-  ]);
-});
-
 Deno.test("only a repeated failure casts doubt, and the requirements outlast it", async () => {
   assert.deepEqual(await record([["25"], null, null, ["25"]]), ["25", "25", "25,inspection", "25"]);
 });

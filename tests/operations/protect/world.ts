@@ -23,6 +23,7 @@ import type { HostCommand, Script } from "../../../mod/operations/protect/host_c
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { BARE_HOST } from "../../base/requirements/bare_host.ts";
+import { NO_TRAFFIC } from "../../base/requirements/sockets.ts";
 import { diskOn, putDisk } from "../disks/world.ts";
 
 export const REQUEST = { service: "nginx", data: ["/var/www"], address: "192.0.2.10/24" } as const;
@@ -138,6 +139,7 @@ function playInspector({ versions, users }: FakeHost): InspectorQuestions {
     },
     check: (requirements, source) => listShortfalls(requirements, view, source),
     listCompanions: () => [],
+    readTraffic: () => NO_TRAFFIC,
     reviewJobs: (_owner, added) => ({
       faults: added.includes("gone.timer") ? ["systemd cannot load gone.timer"] : [],
       strays: [],

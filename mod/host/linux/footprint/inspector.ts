@@ -16,6 +16,7 @@ import { type Tools, viewHost } from "./host_view.ts";
 import { Observer } from "./observer.ts";
 import { listCompanions } from "./own_packages.ts";
 import { Packages } from "./packages.ts";
+import { readTraffic } from "./server_sockets.ts";
 import { prepareStandby, releaseStandby } from "./standby.ts";
 import { surveyService } from "./survey.ts";
 import { locateControlGroup, showUnits } from "./units.ts";
@@ -69,6 +70,7 @@ function bindAnswers(observers: Observers, tools: Tools): Answers {
       return listShortfalls(requirements, host, source);
     },
     reviewJobs,
+    readTraffic,
     listCompanions: (units) => listCompanions(units, tools.packages),
     prepareStandby: (settings, host, ledger) =>
       prepareStandby(settings, { ...tools, host, ledger }),

@@ -1,39 +1,46 @@
-/** The ports on which a service listens, and the local services that it talks to, from ss(8). @module */
+/** The listening sockets of this host, and the local services that a service talks to, from ss(8). @module */
 import { adviseProtect } from "../../../base/requirements/classify.ts";
 import type { Outline } from "../../../base/requirements/inspector_calls.ts";
+import { isWildcard } from "../../../base/requirements/ports.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { readProcessFile } from "../data/processes.ts";
 import { runForLines } from "./units.ts";
 
-/** From here on, the kernel chooses the ports of clients. */
-const EPHEMERAL_MIN = 32_768;
-const LOOPBACK = /^(\[::ffff:)?127\.|^\[::1\]/;
 /** Each host has its own of these, and a service finds the same there. */
 const HOST_SERVICE =
   /^(systemd-.*|dbus(-broker)?|u?nscd|nslcd|sssd.*|rsyslog|syslog-ng|pentad)\.service$/;
 
 export interface Listener {
-  readonly protocol: string;
-  /** `*` for all addresses. */
+  readonly protocol: "tcp" | "udp" | "unix" | "packet";
   readonly host: string;
   /** The path of a Unix socket stands here too. */
   readonly port: string;
   readonly inode: string;
   readonly pids: readonly number[];
+  readonly queued: number;
+  /** The control group of the process that has created it. */
+  readonly group: string;
 }
 
 /** To find the processes, ss reads the descriptors of all. */
 export async function listListeners({ withPids = false } = {}): Promise<readonly Listener[]> {
   return (await runForLines("ss", "-Hlnetux", ...withPids ? ["-p"] : [])).map((line) => {
-    const [protocol = "", , , , local = "", inode = ""] = line.split(/\s+/);
+    const [kind = "", , queue, , local = "", inode = ""] = line.split(/\s+/);
     const pids = [...line.matchAll(/,pid=(\d+),/g)].map(([, pid]) => Number(pid));
-    if (protocol.startsWith("u_")) {
-      return { protocol: "unix", host: "", port: shorten(local), inode, pids };
+    const common = { pids, queued: Number(queue), group: / cgroup:(\S+)/.exec(line)?.[1] ?? "" };
+    if (kind.startsWith("u_")) {
+      return { ...common, protocol: "unix", host: "", port: shorten(local), inode };
     }
-    const at = local.lastIndexOf(":");
-    const host = local.slice(0, at).replace(/%.*/, "").replace(/^(0\.0\.0\.0|\[::\])$/, "*");
-    return { protocol, host, port: local.slice(at + 1), inode: findInode(line), pids };
+    const protocol = kind === "udp" ? "udp" : "tcp";
+    return { ...common, protocol, ...splitEndpoint(local), inode: findInode(line) };
   });
+}
+
+/** Splits such a text as `[::ffff:192.0.2.1]%eth0:80` into a plain address and a port. */
+export function splitEndpoint(text: string): Pick<Listener, "host" | "port"> {
+  const at = text.lastIndexOf(":");
+  const host = text.slice(0, at).replace(/^\[(::ffff:(?=\d+\.))?|[\]%].*/g, "");
+  return { host, port: text.slice(at + 1) };
 }
 
 function findInode(line: string): string {
@@ -46,37 +53,12 @@ function shorten(path: string): string {
 
 /** `name` is that of a requirement of the kind `port`. */
 export function isPortTaken(listeners: readonly Listener[], name: string): boolean {
-  const [, protocol, host, port] = /^(\w+)\/(.*):(\d+)$/.exec(name) ?? [];
+  const [protocol, endpoint = ""] = name.split("/");
+  const { host, port } = splitEndpoint(endpoint);
   return listeners.some((each) =>
     each.protocol === protocol && each.port === port &&
-    (each.host === host || each.host === "*" || host === "*")
+    (each.host === host || isWildcard(each.host) || host === "*")
   );
-}
-
-export function describePorts(own: readonly Listener[], { address }: Outline): Requirement[] {
-  const moving = address?.split("/")[0];
-  const isPortable = ({ host }: Listener) => host === "*" || host.replace(/[[\]]/g, "") === moving;
-  const servers = own.filter(({ port }) => Number(port) < EPHEMERAL_MIN);
-  const ports = servers.filter((each) => isPortable(each) || LOOPBACK.test(each.host))
-    .map(({ protocol, host, port }) => `${protocol}/${host}:${port}`);
-  const stuck = servers.filter(({ protocol, host, port }) =>
-    moving !== undefined && protocol === "tcp" && !LOOPBACK.test(host) &&
-    !servers.some((other) => other.port === port && isPortable(other))
-  );
-  const isLocal = moving !== undefined && servers.length > 0 &&
-    servers.every(({ host }) => LOOPBACK.test(host));
-  const remedy = `let it listen on ${moving}, or on all addresses`;
-  const what = `it listens only on loopback, so no client reaches it at ${moving}`;
-  return [
-    ...isLocal ? [{ kind: "advice", key: "loopback", what, remedy } as const] : [],
-    ...ports.map((name) => ({ kind: "port", name } as const)),
-    ...stuck.map(({ port }) => ({
-      kind: "unreplicated" as const,
-      key: `port:${port}`,
-      what: `it listens on port ${port} of its host's own address, but not of ${moving}`,
-      remedy,
-    })),
-  ];
 }
 
 /** Returns the local TCP ports and Unix sockets to which these sockets are connected. */

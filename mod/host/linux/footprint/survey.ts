@@ -33,13 +33,8 @@ import { type Tools, viewHost } from "./host_view.ts";
 import type { Observer } from "./observer.ts";
 import { findOwnPackages, type OwnPackages } from "./own_packages.ts";
 import { addSample, type Sample, sampleProcesses } from "./sample.ts";
-import {
-  describePorts,
-  findProviders,
-  listEndpoints,
-  listListeners,
-  reportProvider,
-} from "./sockets.ts";
+import { surveyPorts } from "./server_sockets.ts";
+import { findProviders, listEndpoints, listListeners, reportProvider } from "./sockets.ts";
 import { listPids, locateControlGroup, measureAgeMs, nameUnit, showUnits } from "./units.ts";
 import { listBarriers, UsedPaths } from "./used_paths.ts";
 
@@ -133,6 +128,7 @@ async function takeFootprint(units: readonly Shown[], scene: Scene): Promise<Foo
       ...files.needs,
       ...paths.links,
       ...sockets.needs,
+      ...await surveyPorts(units, outline, { isPlan: observer === null, hasRestarted }),
       ...judgeReloads(units),
       ...observer === null ? [] : judgeCode(sample),
       ...judgeHostName(sample.files.keys(), Deno.hostname().replace(/\..*/, ""), outline),
@@ -236,20 +232,13 @@ function accountFor(all: readonly UsedPath[], outline: Outline, own: OwnPackages
 async function inspectSockets(
   { sockets }: Sample,
   named: ReadonlySet<string>,
-  { outline, earlier, observer }: Scene,
+  { outline, earlier }: Scene,
 ): Promise<{ readonly needs: readonly Requirement[]; readonly endpoints: readonly string[] }> {
-  const { own = [], others = [] } = Object.groupBy(
-    await listListeners(),
-    ({ inode }) => sockets.has(inode) ? "own" : "others",
-  );
+  const others = (await listListeners()).filter(({ inode }) => !sockets.has(inode));
   const seen = [...new Set([...earlier.endpoints, ...await listEndpoints(sockets)])];
   const providers = await findProviders([...seen, ...named], others, outline);
   return {
-    needs: [
-      // Until it is protected, the service cannot listen on its address.
-      ...describePorts(own, observer === null ? { ...outline, address: null } : outline),
-      ...[...providers.values()].map((unit) => reportProvider(unit, outline)),
-    ],
+    needs: [...providers.values()].map((unit) => reportProvider(unit, outline)),
     endpoints: seen.filter((each) => providers.has(each)).sort(),
   };
 }
