@@ -15,6 +15,8 @@ export const HELPERS: Readonly<Record<string, () => Promise<Helper>>> = {
   keeper: async () => (await import("../host/linux/keeper/keeper_main.ts")).keeperMain,
   "data-worker": async () => (await import("../host/linux/data/data_worker.ts")).runDataWorker,
   inspector: async () => (await import("../host/linux/footprint/inspector.ts")).runInspector,
+  "successor-check": async () =>
+    (await import("../daemon/members/successor_check.ts")).runSuccessorCheck,
   "demo-server": async () => (await import("../demo/web_server.ts")).serveWeb,
   simulator: async () => takeSocket((await import("./simulate/simulator.ts")).runSimulator),
   "console-server": async () => takeSocket((await import("./console/serve.ts")).runConsoleServer),

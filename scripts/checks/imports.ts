@@ -133,6 +133,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "console",
     "console/server",
     "console/state",
+    "daemon/members/successor_check.ts",
     // The tables of resource kinds and of checks, from which options are derived; nothing else of that core.
     "ha/kinds.ts",
     "ha/checks/properties.ts",

@@ -9,7 +9,7 @@ import { type Peer, peersOf } from "../../proxmox/adoption/peers.ts";
 import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
 import { packagedPlaces, placesBelow } from "../install/places.ts";
-import { runThere, withCopy } from "../join/far_program.ts";
+import { mustHaveFile, runThere, withCopy } from "../join/far_program.ts";
 import { answer, type Call, fromJson, type Reply, toJson } from "./agent.ts";
 import { nodeName } from "./local_facts.ts";
 import { localHost } from "./local_host.ts";
@@ -99,10 +99,7 @@ export async function withRemoteHost<T>(
   { name, ssh, run }: { readonly name: string; readonly ssh: Ssh; readonly run: string | null },
   use: (host: Connected) => Promise<T>,
 ): Promise<T> {
-  const { file } = cli.wiring;
-  if (file === null) {
-    throw new ProblemError("install.no-file", "this pentad is running from source");
-  }
+  const file = mustHaveFile(cli);
   const through = (program: string) =>
     use(proxy(cli, name, async (call) => {
       const words = [program, "adoption-step", ...cli.waits ? [String(cli.waitMs / 1000)] : []];

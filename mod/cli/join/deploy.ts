@@ -17,7 +17,7 @@ import { withRemedy } from "../remedy.ts";
 import { versionOf } from "../install/program_file.ts";
 import { Replacement } from "./replacement.ts";
 import { LOGIN_STEPS } from "./steps.ts";
-import { deployFault, runThere, withCopy } from "./far_program.ts";
+import { deployFault, mustHaveFile, runThere, withCopy } from "./far_program.ts";
 import { type JoinOrder, JoinWork } from "./work.ts";
 
 /** The options of `pentad deploy`. */
@@ -190,10 +190,7 @@ class FarHost {
    * host already has the same executable.
    */
   async #install(): Promise<string> {
-    const { file } = this.#cli.wiring;
-    if (file === null) {
-      throw new ProblemError("install.no-file", "this pentad is running from source");
-    }
+    const file = mustHaveFile(this.#cli);
     const { version } = await versionOf(file);
     const { name, address } = this.#order;
     const named = [...(name ? ["--name", name] : []), ...(address ? ["--address", address] : [])];

@@ -2,6 +2,7 @@
 import { decodeText, toHex } from "../../base/codec/bytes.ts";
 import { sha256 } from "../../base/codec/seal.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import type { Cli } from "../cli.ts";
 import { type JoinWork, refusalIn } from "./work.ts";
 
 /**
@@ -22,6 +23,12 @@ export async function runThere(
   if (problem !== null) throw problem;
   const last = stderr.trim().split("\n").at(-1) ?? "";
   throw deployFault(`"${words[0]}" on the other host exited with code ${code}: ${last}`);
+}
+
+/** Returns the path of this program's executable. Throws if there is none to copy. */
+export function mustHaveFile({ wiring: { file } }: Cli): string {
+  if (file !== null) return file;
+  throw new ProblemError("install.no-file", "this pentad is running from source");
 }
 
 /** Copies an executable to the other host, and removes it again when `use` has finished. */

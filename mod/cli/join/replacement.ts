@@ -5,7 +5,7 @@
  * @module
  */
 import type { DatabaseNeed, HostNeed } from "../../api/node/membership_node.ts";
-import { decodeText } from "../../base/codec/bytes.ts";
+import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
 import { workerVariables } from "../../base/shell/data_worker.ts";
 import { isThere } from "../../explain/mod.ts";
@@ -16,8 +16,7 @@ import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
 import { databaseScripts } from "./database_scripts.ts";
-import { deployFault, runThere } from "./far_program.ts";
-import { checkScript, titleOf } from "./host_checks.ts";
+import { deployFault, mustHaveFile, runThere, withCopy } from "./far_program.ts";
 import { REFUSED, script } from "./host_script.ts";
 import type { JoinWork } from "./work.ts";
 
@@ -83,15 +82,28 @@ export class Replacement {
       throw deployFault(`the member "${node}" is alive: only a dead one can be replaced`);
     }
     this.#needs = await this.#ask({ dry_run: true });
-    const refusals: string[] = [];
-    for (const need of this.#needs) {
-      if (need.kind === "database") await this.#configurationOf(need, here.node);
-      const refusal = await this.#runThere(need, checkScript(need, this.#needs));
+    const refusals = await this.#checkStorage();
+    for (const need of this.#needs.filter((each) => each.kind === "database")) {
+      await this.#configurationOf(need, here.node);
+      const refusal = await this.#runThere(need, databaseScripts(need).check);
       if (refusal !== null) refusals.push(refusal);
     }
     if (refusals.length > 0) throw new ProblemError("join.unfit-host", refusals.join("; "));
     if (this.#needs.length === 0) return `"${node}" has no copy of a disk or database`;
     return `the host is ready for ${this.#needs.map(titleOf).join(", ")}`;
+  }
+
+  /** Returns the refusals of this very program on the new host, where it leaves no file behind. */
+  async #checkStorage(): Promise<string[]> {
+    const needs = this.#needs.filter(({ kind }) => kind !== "database");
+    if (needs.length === 0) return [];
+
+    const output = await withCopy(this.#work, mustHaveFile(this.#cli), (path) => {
+      const words = ["env", `PENTAD_CACHE=${path}.cache`, path, "successor-check"];
+      return runThere(this.#work, words, encodeText(JSON.stringify(needs)));
+    });
+    const refusals: readonly (string | null)[] = JSON.parse(lastLine(output));
+    return needs.flatMap((need, at) => refusals[at] ? `for ${titleOf(need)}, ${refusals[at]}` : []);
   }
 
   /** Gives the host's database servers the configuration of this host's, and no data. */
@@ -259,6 +271,11 @@ function copiesOn(status: StatusDocument, node: string): readonly Copy[] {
     }))
   );
   return [...mirrored, ...sent];
+}
+
+function titleOf(need: HostNeed): string {
+  if (need.kind === "witness") return "the witness";
+  return `the ${need.kind === "database" ? "database" : "disk"} ${need.name}`;
 }
 
 function titlesOf(copies: readonly Copy[]): string {

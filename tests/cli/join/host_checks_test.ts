@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { DatabaseNeed, DiskNeed, HostNeed } from "../../../mod/api/node/membership_node.ts";
 import { databaseScripts } from "../../../mod/cli/join/database_scripts.ts";
-import { checkScript } from "../../../mod/cli/join/host_checks.ts";
+import { checkNeed } from "../../../mod/daemon/members/successor_check.ts";
 import { REFUSED } from "../../../mod/cli/join/host_script.ts";
 import { workerEnvironment } from "../../../mod/host/linux/data/worker_command.ts";
 import { must, ran, until } from "../../../scripts/lab/shell.ts";
@@ -36,20 +36,17 @@ async function inFolder(work: (folder: string) => Promise<void>): Promise<void> 
 
 Deno.test("a host without room for its copies, or with data in their place, is refused", () =>
   inFolder(async (folder) => {
-    // This machine's kernel need not have DRBD.
     const check = (need: HostNeed, ...more: readonly HostNeed[]) =>
-      refusalOf(
-        `drbdadm() { :; }; modinfo() { echo 8.4.11; }\n${checkScript(need, [need, ...more])}`,
-      );
+      checkNeed(need, [need, ...more]).then(() => "", String);
     const place = `${folder}/disks/`;
     const disk: DiskNeed = { kind: "disk", name: "data", place, bytes: 1, spare: 0, address: null };
-    assert.equal(await check(disk), "");
-    assert.match(await check(disk, { ...disk, name: "big", bytes: 2 ** 52 }), /has no room/);
+    assert.match(await check(disk, { ...disk, name: "big", bytes: 2 ** 52 }), /has room for/);
     assert.match(await check({ ...disk, address: "192.0.2.77" }), /assign it to that host/);
     assert.match(await check({ ...disk, place: "/dev/pentad-none" }), /no device.*--place data=/);
     await Deno.mkdir(place);
     await Deno.writeTextFile(`${place}data.img`, "old");
-    assert.match(await check(disk), /data.img" exists, and may hold data/);
+    assert.match(await check(disk), /data.img" exists, and may hold the data/);
+    assert.equal(await check({ kind: "witness", path: folder }), "");
     assert.match(await check({ kind: "witness", path: `${folder}/nas/pentad` }), /mount the share/);
     assert.match(await check({ kind: "scheduled", name: "logs", path: "/proc/logs" }), /btrfs/);
   }));

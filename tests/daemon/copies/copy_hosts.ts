@@ -61,6 +61,10 @@ export class CopyHosts extends CopyPair {
     await Deno.remove(this.#folder, { recursive: true });
   }
 
+  shellOn(name: Name): readonly string[] {
+    return [...this.#hosts.prefix(NAMES.indexOf(name)), "sh", "-c"];
+  }
+
   async run(name: Name, script: string): Promise<{ readonly code: number; readonly text: string }> {
     const { code, out, err } = await this.#hosts.shell(NAMES.indexOf(name), script);
     return { code, text: `${out}${err}`.trim() };

@@ -1,6 +1,6 @@
 /** Scheduled copies with real btrfs and ssh: sent, taken over, and returned. */
 import assert from "node:assert/strict";
-import { checkScript } from "../../../mod/cli/join/host_checks.ts";
+import { checkNeed } from "../../../mod/daemon/members/successor_check.ts";
 import { SCHEDULED_KIND } from "../../../mod/operations/scheduled/kind.ts";
 import { CopyHosts, copyHostsMissing } from "./copy_hosts.ts";
 
@@ -249,11 +249,12 @@ async function renew(hosts: CopyHosts, name: "a" | "b"): Promise<void> {
 onHosts("after the loss of both hosts, data that is put back reaches a new host", async (hosts) => {
   await begin(hosts);
   await hosts.endKeepers();
-  const check = checkScript({ kind: "scheduled", name: "shop", path: "/mnt/shop" }, []);
-  assert.match((await hosts.run("a", check)).text, /exists, and may hold data/);
+  const check = () =>
+    checkNeed({ kind: "scheduled", name: "shop", path: "/mnt/shop" }, [], hosts.shellOn("a"));
+  await assert.rejects(check(), /exists, and may hold data/);
   await renew(hosts, "a");
   await renew(hosts, "b");
-  await hosts.must("a", check);
+  await check();
 
   await hosts.must("b", "btrfs subvolume create /mnt/shop; echo restored > /mnt/shop/orders");
   hosts.runsOn = "b";

@@ -108,7 +108,7 @@ Deno.test(
       await machines.must(1, "umount", "-l", "/mnt");
       const unfit = await deploy("--replace");
       assert.ok(unfit.err.includes(`code   ${"join.unfit-host"}`), unfit.err);
-      assert.match(unfit.err, /for the disk logs, mount a btrfs file system on "\/mnt"/);
+      assert.match(unfit.err, /for the disk logs, \/mnt is not on a btrfs file system/);
       await mountBtrfs(1);
       const replaced = await deploy("--replace");
       assert.equal(replaced.code, 0, replaced.err);

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { encodePool, encodePoolStrictly } from "../../../mod/base/cluster/disk_place.ts";
-import { checkScript } from "../../../mod/cli/join/host_checks.ts";
+import { checkNeed } from "../../../mod/daemon/members/successor_check.ts";
 import { identityOf } from "../../../mod/daemon/copies/identity.ts";
 import { must } from "../../../mod/daemon/copies/programs.ts";
 import { limitDiscards, tuneForPool } from "../../../mod/daemon/copies/thin_pools.ts";
@@ -147,11 +147,11 @@ async function readStandby(): Promise<void> {
 async function replace(): Promise<void> {
   const place = encodePool(SECOND.dataset);
   const need = { kind: "disk", name: "web", place, bytes: LARGE, spare: 0, address: null } as const;
-  await assert.rejects(shell(checkScript(need, [need])), /exists, and may hold data/);
+  await assert.rejects(checkNeed(need, [need]), /exists, and may hold the data/);
   await shell("drbdsetup down r901");
   await volumes.deleteVolume(SECOND.path);
   await assert.rejects(volumes.openVolume(SECOND.path), volumes.MissingVolumeError);
-  await shell(checkScript(need, [need]));
+  await checkNeed(need, [need]);
   await volumes.remakeVolume("web", SECOND.path, LARGE);
   await attach(SECOND);
   await waitForDisks("UpToDate/UpToDate");

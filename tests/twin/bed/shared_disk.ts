@@ -14,12 +14,15 @@ int statx(int at, char *path, int flags, int mask, void *to) {
   return NEXT("statx")(at, MAP(path), flags, mask, to);
 }`;
 
+/** A process with this variable finds the stand-in's /proc/drbd. */
+export const PRELOAD_DRBD = "LD_PRELOAD=/usr/lib/proc_drbd.so";
+
 /** Run once on each host, before pentad is installed. */
 export const INSTALL_DRBD = `
 for name in drbdadm drbdsetup losetup blockdev modprobe modinfo; do install /given/drbd/drbd.sh /usr/sbin/$name; done
 mkdir -p /etc/drbd.d /etc/systemd/system/pentad.service.d
 tcc -shared -nostdlib -o /usr/lib/proc_drbd.so /given/drbd/proc_drbd.c
-printf '[Service]\\nEnvironment=LD_PRELOAD=/usr/lib/proc_drbd.so\\n' \\
+printf '[Service]\\nEnvironment=${PRELOAD_DRBD}\\n' \\
   > /etc/systemd/system/pentad.service.d/drbd.conf`;
 
 /** The caller must close it. */

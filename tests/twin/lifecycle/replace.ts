@@ -1,6 +1,7 @@
 /** The standby is lost for good, and a new machine takes its name, as docs/members.md describes. @module */
 import { APT } from "../actions/action.ts";
 import { type Bed, findPeer, type Node } from "../bed/bed.ts";
+import { PRELOAD_DRBD } from "../bed/shared_disk.ts";
 import { endure, gather } from "../faults.ts";
 import { FACTS } from "../services/all.ts";
 import { scriptJob } from "./job.ts";
@@ -18,7 +19,8 @@ export async function prepareDeploy(bed: Bed, node: Node): Promise<string> {
   await bed.shell(
     node,
     `${APT} openssh-server; systemctl -q enable --now ssh
-    install -Dm 600 /given/key /root/.ssh/authorized_keys`,
+    install -Dm 600 /given/key /root/.ssh/authorized_keys
+    echo ${PRELOAD_DRBD} >> /etc/environment`,
   );
   const key = await bed.shell(node, "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key");
   return `pentad deploy ${node} --replace --fingerprint ${key.split(" ")[1]}`;

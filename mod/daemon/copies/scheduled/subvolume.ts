@@ -41,7 +41,7 @@ export class Subvolume implements CopyVolume {
   readonly #folder: string;
   readonly #shell: ShellPrefix;
 
-  constructor(name: string, copy: ScheduledCopy, shell: ShellPrefix) {
+  constructor(name: string, copy: Pick<ScheduledCopy, "path" | "since">, shell: ShellPrefix) {
     this.#path = copy.path;
     this.#folder = snapshotFolder(name, copy);
     this.#shell = shell;
@@ -86,7 +86,7 @@ export class Subvolume implements CopyVolume {
     return { isSetUp: lines.includes("set-up"), data, identity, isEmpty, snapshots };
   }
 
-  async setUp(): Promise<void> {
+  async checkHost(): Promise<void> {
     const parent = folderOf(this.#path);
     await this.#run(`
       command -v btrfs > /dev/null || { echo "btrfs is missing: install btrfs-progs" >&2; exit 1; }
@@ -94,8 +94,12 @@ export class Subvolume implements CopyVolume {
       [ "$(stat -f -c %T ${parent})" = btrfs ] ||
         { echo "${parent} is not on a btrfs file system" >&2; exit 1; }
       ! mountpoint -q ${this.#path} ||
-        { echo "${this.#path} is a mount point, and cannot be moved" >&2; exit 1; }
-      mkdir -p -m 700 ${this.#folder}`);
+        { echo "${this.#path} is a mount point, and cannot be moved" >&2; exit 1; }`);
+  }
+
+  async setUp(): Promise<void> {
+    await this.checkHost();
+    await this.#run(`mkdir -p -m 700 ${this.#folder}`);
   }
 
   async setReadOnly(isReadOnly: boolean): Promise<void> {

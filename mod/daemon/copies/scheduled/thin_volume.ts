@@ -39,7 +39,11 @@ export class ThinVolume implements CopyVolume {
   readonly #prefix: string;
   readonly #shell: ShellPrefix;
 
-  constructor(name: string, { path, since }: ScheduledCopy, shell: ShellPrefix) {
+  constructor(
+    name: string,
+    { path, since }: Pick<ScheduledCopy, "path" | "since">,
+    shell: ShellPrefix,
+  ) {
     const [, , group = "", data = ""] = path.split("/");
     this.place = `/dev/${group}`;
     this.#group = group;
@@ -93,15 +97,21 @@ export class ThinVolume implements CopyVolume {
     return { identity: `${uuid}/${id}`, isEmpty: used === "0.00" };
   }
 
-  async setUp(): Promise<void> {
+  async checkHost(): Promise<void> {
     await this.#run(`
       command -v lvs > /dev/null || { echo "LVM is missing: install lvm2" >&2; exit 1; }
       command -v thin_delta > /dev/null ||
         { echo "thin_delta is missing: install thin-provisioning-tools" >&2; exit 1; }
       ${CHECK_THIN_DELTA}
       [ -n "$(lv lvs --noheadings -S segtype=thin-pool -o lv_name ${this.#group})" ] ||
-        { echo "volume group ${this.#group} has no thin pool" >&2; exit 1; }
-      lv vgchange --addtag ${this.#prefix.slice(this.#group.length + 1)} ${this.#group}`);
+        { echo "volume group ${this.#group} has no thin pool" >&2; exit 1; }`);
+  }
+
+  async setUp(): Promise<void> {
+    await this.checkHost();
+    await this.#run(
+      `lv vgchange --addtag ${this.#prefix.slice(this.#group.length + 1)} ${this.#group}`,
+    );
   }
 
   /**

@@ -46,10 +46,9 @@ export interface CopyVolume {
   /** The command with which an administrator declares that the snapshots on this host are lost. */
   readonly resetCommand: string;
   look(): Promise<VolumeState>;
-  /**
-   * Creates the location for snapshots. Throws an Error with the reason if this host cannot hold
-   * the scheduled copy.
-   */
+  /** Throws an Error with the reason if this host cannot hold the scheduled copy. */
+  checkHost(): Promise<void>;
+  /** Makes that check, and creates the location for snapshots. */
   setUp(): Promise<void>;
   setReadOnly(isReadOnly: boolean): Promise<void>;
   /** Takes a snapshot of the data. The snapshot contains all writes up to the time `at`. */
