@@ -397,6 +397,9 @@ function copyFields() {
     }),
     databases: databasesSchema(),
     services: servicesSchema().optional(),
+    services_unreadable: z.literal(true).optional().meta({
+      description: "Present while the record of the protected services is damaged",
+    }),
     record_faults: z.array(z.strictObject({
       kind: z.enum(["disk", "database"]),
       name: z.string(),

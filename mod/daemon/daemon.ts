@@ -290,6 +290,7 @@ export class Daemon implements RunningNode {
       scheduled: this.#running?.scheduled.status() ?? [],
       databases: this.#running?.databases.status() ?? [],
       services: this.#running?.services.status() ?? [],
+      isServiceRecordDamaged: this.#running?.services.isRecordDamaged ?? false,
       jobs: this.#running?.jobs.status() ?? [],
       jobFindings: this.#running?.jobs.findings ?? [],
       recordFaults: this.#running ? recordFaults(this.#running.runtime.node.config) : [],

@@ -1,9 +1,12 @@
 /** What the findings of a service's inspection mean for its verdict. Pure. @module */
 import { predates } from "../base/build/build.ts";
 import { databaseResource } from "../base/cluster/replicated_database.ts";
+import { GUEST_ID } from "../base/proxmox/drives.ts";
+import { RECORD_DAMAGED } from "../base/requirements/protected_record.ts";
 import { FINDING_KINDS, type ServiceFinding } from "../base/requirements/record.ts";
 import { firstOf } from "../base/text/first_of.ts";
 import { shellWord } from "../base/text/shell_word.ts";
+import { PROTECTED_FILE } from "../base/tree_paths.ts";
 import type { Gap } from "../ha/mod.ts";
 import type { NodeStatus, Overview } from "./view.ts";
 
@@ -11,6 +14,14 @@ type Versions = { readonly nodes: readonly Pick<NodeStatus, "version">[] };
 
 /** Maximum number of findings that a reason names. */
 const NAMED_MAX = 3;
+
+const UNREADABLE: Gap = {
+  cause: "uninspected",
+  reason: `${RECORD_DAMAGED}, so no service is inspected`,
+  remedy: `find the change with pentad config history ${PROTECTED_FILE}, and undo it`,
+  isUnknown: true,
+  isSudden: true,
+};
 
 /** Says why a database would not be the same on `standby`; null if it would. */
 export function findRequirementGap(
@@ -26,10 +37,11 @@ export function findRequirementGap(
 
 /** The same for any other protected service. */
 export function findFootprintGap(
-  overview: Pick<Overview, "services"> & Versions,
+  overview: Pick<Overview, "services" | "services_unreadable"> & Versions,
   id: string,
   standby: string,
 ): Gap | null {
+  if (overview.services_unreadable && !GUEST_ID.test(id)) return UNREADABLE;
   const service = overview.services?.find(({ members }) => members.includes(id));
   if (service === undefined) return null;
   const { name, findings, inspected_by: [active = null, ...others] } = service;
@@ -38,7 +50,8 @@ export function findFootprintGap(
     standby,
     waiving: `pentad protect ${name} --waive`,
   });
-  const isExcused = !awaitsInspection(overview) || findings.some(({ key }) => key === "inspection");
+  const isExcused = !awaitsInspection(overview) ||
+    findings.some(({ key, waived }) => key === "inspection" && waived);
   if (gap !== null || isExcused || [active, ...others].includes(standby)) return gap;
   const reason = `${active === null ? "its host" : standby} has not inspected it yet`;
   return { cause: "uninspected", reason, remedy: "wait a moment", isUnknown: true, isSudden: true };
@@ -59,7 +72,7 @@ function judgeFindings(
 ): Gap | null {
   const open = findings.filter(({ kind, node, waived }) =>
     !waived && kind !== "advice" && kind !== "note" &&
-    (node === null || node === standby || (kind === "doubt" && node === active))
+    (node === null || node === standby || (kind === "doubt" && node === (active ?? node)))
   ).sort((a, b) => FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind));
   const [first] = open;
   if (first === undefined) return null;

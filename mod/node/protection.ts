@@ -82,6 +82,7 @@ export function groundsOf(ha: HaView, overview: Overview): string | null {
   const hosts = overview.nodes.map(({ id }) => nodeId(id))
     .map((id) => [lossOf(id, false), lossOf(id, true), leaseGap(id)]);
   const findings = [
+    overview.services_unreadable,
     overview.databases?.map((database) => database.findings),
     overview.services?.map((
       service,

@@ -85,6 +85,7 @@ export interface StatusHead {
   readonly scheduled?: readonly ScheduledStatus[];
   readonly databases?: readonly DatabaseStatus[];
   readonly services?: Overview["services"];
+  readonly isServiceRecordDamaged?: boolean;
   readonly jobs?: Overview["jobs"];
   readonly jobFindings?: Overview["job_findings"];
   readonly recordFaults?: readonly RecordFaultStatus[];
@@ -153,6 +154,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(scheduled.length > 0 && { scheduled_copies: scheduled }),
     ...(databases.length > 0 && { databases }),
     ...(services.length > 0 && { services }),
+    ...(head.isServiceRecordDamaged && { services_unreadable: true as const }),
     ...(jobs.length > 0 && { jobs }),
     ...(jobFindings.length > 0 && { job_findings: jobFindings }),
     ...(recordFaults.length > 0 && { record_faults: recordFaults }),

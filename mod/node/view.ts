@@ -129,6 +129,8 @@ export interface StatusDocument {
   readonly databases?: readonly DatabaseStatus[] | undefined;
   /** The other services that `protect` has set up; absent if there are none. */
   readonly services?: readonly ServiceStatus[] | undefined;
+  /** Present while the record of the protected services is damaged. */
+  readonly services_unreadable?: true | undefined;
   /** The timers and cron jobs that follow a service; absent if there are none. */
   readonly jobs?: readonly JobStatus[] | undefined;
   readonly job_findings?: readonly JobFinding[] | undefined;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { newDatabase } from "../../mod/base/cluster/replicated_database.ts";
 import { encodeText } from "../../mod/base/codec/bytes.ts";
+import { readProtectedRecord } from "../../mod/base/requirements/protected_record.ts";
 import {
   ENTRIES_MAX,
   NO_REQUIREMENTS,
@@ -61,12 +62,24 @@ Deno.test("a table's name stays text in the terminal and in the printed command"
   assert.equal(gap?.remedy, "mend it; or accept that with pentad database waive shop '$(id)?[2J'");
 });
 
-Deno.test("a damaged record of requirements is read, and a later one is left alone", () => {
+Deno.test("a damaged record of requirements is a gap, and a later one is left alone", () => {
   assert.equal(parseRequirements(encodeText('{"version":2}')), null);
-  assert.deepEqual(parseRequirements(encodeText("{")), NO_REQUIREMENTS);
+  const damaged = [
+    "{",
+    "[]",
+    '{"requirements": [{"kind": "content"}], "hosts": {}}',
+    '{"requirements": [], "hosts": {"b": [{"kind": "lack"}]}}',
+  ];
+  for (const text of damaged) {
+    const record = parseRequirements(encodeText(text)) ?? assert.fail();
+    const databases = [databaseStatus("shop", DATABASE, record)];
+    assert.ok(findRequirementGap({ databases }, "ocf:shop", "b")?.isUnknown, text);
+  }
+
   const any = fc.jsonValue();
   fc.assert(fc.property(fc.record({ requirements: any, hosts: any, waived: any }), (value) => {
-    assert.deepEqual(parseRequirements(encodeText(JSON.stringify(value)))?.requirements, []);
+    const record = parseRequirements(encodeText(JSON.stringify(value))) ?? assert.fail();
+    assert.deepEqual(record.requirements.filter(({ kind }) => kind !== "doubt"), []);
   }));
 });
 
@@ -87,4 +100,28 @@ Deno.test("another service is protected once both hosts have inspected it, and f
     assert.equal(gap?.cause, cause);
     assert.ok(gap?.isSudden ?? true, "the standby may take over all the same");
   }
+});
+
+Deno.test("a damaged record of the protected services leaves only guests with a verdict", () => {
+  const service = {
+    name: "a",
+    resource: "group:a",
+    units: [],
+    packages: [],
+    users: [],
+    directories: [],
+  };
+  const request = { service: "a", data: [], config: [] };
+  const plan = { recipe: "unit", request, service, address: null, hosts: {}, disk: null };
+  const isDamaged = (value: unknown) => readProtectedRecord(JSON.stringify(value)).isDamaged;
+  assert.equal(isDamaged([{ ...plan, later: true }]), false);
+  assert.ok(readProtectedRecord("[{").isDamaged && isDamaged(plan));
+  for (const key of Object.keys(plan)) assert.ok(isDamaged([plan, { ...plan, [key]: 1 }]), key);
+  for (const key of Object.keys(service)) {
+    assert.ok(isDamaged([{ ...plan, service: { ...service, [key]: [null] } }]), key);
+  }
+
+  const overview = { nodes: [], services_unreadable: true } as const;
+  assert.equal(findFootprintGap(overview, "ip:a", "b")?.isUnknown, true);
+  assert.equal(findFootprintGap(overview, "vm:100", "b"), null);
 });

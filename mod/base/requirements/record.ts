@@ -96,25 +96,37 @@ export function requirementsPath(id: string): string {
   return `${REQUIREMENTS_FOLDER}/${id.replace(":", "-")}`;
 }
 
-/**
- * Returns null for the record of a later version, which must be left alone. Damaged entries are
- * dropped: the next inspection restores them.
- */
+/** Stands for what cannot be read, until the service's host has recorded its requirements again. */
+export const UNREADABLE_RECORD: RequirementsRecord = {
+  ...NO_REQUIREMENTS,
+  requirements: [{
+    kind: "doubt",
+    key: "inspection",
+    what: "the record of what it needs is damaged, or comes from a later version",
+    remedy: "wait for its next inspection, or upgrade this node",
+  }],
+};
+
+/** Returns null for the record of a later version, which must be left alone. */
 export function parseRequirements(bytes: Uint8Array | null): RequirementsRecord | null {
+  if (bytes === null || bytes.length === 0) return NO_REQUIREMENTS;
   let value: unknown;
   try {
-    value = JSON.parse(bytes === null ? "{}" : decodeText(bytes) ?? "");
+    value = JSON.parse(decodeText(bytes) ?? "");
   } catch {
-    return NO_REQUIREMENTS;
+    return UNREADABLE_RECORD;
   }
-  const { version, requirements, hosts, waived, footprint } = Object(value);
+  const { version, requirements, hosts = {}, waived, footprint } = Object(value);
   if (typeof version === "number" && version > VERSION) return null;
+
+  const needs = readEntries<Requirement>(requirements, REQUIREMENT_FIELDS);
+  const findings = Object.entries(isRecord(hosts) ? hosts : {})
+    .map(([node, list]) => [node, readEntries<HostFinding>(list, HOST_FIELDS)] as const);
+  const isWhole = needs.length === requirements?.length && isRecord(hosts) &&
+    findings.every(([node, { length }]) => length === Object(hosts[node]).length);
   return {
-    requirements: readEntries<Requirement>(requirements, REQUIREMENT_FIELDS),
-    hosts: Object.fromEntries(
-      Object.entries(isRecord(hosts) ? hosts : {})
-        .map(([node, findings]) => [node, readEntries<HostFinding>(findings, HOST_FIELDS)]),
-    ),
+    requirements: [...isWhole ? [] : UNREADABLE_RECORD.requirements, ...needs],
+    hosts: Object.fromEntries(findings),
     waived: readTexts(waived),
     ...(isRecord(footprint) && { footprint: readFootprint(footprint) }),
   };

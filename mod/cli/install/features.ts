@@ -15,6 +15,7 @@ import { DISKS_FOLDER } from "../../base/cluster/replicated_disk.ts";
 import { SCHEDULED_FOLDER } from "../../base/cluster/scheduled_copy.ts";
 import { WITNESS_FILE } from "../../base/cluster/witness_home.ts";
 import { parseJsonPlaces } from "../../base/text/json_places.ts";
+import { readProtectedRecord } from "../../base/requirements/protected_record.ts";
 import {
   CHECKS_FILE,
   JOBS_FOLDER,
@@ -307,7 +308,7 @@ export const FEATURES: readonly Feature[] = [
     remedy: "pentad service manage NAME",
     uses: async (cluster) => [
       ...new Set([
-        ...Object.values(fieldsOf(await cluster.text(PROTECTED_FILE))).map(Object)
+        ...readProtectedRecord(await cluster.text(PROTECTED_FILE)).entries.map(Object)
           .flatMap(({ unmanaged, service }) => unmanaged ? [`${service?.name}`] : []),
         ...await recordsIn(
           cluster,

@@ -20,7 +20,7 @@ import {
 } from "../../base/tree_paths.ts";
 import { readJob, readTimeZone } from "../../host/linux/jobs/definition.ts";
 import type { ProcessPort } from "../../host/ports.ts";
-import type { Plan } from "../../operations/protect/plan.ts";
+import { parsePlans } from "../../operations/protect/plan.ts";
 import { describeJobOwner } from "../../operations/protect/watch.ts";
 import type { Fact } from "../../streams.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
@@ -121,31 +121,29 @@ export class Jobs {
 
   /** A damaged file must not hand the jobs back to every host. */
   #readServices(): void {
-    try {
-      const plans: readonly Plan[] = JSON.parse(this.#readText(PROTECTED_FILE) || "[]");
-      this.#services = plans.map((plan) => {
-        const { service: { name, resource }, request: { jobs = [], waive = [] } } = plan;
-        const database = resource.startsWith("ocf:") &&
-          parseDatabase(this.#read(databasePath(name)));
-        const disk = plan.disk && parseDisk(this.#read(diskPath(name)));
-        const nodes = database ? Object.keys(database.checks) : disk?.nodes;
-        return {
-          ...describeJobOwner(plan),
-          formerJobs: listFormerJobs(this.#readText(RELEASED_JOBS_FILE), name),
-          resource,
-          unmanagedOn: plan.unmanaged?.node ?? null,
-          sources: jobs.filter((source) => classifySource(source) !== null),
-          nodes: nodes ?? this.#parts.runtime.spec.members.map((each) => each.name),
-          waived: [...waive, ...readRequirements(this.#parts, resource).waived],
-        };
-      });
-      this.findings = this.#services.flatMap((each) =>
-        listJobFindings(each, (node) => this.#readReport(node))
-      );
-      this.#isDamaged = false;
-    } catch {
-      this.#isDamaged = true;
-    }
+    const plans = parsePlans(this.#readText(PROTECTED_FILE));
+    this.#isDamaged = plans === null;
+    if (plans === null) return;
+
+    this.#services = plans.map((plan) => {
+      const { service: { name, resource }, request: { jobs = [], waive = [] } } = plan;
+      const database = resource.startsWith("ocf:") &&
+        parseDatabase(this.#read(databasePath(name)));
+      const disk = plan.disk && parseDisk(this.#read(diskPath(name)));
+      const nodes = database ? Object.keys(database.checks) : disk?.nodes;
+      return {
+        ...describeJobOwner(plan),
+        formerJobs: listFormerJobs(this.#readText(RELEASED_JOBS_FILE), name),
+        resource,
+        unmanagedOn: plan.unmanaged?.node ?? null,
+        sources: jobs.filter((source) => classifySource(source) !== null),
+        nodes: nodes ?? this.#parts.runtime.spec.members.map((each) => each.name),
+        waived: [...waive, ...readRequirements(this.#parts, resource).waived],
+      };
+    });
+    this.findings = this.#services.flatMap((each) =>
+      listJobFindings(each, (node) => this.#readReport(node))
+    );
   }
 
   #schedule(delayMs: Millis): void {

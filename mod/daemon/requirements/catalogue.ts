@@ -6,7 +6,7 @@ import { REQUIREMENTS_FOLDER, type RequirementsRecord } from "../../base/require
 import type { Millis } from "../../base/time.ts";
 import { DEFERRED_FILE, DISKS_FOLDER, PROTECTED_FILE, touches } from "../../base/tree_paths.ts";
 import type { Watch } from "../../operations/protect/host_calls.ts";
-import type { Plan } from "../../operations/protect/plan.ts";
+import { parsePlans, type Plan } from "../../operations/protect/plan.ts";
 import { describeWatch } from "../../operations/protect/watch.ts";
 import type { TreeParts } from "../members/edit_tree_file.ts";
 import { readRequirements } from "./records.ts";
@@ -30,6 +30,7 @@ export class Catalogue {
   readonly #parts: TreeParts;
   /** Null if the tree has changed since it was read. */
   #stored: readonly Stored[] | null = null;
+  #isDamaged = false;
   #plannedAt = -Infinity;
 
   constructor(parts: TreeParts) {
@@ -42,6 +43,12 @@ export class Catalogue {
     if (touches(change, PROTECTED_FILE)) this.#plannedAt = performance.now();
     this.#stored = null;
     return true;
+  }
+
+  /** If true, the list is empty because nobody knows which services are protected. */
+  get isDamaged(): boolean {
+    this.#stored ??= this.#read();
+    return this.#isDamaged;
   }
 
   get isEmpty(): boolean {
@@ -75,20 +82,18 @@ export class Catalogue {
     });
   }
 
-  /** A damaged file counts as empty, as in the ha core. The next `protect` reports it. */
   #read(): readonly Stored[] {
-    const read = (path: string) => this.#parts.runtime.node.config.read(path) ?? new Uint8Array();
-    try {
-      const plans: readonly Plan[] = JSON.parse(decodeText(read(PROTECTED_FILE)) || "[]");
-      return plans.filter(({ service }) => !service.resource.startsWith("ocf:")).map((plan) => {
-        // Throws now, and not in the status, if a field is missing.
-        describeWatch(plan, { plans, members: [], waived: [] });
+    const bytes = this.#parts.runtime.node.config.read(PROTECTED_FILE) ?? new Uint8Array();
+    const text = decodeText(bytes);
+    const plans = text === null ? null : parsePlans(text);
+    this.#isDamaged = plans === null;
+
+    return (plans ?? []).filter(({ service }) => !service.resource.startsWith("ocf:")).map(
+      (plan) => {
         const { name, resource } = plan.service;
         const nodes = plan.disk === null ? null : this.listDiskNodes(name);
         return { plan, nodes, record: readRequirements(this.#parts, resource) };
-      });
-    } catch {
-      return [];
-    }
+      },
+    );
   }
 }

@@ -2,19 +2,19 @@
 import { equalBytes } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import {
-  NO_REQUIREMENTS,
   parseRequirements,
   printRequirements,
   REQUIREMENTS_FOLDER,
   requirementsPath,
   type RequirementsRecord,
+  UNREADABLE_RECORD,
 } from "../../base/requirements/record.ts";
 import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
 
 export type RecordEdit = (record: RequirementsRecord) => RequirementsRecord;
 
 export function readRequirements({ runtime }: TreeParts, id: string): RequirementsRecord {
-  return parseRequirements(runtime.node.config.read(requirementsPath(id))) ?? NO_REQUIREMENTS;
+  return parseRequirements(runtime.node.config.read(requirementsPath(id))) ?? UNREADABLE_RECORD;
 }
 
 /** Commits nothing if `edit` changes nothing. */

@@ -21,7 +21,9 @@ import type { RecordEdit } from "./records.ts";
 
 const INSPECT_MS: Millis = 20_000;
 /** After a slow inspection, the next one waits this many times as long, up to the maximum. */
-const REST = { factor: 10, msMax: 300_000 } as const;
+const REST = { factor: 10, msMax: 60_000 } as const;
+/** After this time without a result, the last one no longer vouches for the service. */
+const OVERDUE_MS: Millis = 180_000;
 /** A single failure says nothing: an unmount kills an inspector that is reading there. */
 const FAILURES_TOLD = 2;
 /** The pause while the verdict waits for a port of a server that has just started. */
@@ -49,6 +51,8 @@ export class ServiceInspector {
   readonly #parts: ServiceParts;
   #inspected = "";
   #dueAt = -Infinity;
+  /** When the last inspection ended, or none was needed. */
+  #currentAt = performance.now();
   #failures = 0;
 
   constructor(parts: ServiceParts) {
@@ -68,11 +72,17 @@ export class ServiceInspector {
     ]);
     if (state === this.#inspected && began < this.#dueAt) return;
     this.#inspected = state;
-    if (role === "changing" || (role === "standby" && source === undefined)) return;
+    if (role === "changing" || (role === "standby" && source === undefined)) {
+      this.#currentAt = began;
+      return;
+    }
     const inspection = role === "active"
       ? this.#survey(outline, record)
       : this.#check(outline, record, prepare);
-    const edit = await inspection.catch((error) => this.#doubt(messageOf(error)));
+    const edit = await inspection.catch((error): RecordEdit =>
+      ++this.#failures < FAILURES_TOLD ? (same) => same : this.#doubt(`fails: ${messageOf(error)}`)
+    );
+    if (this.#failures === 0) this.#currentAt = performance.now();
     const restMs = Math.min(REST.msMax, REST.factor * (performance.now() - began));
     this.#dueAt = performance.now() + Math.max(INSPECT_MS, this.#failures > 0 ? 0 : restMs);
     if (findRole() === role) await update(edit);
@@ -81,6 +91,14 @@ export class ServiceInspector {
       need.kind === "doubt" && awaitsPort(need)
     );
     if (role === "active" && isStarting) this.#dueAt = performance.now() + STARTING_MS;
+  }
+
+  /** Records a gap if the inspection is overdue. Must be called while inspections keep it waiting. */
+  async admitDelay(now = performance.now()): Promise<void> {
+    if (now < this.#currentAt + OVERDUE_MS || this.#failures >= FAILURES_TOLD) return;
+    await this.#parts.update(
+      this.#doubt("is overdue, perhaps because a disk or a file server hangs"),
+    );
   }
 
   async #survey(outline: Outline, known: RequirementsRecord): Promise<RecordEdit> {
@@ -142,13 +160,12 @@ export class ServiceInspector {
     };
   }
 
-  #doubt(why: string): RecordEdit {
-    if (++this.#failures < FAILURES_TOLD) return (record) => record;
+  #doubt(trouble: string): RecordEdit {
     const { node } = this.#parts;
-    const what = `its inspection on ${node} fails: ${why}`;
+    const what = `its inspection on ${node} ${trouble}`;
     const remedy = `fix the problem on ${node}; pentad retries automatically`;
     return (record) => {
-      const others = (record.hosts[node] ?? []).filter(({ kind }) => kind !== "doubt");
+      const others = (record.hosts[node] ?? []).filter(({ key }) => key !== "inspection");
       const findings = [...others, { kind: "doubt", key: "inspection", what, remedy } as const];
       return { ...record, hosts: { ...record.hosts, [node]: findings } };
     };

@@ -82,6 +82,10 @@ export class ProtectedServices {
     await this.#watch();
   }
 
+  get isRecordDamaged(): boolean {
+    return this.#catalogue.isDamaged;
+  }
+
   status(): readonly ServiceStatus[] {
     return this.#catalogue.list().flatMap(({ plan: { service }, members, nodes, record }) => {
       const disk = this.#inspectors.get(service.name)?.disk;
@@ -123,7 +127,13 @@ export class ProtectedServices {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(async () => {
       this.#isBusy = true;
-      await this.#tick().catch((error) => this.#faults.report(error));
+      const report = (error: unknown) => this.#faults.report(error);
+      // One service whose inspection hangs holds up those of all the others.
+      const reminder = setInterval(() => {
+        for (const inspector of this.#inspectors.values()) inspector.admitDelay().catch(report);
+      }, RETRY_MS);
+      await this.#tick().catch(report);
+      clearInterval(reminder);
       this.#isBusy = false;
       if (this.#isClosed) return;
       const isNeeded = this.#watched !== "" || this.#upkeep.isPending ||
@@ -134,6 +144,8 @@ export class ProtectedServices {
   }
 
   async #tick(): Promise<void> {
+    // The drop-ins, the seals and the observers stay as they are until the record is restored.
+    if (this.isRecordDamaged) return;
     if (performance.now() > this.#usedAt + LINGER_MS) this.#expected = null;
     if (performance.now() >= this.#retryAt) await this.#watch();
     const names = this.#listOwn().map(({ plan }) => plan.service.name);
@@ -149,7 +161,8 @@ export class ProtectedServices {
       const prepare = host === null ? undefined : () => this.#upkeep.prepareStandby(service, host);
       await inspector.tend(this.#catalogue.describe(service).outline, prepare);
     }
-    if (!this.#isClosed) await this.#upkeep.tend(this.#self, this.#listOwn());
+    if (this.#isClosed || this.isRecordDamaged) return;
+    await this.#upkeep.tend(this.#self, this.#listOwn());
   }
 
   /** A standby observes too, because the start of a service shows most of its configuration. */

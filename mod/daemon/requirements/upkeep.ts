@@ -12,6 +12,7 @@ import {
 } from "../../base/cluster/replicated_database.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { RECORD_DAMAGED } from "../../base/requirements/protected_record.ts";
 import type { HostFinding } from "../../base/requirements/record.ts";
 import type { Settings } from "../../base/settings.ts";
 import type { Millis } from "../../base/time.ts";
@@ -27,7 +28,7 @@ import {
   type DeferredJob,
   parseDeferredJobs,
 } from "../../operations/protect/databases/deferred.ts";
-import { type Plan, printPlans, PROTECT_LOCK } from "../../operations/protect/plan.ts";
+import { parsePlans, printPlans, PROTECT_LOCK } from "../../operations/protect/plan.ts";
 import { describeStandby } from "../../operations/protect/watch.ts";
 import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
 import { HostJobs } from "../protect/host_jobs.ts";
@@ -125,7 +126,8 @@ export class Upkeep {
     if (admission !== undefined) {
       return !notesOf(parseDatabase(encodeText(text)) ?? {}, node).isUnmanaged;
     }
-    const plans: readonly Plan[] = JSON.parse(this.#readText(PROTECTED_FILE) || "[]");
+    const plans = parsePlans(this.#readText(PROTECTED_FILE));
+    if (plans === null) throw new Error(RECORD_DAMAGED);
     return text !== "" || plans.some(({ service }) => Object(service.details).unit === unit);
   }
 
@@ -148,18 +150,16 @@ export class Upkeep {
   /** Version 0.3.0 has also recorded the provider step, for databases too. */
   #recordsProvider(): boolean {
     const text = this.#readText(PROTECTED_FILE);
-    try {
-      const plans: readonly Plan[] = text.includes('"provider"') ? JSON.parse(text) : [];
-      return plans.some(({ request }) => request.provider !== undefined);
-    } catch {
-      // The commands that need a damaged record report it.
-      return false;
-    }
+    const plans = text.includes('"provider"') ? parsePlans(text) ?? [] : [];
+    return plans.some(({ request }) => request.provider !== undefined);
   }
 
   #migrate(): Promise<void> {
     const reason = "the record of the protected services has version 2";
-    return this.#edit(PROTECTED_FILE, reason, (text) => printPlans(JSON.parse(text)));
+    return this.#edit(PROTECTED_FILE, reason, (text) => {
+      const plans = parsePlans(text);
+      return plans === null ? text : printPlans(plans);
+    });
   }
 
   #edit(path: string, reason: string, change: (text: string) => string): Promise<void> {

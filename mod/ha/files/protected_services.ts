@@ -1,5 +1,6 @@
 /** Which resources belong to the services that `pentad protect` has set up. @module */
 import { isResourceId, type ResourceId } from "../../base/id.ts";
+import { readProtectedRecord } from "../../base/requirements/protected_record.ts";
 import type { MonitoredService } from "../agents/agent_driver.ts";
 import { isGuestId } from "../kinds.ts";
 import { groupId } from "../rules/resource_groups.ts";
@@ -17,13 +18,7 @@ export interface ProtectedService extends MonitoredService {
 
 /** Reads `ha/protected.json`. What is damaged is skipped, and counts as defined by hand. */
 export function parseProtectedServices(text: string): readonly ProtectedService[] {
-  let plans: unknown;
-  try {
-    plans = JSON.parse(text);
-  } catch {
-    return [];
-  }
-  return (Array.isArray(plans) ? plans : []).flatMap((plan) => {
+  return readProtectedRecord(text).entries.map(Object).flatMap((plan) => {
     const [resource, source]: unknown[] = [plan?.service?.resource, plan?.source];
     if (typeof resource !== "string" || typeof source !== "string") return [];
     const [units = [], children = []] = [plan.service.units, plan.service.layout?.children]

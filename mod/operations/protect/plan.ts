@@ -1,4 +1,5 @@
 /** What `protect` has found out, from which its tasks follow. Pure. @module */
+import { readProtectedRecord } from "../../base/requirements/protected_record.ts";
 import { matchesWaiver } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { Link } from "../links/choice.ts";
@@ -199,6 +200,12 @@ function migratePlan(plan: Plan): Plan {
 /** The provider step may hold a token, and once the address is defined, only its resource needs it. */
 function dropProvider(plan: Plan): Plan {
   return { ...plan, request: { ...plan.request, provider: undefined } };
+}
+
+/** Returns the recorded plans; null if the record is damaged. */
+export function parsePlans(text: string): readonly Plan[] | null {
+  const { entries, isDamaged } = readProtectedRecord(text);
+  return isDamaged ? null : entries as readonly Plan[];
 }
 
 export function printPlans(plans: readonly Plan[]): string {

@@ -1,6 +1,6 @@
 /** The plans of the protected services, from which `unprotect` knows the way back. Pure. @module */
-import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { RECORD_DAMAGED } from "../../base/requirements/protected_record.ts";
 import {
   NO_FOOTPRINT,
   parseRequirements,
@@ -10,43 +10,16 @@ import {
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import { locateSkewRecord } from "../../base/updates/skew_record.ts";
 import type { Draft } from "../draft.ts";
-import { applyChange, type Plan, printPlans } from "./plan.ts";
+import { applyChange, parsePlans, type Plan, printPlans } from "./plan.ts";
 import { forgetHeirs, releaseJobs } from "../jobs/release.ts";
 
 export { PROTECTED_FILE };
 
-// Loose, so that fields of a later version survive a write by this one.
-const PLANS = z.lazy(() => {
-  const texts = z.array(z.string());
-  const path = z.string().regex(/^\/./);
-  return z.array(z.looseObject({
-    recipe: z.string(),
-    request: z.looseObject({ service: z.string(), data: texts, config: texts }),
-    service: z.looseObject({
-      name: z.string(),
-      resource: z.string(),
-      units: texts,
-      layout: z.looseObject({ members: texts, children: texts, isolated: texts }).optional(),
-      directories: z.array(z.looseObject({ path, role: z.string() })),
-    }),
-    address: z.string().nullable(),
-    hosts: z.record(z.string(), z.looseObject({})),
-    disk: z.looseObject({}).nullable(),
-  }));
-});
-
 /** Throws if the file is damaged. */
 export function plansIn(files: Draft): readonly Plan[] {
-  const text = files.text(PROTECTED_FILE);
-  try {
-    const plans = JSON.parse(text || "[]");
-    // Its result has the fields in another order, which the history would show as a change.
-    PLANS.parse(plans);
-    return plans;
-  } catch (cause) {
-    const why = `"${PROTECTED_FILE}" is damaged; restore it with pentad config undo`;
-    throw new ProblemError("ha.bad-file", why, { cause });
-  }
+  const plans = parsePlans(files.text(PROTECTED_FILE));
+  if (plans !== null) return plans;
+  throw new ProblemError("ha.bad-file", `${RECORD_DAMAGED}; restore it with pentad config undo`);
 }
 
 /** Throws if the service that this resource stands for is in its administrator's hands. */

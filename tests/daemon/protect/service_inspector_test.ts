@@ -38,3 +38,28 @@ async function record(rounds: readonly (readonly string[] | null)[]): Promise<st
 Deno.test("only a repeated failure casts doubt, and the requirements outlast it", async () => {
   assert.deepEqual(await record([["25"], null, null, ["25"]]), ["25", "25", "25,inspection", "25"]);
 });
+
+Deno.test("an overdue inspection is a gap until it ends", async () => {
+  let stored = NO_REQUIREMENTS;
+  const answer = Promise.withResolvers<never>();
+  const inspector = new ServiceInspector({
+    node: "a",
+    process: { call: () => answer.promise },
+    findRole: () => "active",
+    read: () => stored,
+    update: (edit) => Promise.resolve(void (stored = edit(stored))),
+  });
+  const began = performance.now();
+  const inspection = inspector.tend(outlineUnit("shop"));
+
+  await inspector.admitDelay(began);
+  assert.deepEqual(listFindings(stored, ["a"]), []);
+  await inspector.admitDelay(began + 3_600_000);
+  assert.match(listFindings(stored, ["a"])[0]?.what ?? "", /its inspection on a is overdue/);
+
+  answer.resolve(
+    { requirements: [], observed: NOTHING_OBSERVED, candidates: [], isolable: [] } as never,
+  );
+  await inspection;
+  assert.deepEqual(listFindings(stored, ["a"]), []);
+});
