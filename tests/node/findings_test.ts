@@ -6,6 +6,7 @@ import { encodeText } from "../../mod/base/codec/bytes.ts";
 import { readProtectedRecord } from "../../mod/base/requirements/protected_record.ts";
 import {
   ENTRIES_MAX,
+  NO_FOOTPRINT,
   NO_REQUIREMENTS,
   parseRequirements,
   printRequirements,
@@ -36,13 +37,35 @@ function judge(change: Partial<RequirementsRecord>) {
 
 const LOST = [found("unreplicated")];
 const MANY = Array.from({ length: ENTRIES_MAX + 1 }, (_, at) => found("unreplicated", `t${at}`));
+const LAST = found("unreplicated", "last");
+const PATHS = MANY.map(({ key }) => `/${key}`.repeat(50));
+const FILES = PATHS.map((path) => ({ kind: "file", path, usedBy: "" } as const));
 const CASES: readonly (readonly [string, Partial<RequirementsRecord>, string | null, number])[] = [
   ["a need that is met", { requirements: [{ kind: "file", path: "/x", usedBy: "y" }] }, null, 0],
   ["unreplicated state", { requirements: LOST }, "unreplicated", 0],
   ["a waiver", { requirements: LOST, waived: ["table:t"] }, null, 0],
   ["a waiver of a kind", { requirements: LOST, waived: ["table:*"] }, null, 0],
   ["another waiver", { requirements: LOST, waived: ["table:", "slot:*"] }, "unreplicated", 0],
-  ["more than fits", { requirements: MANY, waived: ["t*"] }, "unreplicated", 0],
+  ["more than fits, all waived", { requirements: MANY, waived: ["t*"] }, null, 0],
+  [
+    "a finding behind them",
+    { requirements: [...MANY, LAST], waived: ["t*", "more"] },
+    "unreplicated",
+    0,
+  ],
+  ["more needs than fit", { requirements: FILES }, "uninspected", 1],
+  [
+    "a finding behind those",
+    { requirements: [...FILES, LAST], waived: ["more"] },
+    "unreplicated",
+    0,
+  ],
+  [
+    "paths that are forgotten",
+    { footprint: { ...NO_FOOTPRINT, written: PATHS } },
+    "uninspected",
+    1,
+  ],
   ["a lack on the standby", { hosts: { b: [found("lack")] } }, "requirement", 0],
   ["a lack on the writer", { hosts: { a: [found("lack")] } }, null, 1],
   ["a former node", { hosts: { c: [found("advice")] } }, null, 0],

@@ -1,15 +1,21 @@
 /** Reads a requirement's values off one host, and compares them with another host. Pure. @module */
 import type { Distribution } from "../platform/distribution.ts";
-import { adviseRemedy } from "./remedies.ts";
+import { listAccountDifferences } from "./accounts.ts";
+import { compareFirewalls } from "./firewall.ts";
+import { adviseRemedy, PROTECT_WHOLE_SERVER } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
 type Of<Kind> = Extract<Requirement, { readonly kind: Kind }>;
 export type Account = Of<"account">;
+export type Setting = Of<"setting">;
 
 /** What a host has. Null always means that the thing is missing. */
 export interface HostView {
   readonly distribution: Distribution;
+  readonly addresses: ReadonlySet<string>;
   exists(path: string): boolean;
+  hasLocale(name: string): boolean;
+  readSetting(need: Setting): string;
   /** `like` is a digest from another host, which the result must be comparable with. */
   digestFile(path: string, like: string): string | null;
   digestPassword(user: string, like: string): string | null;
@@ -30,6 +36,10 @@ export interface Shortfall extends Finding {
 
 /** Stands for a version or an ID that must be the same on both hosts, until it has been read. */
 export const SAME = "=";
+/** Stands for the digest of what is too large, or cannot be read. It equals no other. */
+export const UNHASHED = "?";
+/** A longer value of a setting would be cut in the record. */
+const VALUE_MAX = 4096;
 
 export function needPackage(name: string, version = SAME): Requirement {
   return { kind: "package", name, version };
@@ -43,16 +53,32 @@ export function needContent(path: string, home = ""): Of<"content"> {
   return { kind: "content", path, home, digest: "" };
 }
 
+export function needSetting(type: string, name: string): Setting {
+  return { kind: "setting", type, name, value: "" };
+}
+
+/** Returns the need for the firewall's rules on each port that other hosts can reach at `address`. */
+export function needFirewall(needs: readonly Requirement[], address: string | null): Setting[] {
+  const family = address?.includes(":") ? "6" : "";
+  return needs.filter((need) => need.kind === "port")
+    .filter(({ name }) => !/\/((\[::ffff:)?127\.|\[::1\])/.test(name))
+    .map(({ name }) => needSetting("firewall", name.replace(/\/.*:/, `${family}/`)));
+}
+
 /** The key by which a requirement is waived. */
 export function identifyRequirement(need: Requirement): string {
   if ("key" in need) return need.key;
   if ("path" in need) return need.path;
-  return `${need.kind === "account" ? need.type : need.kind}:${need.name}`;
+  if (need.kind === "setting" && need.type === "zone") return "time-zone";
+  return `${"type" in need ? need.type : need.kind}:${need.name}`;
 }
 
 /** Fills in this host's values, and drops what it lacks itself. Of two needs with one key, the stricter counts. */
 export function describeNeeds(needs: readonly Requirement[], host: HostView): Requirement[] {
   const described = needs.flatMap((need) => describeNeed(need, host) ?? []);
+  const groups = described.flatMap((need) =>
+    "group" in need && need.group && describeNeed(needAccount("group", need.group, ""), host) || []
+  );
   const isLax = (need: Requirement) =>
     need.kind === "file" || ("id" in need && need.id === "") ||
     ("version" in need && need.version === "");
@@ -60,18 +86,28 @@ export function describeNeeds(needs: readonly Requirement[], host: HostView): Re
   // choose other IDs.
   const rank = (need: Requirement) =>
     `${need.kind === "account" ? 0 : need.kind === "package" ? 1 : 2}${identifyRequirement(need)}`;
-  return [...Map.groupBy(described, rank)].sort(([a], [b]) => a < b ? -1 : 1)
+  return [...Map.groupBy([...described, ...groups], rank)].sort(([a], [b]) => a < b ? -1 : 1)
     .flatMap(([, alike]) => alike.find((each) => !isLax(each)) ?? alike.slice(0, 1));
 }
 
 function describeNeed(need: Requirement, host: HostView): Requirement | null {
   switch (need.kind) {
-    case "content":
-    case "password": {
-      const digest = need.kind === "content"
-        ? host.digestFile(need.path, need.digest)
-        : host.digestPassword(need.name, "");
+    case "file":
+    case "content": {
+      if (need.digest === undefined) return host.exists(need.path) ? need : null;
+      const digest = host.digestFile(need.path, need.digest);
+      if (digest === UNHASHED) return reportUncompared(need, need.path);
       return digest === null ? null : { ...need, digest };
+    }
+    case "password": {
+      const digest = host.digestPassword(need.name, "");
+      return digest === null ? null : { ...need, digest };
+    }
+    case "locale":
+      return host.hasLocale(need.name) ? need : null;
+    case "setting": {
+      const value = host.readSetting(need);
+      return value.length > VALUE_MAX ? reportUncompared(need, "the firewall") : { ...need, value };
     }
     case "package": {
       const version = host.findVersion(need.name);
@@ -86,6 +122,11 @@ function describeNeed(need: Requirement, host: HostView): Requirement | null {
     default:
       return need;
   }
+}
+
+function reportUncompared(need: Requirement, subject: string): Requirement {
+  const what = `${subject} is not compared, because it is too large or cannot be read`;
+  return { kind: "doubt", key: identifyRequirement(need), what, remedy: PROTECT_WHOLE_SERVER };
 }
 
 function nameDropIn(path: string): string {
@@ -111,19 +152,20 @@ export function listShortfalls(
     need.kind === "package" && need.version !== "" && host.findVersion(need.name) === null
   );
   return all.filter(({ requirement: need }) =>
-    !lacksOwnPackage || need.kind === "package" || (need.kind === "account" && need.id !== "")
+    !lacksOwnPackage || need.kind === "package" || need.kind === "setting" ||
+    (need.kind === "account" && need.id !== "")
   );
 }
 
 function compare(need: Requirement, host: HostView, source: string): Difference | null {
   switch (need.kind) {
     case "file":
-      return host.exists(need.path) ? null : { what: `${need.path} is missing` };
-    case "content": {
-      const digest = host.digestFile(need.path, need.digest);
-      const state = digest === null ? "is missing" : `differs from the one on ${source}`;
-      return digest === need.digest ? null : { what: `${need.path} ${state}` };
-    }
+    case "content":
+      return compareFile(need, host, source);
+    case "locale":
+      return host.hasLocale(need.name) ? null : { what: `the locale ${need.name} is missing` };
+    case "setting":
+      return compareSetting(need, host, source);
     case "package":
       return comparePackage(need, host);
     case "account":
@@ -147,6 +189,31 @@ function compare(need: Requirement, host: HostView, source: string): Difference 
     default:
       return null;
   }
+}
+
+function compareFile(
+  { path, digest }: Of<"file" | "content">,
+  host: HostView,
+  source: string,
+): Difference | null {
+  if (digest === undefined) return host.exists(path) ? null : { what: `${path} is missing` };
+  const own = host.digestFile(path, digest);
+  const state = own === null ? "is missing" : `differs from the one on ${source}`;
+  return own === digest ? null : { what: `${path} ${state}` };
+}
+
+function compareSetting(need: Setting, host: HostView, source: string): Difference | null {
+  const { type, name, value } = need;
+  const own = host.readSetting(need);
+  if (own === value) return null;
+
+  if (type === "zone") return { what: `the time zone differs from ${name}, which ${source} has` };
+  if (type === "hosts") return { what: `/etc/hosts does not give ${name} the address ${value}` };
+  if (type !== "firewall") return { what: `${name} is not ${value}, unlike on ${source}` };
+
+  const { how, ...rest } = compareFirewalls(value, own, host.addresses) ?? {};
+  const traffic = name.includes("/") ? name : `forwarding IPv${name.endsWith("6") ? 6 : 4}`;
+  return how ? { what: `the firewall for ${traffic} ${how}, unlike on ${source}`, ...rest } : null;
 }
 
 function comparePackage({ name, version }: Of<"package">, host: HostView): Difference | null {
@@ -179,12 +246,17 @@ function compareUnit(
 }
 
 /** Files on the disk belong to numbers, so each number must mean the same account on both hosts. */
-function compareAccount({ type, name, id, groups }: Account, host: HostView): Difference | null {
+function compareAccount(need: Account, host: HostView): Difference | null {
+  const { type, name, id, groups } = need;
   const own = host.findAccount(type, name);
   if (own === null) return { what: `the ${type} ${name} ${id && `(ID ${id}) `}is missing` };
   if (id !== "" && own.id !== id) {
     return { what: `the ${type} ${name} has the ID ${own.id} instead of ${id}` };
   }
+
+  const details = listAccountDifferences(need, own)
+    .map((field) => `the ${field} ${own[field]} instead of ${need[field]}`);
+  if (details.length > 0) return { what: `the user ${name} has ${details.join(", and ")}` };
 
   const absent = groups.split(",").filter((each) => !`,${own.groups}`.split(",").includes(each));
   return absent.length === 0

@@ -8,6 +8,7 @@
 import { isRecord } from "../cluster/database_lineage.ts";
 import { decodeText, encodeText, textLength } from "../codec/bytes.ts";
 import { isWithin } from "./places.ts";
+import { PROTECT_WHOLE_SERVER } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
 export const REQUIREMENTS_FOLDER = "ha/requirements";
@@ -18,12 +19,12 @@ export const PROOF_KEY = "proof";
 export const ENTRIES_MAX = 250;
 const TEXT_MAX = 400;
 /** The other hosts compare these fields with what they have, so they are kept as they are. */
-const EXACT_FIELDS = ["path", "home", "target", "source", "groups", "dropIns"];
+const EXACT_FIELDS = ["path", "home", "target", "source", "groups", "dropIns", "value"];
 /** This is PATH_MAX. A remedy may name two paths. */
 const EXACT_MAX = 4096;
 const REMEDY_MAX = 2 * EXACT_MAX + TEXT_MAX;
-/** The lists of three nodes must fit into one file. */
-const LIST_BYTES_MAX = 256 * 1024;
+/** With the layout and the waivers, these fill one file. All hosts share their room. */
+const KIB_MAX = { requirements: 520, hosts: 150, read: 140, other: 16 } as const;
 
 /** `lack`: a node does not meet a requirement. `doubt`: something was not looked at. */
 export const FINDING_KINDS = ["unreplicated", "lack", "doubt", "advice", "note"] as const;
@@ -85,11 +86,15 @@ const REQUIREMENT_FIELDS: Readonly<Record<Requirement["kind"], readonly string[]
   link: ["path", "target"],
   mount: ["path", "source"],
   port: ["name"],
+  setting: ["type", "name", "value"],
+  bundle: ["name", "data"],
   note: FINDING_FIELDS,
   unreplicated: FINDING_FIELDS,
   doubt: FINDING_FIELDS,
   advice: FINDING_FIELDS,
 };
+/** Version 0.3.0 drops these, until the next inspection. */
+const OPTIONAL_FIELDS = ["digest", "group", "home", "shell"];
 const HOST_FIELDS = Object.fromEntries(FINDING_KINDS.map((kind) => [kind, FINDING_FIELDS]));
 
 export function requirementsPath(id: string): string {
@@ -125,7 +130,7 @@ export function parseRequirements(bytes: Uint8Array | null): RequirementsRecord 
   const isWhole = needs.length === requirements?.length && isRecord(hosts) &&
     findings.every(([node, { length }]) => length === Object(hosts[node]).length);
   return {
-    requirements: [...isWhole ? [] : UNREADABLE_RECORD.requirements, ...needs],
+    requirements: [...isWhole ? [] : UNREADABLE_RECORD.requirements, ...dropBundled(needs)],
     hosts: Object.fromEntries(findings),
     waived: readTexts(waived),
     ...(isRecord(footprint) && { footprint: readFootprint(footprint) }),
@@ -138,7 +143,7 @@ function readTexts(list: unknown): string[] {
 
 function readFootprint(lists: Partial<Record<keyof FootprintRecord, unknown>>): FootprintRecord {
   const read = (name: keyof FootprintRecord) =>
-    readTexts(lists[name]).filter(({ length }) => length <= TEXT_MAX).slice(0, ENTRIES_MAX);
+    readTexts(lists[name]).filter(fitInto(name === "read" ? KIB_MAX.read : KIB_MAX.other));
   return {
     inspectors: read("inspectors"),
     candidates: read("candidates"),
@@ -153,15 +158,25 @@ function readFootprint(lists: Partial<Record<keyof FootprintRecord, unknown>>): 
 export function printRequirements(
   { requirements, hosts, waived, footprint }: RequirementsRecord,
 ): Uint8Array {
+  const remembered = footprint && readFootprint(footprint);
+  const isForgetful = OBSERVED_LISTS.some((name) =>
+    remembered?.[name].length !== footprint?.[name].length
+  );
+  const all = [...requirements, ...isForgetful ? [FORGOTTEN] : []];
+  const needs = limitEntries(all, {
+    fields: REQUIREMENT_FIELDS,
+    kib: KIB_MAX.requirements,
+    waived,
+  });
+
+  const lists = Object.entries(hosts).filter(([, findings]) => findings.length > 0);
+  const room = { fields: HOST_FIELDS, kib: KIB_MAX.hosts / lists.length, waived };
   const record = {
     version: VERSION,
-    requirements: limitEntries(readEntries<Requirement>(requirements, REQUIREMENT_FIELDS)),
-    hosts: Object.fromEntries(
-      Object.entries(hosts).filter(([, findings]) => findings.length > 0)
-        .map(([node, each]) => [node, limitEntries(readEntries<HostFinding>(each, HOST_FIELDS))]),
-    ),
+    requirements: [...needs, ...needs.some(({ kind }) => kind === "bundle") ? [BUNDLED] : []],
+    hosts: Object.fromEntries(lists.map(([node, each]) => [node, limitEntries(each, room)])),
     waived,
-    footprint: footprint && readFootprint(footprint),
+    footprint: remembered,
   };
   return encodeText(`${JSON.stringify(record, null, 2)}\n`);
 }
@@ -172,7 +187,11 @@ function readEntries<T>(list: unknown, fields: Readonly<Record<string, readonly 
     const names = typeof kind === "string" && Object.hasOwn(fields, kind) && fields[kind];
     if (!names || !names.every((name) => typeof entry[name] === "string")) return [];
     const clean = (name: string) => boundField(name, entry[name]);
-    return [{ kind, ...Object.fromEntries(names.map((name) => [name, clean(name)])) } as T];
+    const present = [
+      ...names,
+      ...OPTIONAL_FIELDS.filter((name) => typeof entry[name] === "string"),
+    ];
+    return [{ kind, ...Object.fromEntries(present.map((name) => [name, clean(name)])) } as T];
   });
 }
 
@@ -181,28 +200,90 @@ function readEntries<T>(list: unknown, fields: Readonly<Record<string, readonly 
  * remedy is never cut, because a part of a command is another command.
  */
 function boundField(name: string, text: string): string {
+  if (name === "data") return text;
   if (EXACT_FIELDS.includes(name)) return text.slice(0, EXACT_MAX);
   const printable = text.replace(/\p{Cc}/gu, "?");
   if (name !== "remedy") return printable.slice(0, TEXT_MAX);
   return text.length > REMEDY_MAX ? "give it a shorter name" : printable;
 }
 
-/** Stands for the entries that do not fit, so that waiving the others hides nothing. */
+/** Stands for the entries that do not fit. */
 const OVERFLOW = {
-  kind: "unreplicated",
+  kind: "doubt",
   key: "more",
-  what:
-    `it has more than ${ENTRIES_MAX} requirements, or very long ones, and the others are not checked`,
-  remedy: "resolve the other findings",
+  what: "it has more requirements or findings than can be recorded",
+  remedy: `resolve the other findings, or ${PROTECT_WHOLE_SERVER}`,
 } as const;
 
-function limitEntries<T>(entries: readonly T[]): readonly (T | typeof OVERFLOW)[] {
-  let bytes = 0;
-  for (const [at, entry] of entries.entries()) {
-    bytes += textLength(JSON.stringify(entry));
-    if (at === ENTRIES_MAX || bytes > LIST_BYTES_MAX) return [...entries.slice(0, at), OVERFLOW];
-  }
-  return entries;
+const OBSERVED_LISTS = ["read", "written", "endpoints"] as const;
+const FORGOTTEN = {
+  kind: "doubt",
+  key: "remembered",
+  what: "it uses more paths than can be remembered for its next start",
+  remedy: PROTECT_WHOLE_SERVER,
+} as const;
+
+/** Only version 0.3.0 sees this, which ignores bundles and would take the rest for all. */
+const BUNDLED = {
+  kind: "unreplicated",
+  key: "bundle",
+  what: "it has more requirements than this version of pentad can check",
+  remedy: "run pentad upgrade",
+} as const;
+
+function dropBundled(needs: readonly Requirement[]): readonly Requirement[] {
+  const hasBundle = needs.some(({ kind }) => kind === "bundle");
+  return needs.filter((need) => !(hasBundle && "key" in need && need.key === BUNDLED.key));
+}
+
+interface Room {
+  readonly fields: Readonly<Record<string, readonly string[]>>;
+  readonly kib: number;
+  readonly waived: readonly string[];
+}
+
+/**
+ * Keeps open findings first, then what is to be checked, and last what counts for nothing. So no
+ * waiver, not even that of the overflow, can make room for a clean verdict at an open finding's cost.
+ */
+function limitEntries(
+  all: readonly (Requirement | HostFinding)[],
+  { fields, kib, waived }: Room,
+): readonly (Requirement | HostFinding)[] {
+  type Entry = (typeof all)[number];
+  const rank = (entry: Entry) => {
+    if (entry.kind === "bundle") return /account|password/.test(entry.name) ? "people" : "needs";
+    if (!("key" in entry)) return "needs";
+    if (entry.key === OVERFLOW.key) return "overflow";
+    if (waived.some((waiver) => matchesWaiver(entry.key, waiver))) return "accepted";
+    return entry.kind === "advice" || entry.kind === "note" ? "minor" : "open";
+  };
+  const entries = readEntries<Entry>(all, fields);
+  const { open = [], needs = [], people = [], minor = [], accepted = [], overflow = [] } = Object
+    .groupBy(entries, rank);
+
+  const vital = [...open, ...needs, ...people];
+  const kept = new Set(
+    [...vital, ...minor, ...accepted].slice(0, ENTRIES_MAX).filter(fitInto(kib)),
+  );
+  const isCut = vital.some((entry) => !kept.has(entry));
+  return [...entries.filter((entry) => kept.has(entry)), ...isCut ? [OVERFLOW] : overflow];
+}
+
+/** Returns a filter that passes each entry for which there is still room, with its indentation. */
+function fitInto(kib: number): (entry: unknown) => boolean {
+  let free = kib * 1024;
+  return (entry) => {
+    const bytes = textLength(JSON.stringify([entry], null, 5));
+    if (bytes > free) return false;
+    free -= bytes;
+    return true;
+  };
+}
+
+/** True for what must be required even while no process or file shows it. */
+export function isAccountNeed(need: Requirement): boolean {
+  return (need.kind === "bundle" ? need.name : need.kind) === "account";
 }
 
 export function isFinding(requirement: Requirement): requirement is Extract<Requirement, Finding> {

@@ -11,6 +11,7 @@ import type { DiskUsage, Outline } from "../../base/requirements/inspector_calls
 import { awaitsPort } from "../../base/requirements/ports.ts";
 import {
   type HostFinding,
+  isAccountNeed,
   NO_FOOTPRINT,
   PROOF_KEY,
   type RequirementsRecord,
@@ -106,7 +107,7 @@ export class ServiceInspector {
     // A process or a file may be gone for the moment, but its account is still needed.
     const needs = [
       ...outline.needs,
-      ...known.requirements.filter(({ kind }) => kind === "account"),
+      ...known.requirements.filter(isAccountNeed),
     ];
     const survey = await process.call(
       "survey",

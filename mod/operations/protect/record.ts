@@ -2,6 +2,7 @@
 import { ProblemError } from "../../base/problem/problem.ts";
 import { RECORD_DAMAGED } from "../../base/requirements/protected_record.ts";
 import {
+  isAccountNeed,
   NO_FOOTPRINT,
   parseRequirements,
   printRequirements,
@@ -53,7 +54,7 @@ export function restartInspection(files: Draft, { service, request, owners = [] 
     printRequirements({
       requirements: [
         ...owners,
-        ...record.requirements.filter(({ kind }) => kind === "account" || kind === "port"),
+        ...record.requirements.filter((need) => isAccountNeed(need) || need.kind === "port"),
       ],
       hosts: {},
       waived: request.waive ?? [],

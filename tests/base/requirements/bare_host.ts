@@ -4,7 +4,10 @@ import type { HostView } from "../../../mod/base/requirements/compare.ts";
 
 export const BARE_HOST: HostView = {
   distribution: DEBIAN,
+  addresses: new Set(),
   exists: () => false,
+  hasLocale: () => false,
+  readSetting: () => "",
   digestFile: () => null,
   digestPassword: () => null,
   findVersion: () => null,

@@ -57,7 +57,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, programsMissing("rsync", "bash")
 Deno.test("long paths keep the record small, and what does not fit is a finding", () => {
   const need = { kind: "file", path: "/x".repeat(2000), usedBy: "" } as const;
   const record = store({ requirements: Array(200).fill(need) });
-  assert.ok(printRequirements(record).length < 300_000);
-  assert.equal(record.requirements.at(-1)?.kind, "unreplicated");
+  assert.ok(printRequirements(record).length < 600_000);
+  assert.equal(record.requirements.at(-1)?.kind, "doubt");
   assert.deepEqual(store(record), record);
 });

@@ -317,6 +317,11 @@ export class Bed {
     await this.#disk.close();
   }
 
+  /** The option with which a unit is protected although its hosts differ. Databases need none. */
+  get zoneWaiver(): string {
+    return this.#options.differences?.includes("zone") ? "--waive time-zone" : "";
+  }
+
   #scriptDifferences(isNew: boolean): string {
     const scripts = isNew
       ? { zone: "", locale: NEW_LOCALE, ids: NEW_IDS }

@@ -26,7 +26,8 @@ export const PROTECT: Procedure = {
     if (hasJob && bed.isHealthy) await bed.shell(standby, scriptJob(service));
 
     const job = hasJob ? `--job ${nameJob(service)}` : "";
-    const options = `${FACTS[service].protectOptions} --address ${bed.address(service)}/24 ${job}`;
+    const own = `${FACTS[service].protectOptions} ${service === "nginx" ? bed.zoneWaiver : ""}`;
+    const options = `${own} --address ${bed.address(service)}/24 ${job}`;
     const said = await bed.inTurn(() => twin.command(`pentad protect ${service} ${options} --yes`));
     twin.protectOptions = options;
     twin.pair.isProtected = said !== null;

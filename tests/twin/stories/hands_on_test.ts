@@ -109,7 +109,7 @@ async function handOverLoneUnit({ bed, chosen, active }: Scene): Promise<void> {
   await chosen.pair.onEachHost(
     "printf '[Service]\\nExecStart=sleep 9999\\n' > /etc/systemd/system/idle.service",
   );
-  await bed.shell(active, "systemctl start idle; pentad protect idle --yes");
+  await bed.shell(active, `systemctl start idle; pentad protect idle ${bed.zoneWaiver} --yes`);
   await bed.shell(await unmanage(bed, "idle"), "systemctl restart idle");
   await manage(bed, active, "idle");
   await bed.shell(active, "systemctl is-active idle");

@@ -61,13 +61,19 @@ function isHuge({ isDirectory, size }: Deno.FileInfo): boolean {
   return isDirectory && size > DIRECTORY_BYTES_MAX;
 }
 
+/** Returns a text that changes with a file. The runtime has whole seconds, so a fresh one never repeats. */
+export function stampFile({ dev, ino, size, ctime }: Deno.FileInfo): string {
+  const isFresh = Math.abs(Date.now() - Number(ctime)) < 2000;
+  return `${dev} ${ino} ${size} ${isFresh ? performance.now() : Number(ctime)}`;
+}
+
 /** Returns a function that reads a file only if it has changed; it returns null for no regular file. */
 export function cacheByFile<Value>(read: (path: string) => Value): (path: string) => Value | null {
   const known = new Map<string, { readonly stamp: string; readonly value: Value }>();
   return (path) => {
     const info = statFile(path);
     if (info?.isFile !== true) return null;
-    const stamp = `${info.dev} ${info.ino} ${info.size} ${info.ctime?.getTime()}`;
+    const stamp = stampFile(info);
     if (known.size >= CACHED_MAX) known.clear();
     const former = known.get(path);
     const value = former?.stamp === stamp ? former.value : attempt(() => read(path));

@@ -1,45 +1,36 @@
 /** Looks up what this host has of some requirements. @module */
-import { createHash } from "node:crypto";
 import { encodeText, toHex } from "../../../base/codec/bytes.ts";
 import { hmac } from "../../../base/codec/seal.ts";
-import type { HostView } from "../../../base/requirements/compare.ts";
+import { describeNeeds, type HostView, UNHASHED } from "../../../base/requirements/compare.ts";
 import { isWithin } from "../../../base/requirements/places.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { listed, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
-import { listAccounts, readTable } from "./accounts.ts";
+import { hasLocale } from "./values/locale.ts";
+import { indexAccounts, readTable } from "./accounts.ts";
+import { packRequirements, unpackRequirements } from "./values/bundles.ts";
+import { hashPath } from "./values/digests.ts";
 import { readDistribution } from "./distribution.ts";
-import { cacheByFile, readLink, statFile } from "./files.ts";
+import { readLink, statFile } from "./files.ts";
+import { readFirewall, readSetting } from "./values/host_settings.ts";
 import type { Packages } from "./packages.ts";
 import { isPortTaken, listListeners } from "./sockets.ts";
 import { nameUnit } from "./units.ts";
-
-/** Of a larger file, the size and the beginning are compared. */
-const HASHED_BYTES_MAX = 256 * 1024 ** 2;
-
-const hashFile = cacheByFile((path) => {
-  using file = Deno.openSync(path);
-  const [hash, chunk] = [createHash("sha256"), new Uint8Array(64 * 1024)];
-  for (let bytes = 0; bytes < HASHED_BYTES_MAX;) {
-    const length = file.readSync(chunk);
-    if (length === null) return hash.digest("hex");
-    hash.update(chunk.subarray(0, length));
-    bytes += length;
-  }
-  return hash.update(`${file.statSync().size}`).digest("hex");
-});
-
-/** Each host compiles other bytes from the same text, so a table that is up to date stands for that text. */
-function findOrigin(path: string): string {
-  const source = /^(\/etc\/.*)\.(db|cdb|lmdb)$/.exec(path)?.[1] ?? path;
-  const [compiledAt, editedAt] = [statFile(path)?.mtime, statFile(source)?.mtime];
-  return compiledAt && editedAt && compiledAt >= editedAt ? source : path;
-}
 
 export interface Tools {
   readonly packages: Packages;
   /** All nodes know it, but no reader of the record, who could otherwise guess a file's password. */
   readonly key: Uint8Array;
+}
+
+/** Turns needs into the requirements that are recorded, with this host's values. */
+export async function describeHere(
+  given: readonly Requirement[],
+  units: readonly Shown[],
+  tools: Tools,
+): Promise<readonly Requirement[]> {
+  const needs = unpackRequirements(given);
+  return packRequirements(describeNeeds(needs, await viewHost(needs, units, tools)));
 }
 
 /** `units` are those that the requirements name. */
@@ -50,7 +41,15 @@ export async function viewHost(
 ): Promise<HostView> {
   const has = (kind: Requirement["kind"]) => needs.some((need) => need.kind === kind);
   const installed = has("package") ? await packages.listInstalled() : null;
-  const accounts = await listAccounts(needs.filter((need) => need.kind === "account"));
+  const passwords = new Map(has("password") ? readTable("shadow").map(([a, b]) => [a, b]) : []);
+  const locales = new Map<string, boolean>();
+  for (const { name } of needs.filter((need) => need.kind === "locale")) {
+    locales.set(name, locales.get(name) ?? await hasLocale(name));
+  }
+  const firewall = needs.some((need) => need.kind === "setting" && need.type === "firewall")
+    ? await readFirewall()
+    : { chains: [], addresses: new Set<string>() };
+
   // Otherwise the service itself has its ports.
   const isDown = units.every((unit) => /^(inactive|failed)$/.test(unit("ActiveState").join()));
   const listeners = has("port") && isDown ? await listListeners() : [];
@@ -58,14 +57,16 @@ export async function viewHost(
   return {
     distribution: await readDistribution(),
     exists: (path) => statFile(path) !== null,
-    digestFile: (path, like) => conceal(hashFile(findOrigin(path)), key, like),
+    addresses: firewall.addresses,
+    hasLocale: (name) => locales.get(name) ?? false,
+    readSetting: (need) => readSetting(need, firewall),
+    digestFile: (path, like) => conceal(hashPath(path), key, like),
     digestPassword(user, like) {
-      const hash = readTable("shadow").find(([name]) => name === user)?.[1];
+      const hash = passwords.get(user);
       return conceal(hash?.startsWith("$") ? hash : null, key, like);
     },
     findVersion: (name) => installed?.get(name)?.version ?? null,
-    findAccount: (type, wanted) =>
-      accounts.find((each) => each.type === type && [each.name, each.id].includes(wanted)) ?? null,
+    findAccount: await indexAccounts(needs.filter((need) => need.kind === "account")),
     listDropIns(name) {
       const unit = units.find((each) => nameUnit(each) === name);
       if (!unit?.("LoadState").includes("loaded")) return null;
@@ -82,7 +83,7 @@ export async function viewHost(
  * compared, and count as equal. One without a tag is for an operation with version 0.2.0.
  */
 function conceal(hash: string | null, key: Uint8Array, like: string): string | null {
-  if (hash === null || /^[0-9a-f]{64}$/.test(like)) return hash;
+  if (hash === null || hash === UNHASHED || /^[0-9a-f]{64}$/.test(like)) return hash;
   const tag = `${toHex(hmac(key, encodeText("tag"))).slice(0, 8)}:`;
   if (like !== "" && !like.startsWith(tag)) return like;
   return tag + toHex(hmac(key, encodeText(hash))).slice(0, 24);

@@ -10,6 +10,7 @@ import { messageOf } from "../../../base/problem/message_of.ts";
 import { listShortfalls } from "../../../base/requirements/compare.ts";
 import type { InspectorCalls, Outline } from "../../../base/requirements/inspector_calls.ts";
 import { readLines } from "../../../base/text/lines.ts";
+import { unpackRequirements } from "./values/bundles.ts";
 import { hasOwnRoot } from "./condition.ts";
 import { Fanotify } from "./fanotify.ts";
 import { type Tools, viewHost } from "./host_view.ts";
@@ -64,7 +65,8 @@ function bindAnswers(observers: Observers, tools: Tools): Answers {
     observe: (outlines) => observe(observers, outlines),
     survey: (outline, earlier) =>
       surveyService({ ...tools, outline, earlier, observer: observers.get(outline.name) ?? null }),
-    async check(requirements, source) {
+    async check(packed, source) {
+      const requirements = unpackRequirements(packed);
       const names = requirements.flatMap((need) => need.kind === "unit" ? [need.name] : []);
       const host = await viewHost(requirements, await showUnits(names), tools);
       return listShortfalls(requirements, host, source);

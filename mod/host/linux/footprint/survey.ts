@@ -6,8 +6,8 @@ import {
   type UsedPath,
 } from "../../../base/requirements/classify.ts";
 import {
-  describeNeeds,
   identifyRequirement,
+  needFirewall,
   needPackage,
 } from "../../../base/requirements/compare.ts";
 import type { Outline, Survey } from "../../../base/requirements/inspector_calls.ts";
@@ -29,7 +29,8 @@ import {
   measureDisk,
 } from "./condition.ts";
 import { holdsFiles } from "./files.ts";
-import { type Tools, viewHost } from "./host_view.ts";
+import { needHostSettings } from "./values/host_settings.ts";
+import { describeHere, type Tools } from "./host_view.ts";
 import type { Observer } from "./observer.ts";
 import { findOwnPackages, type OwnPackages } from "./own_packages.ts";
 import { addSample, type Sample, sampleProcesses } from "./sample.ts";
@@ -68,10 +69,11 @@ export async function surveyService(given: Scene): Promise<Survey> {
   const needs = [
     ...outline.needs,
     ...footprint.requirements,
+    ...needFirewall(footprint.requirements, outline.address),
     ...judgeDisk(disk, outline),
     ...disk === null ? [] : await reportSkippedUpdates(units, scene),
   ];
-  const requirements = describeNeeds(needs, await viewHost(needs, units, scene));
+  const requirements = await describeHere(needs, units, scene);
   return { ...footprint, requirements, disk };
 }
 
@@ -129,6 +131,7 @@ async function takeFootprint(units: readonly Shown[], scene: Scene): Promise<Foo
       ...paths.links,
       ...sockets.needs,
       ...await surveyPorts(units, outline, { isPlan: observer === null, hasRestarted }),
+      ...needHostSettings(units, paths.scanned, sample),
       ...judgeReloads(units),
       ...observer === null ? [] : judgeCode(sample),
       ...judgeHostName(sample.files.keys(), Deno.hostname().replace(/\..*/, ""), outline),

@@ -80,6 +80,11 @@ export class UsedPaths {
     this.#conffiles = conffiles;
   }
 
+  /** The files and directories of its configuration. */
+  get scanned(): ReadonlySet<string> {
+    return this.#scanned;
+  }
+
   /** Returns false if nothing is at that path. */
   add(path: string, use: Use, namedBy: Route = []): boolean {
     const place = this.#locate(path, use);
