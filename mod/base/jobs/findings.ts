@@ -1,9 +1,8 @@
 /** Jobs that do not follow their service, and hosts that could not run one that does. Pure. @module */
 import { findMentions } from "../requirements/mentions.ts";
-import { isWithin } from "../requirements/places.ts";
-import type { Finding } from "../requirements/requirement.ts";
+import { isPackagePath, isWithin } from "../requirements/places.ts";
+import type { Finding, Requirement } from "../requirements/requirement.ts";
 import { firstOf } from "../text/first_of.ts";
-import { formatFetch } from "../requirements/remedies.ts";
 import { shellWord } from "../text/shell_word.ts";
 import { adviseFollowing, nameJob } from "./source.ts";
 
@@ -32,14 +31,13 @@ export interface JobOwner {
   readonly formerJobs?: readonly string[];
 }
 
-/** An empty digest means that the file only has to exist. */
-export type JobFiles = Readonly<
-  Record<string, { readonly digest: string; readonly editedAt: number }>
->;
-
 /** What one host has of a job that follows its service. */
 export interface HostJob {
-  readonly files: JobFiles;
+  /** What it uses on this host, and when each of those files was edited. */
+  readonly needs: readonly Requirement[];
+  readonly editedAt: Readonly<Record<string, number>>;
+  /** What this host lacks of the others' needs. */
+  readonly lacks: readonly Finding[];
   readonly fault: string | null;
   /** True if the host ran it by itself before. */
   readonly wasEnabled: boolean;
@@ -83,52 +81,30 @@ export function reportSkippedUpdate(source: string, node: string): Finding {
   };
 }
 
-/** The newest edit counts, on whichever host it was made. There is at most one finding per host. */
-export function compareHosts(
-  source: string,
-  hosts: ReadonlyMap<string, HostJob>,
-  isWaived: (path: string) => boolean,
+/** The newest edit counts, on whichever host it was made. */
+export function dropNewer(
+  shortfalls: readonly Finding[],
+  own: HostJob["editedAt"],
+  other: HostJob["editedAt"],
 ): Finding[] {
-  const copies = [...hosts]
-    .flatMap(([node, { files }]) =>
-      Object.entries(files).map(([path, file]) => ({ node, path, ...file }))
-    )
-    .filter(({ path }) => !isWaived(path)).sort((a, b) => b.editedAt - a.editedAt);
-  const newest = copies.filter((each) => each === copies.find(({ path }) => path === each.path));
+  return shortfalls.filter(({ key }) => (own[key] ?? 0) <= (other[key] ?? 0))
+    .map(({ key, what, remedy }) => ({ key, what, remedy }));
+}
+
+/** Says why a host could not run a job, in at most one finding. */
+export function reportUnready(
+  source: string,
+  node: string,
+  { lacks, fault }: Pick<HostJob, "lacks" | "fault">,
+): Finding[] {
+  const faults = fault === null ? [] : [{ key: source, what: fault, remedy: "correct that" }];
   // Until the hosts have the same scripts, each may name other programs.
-  const outdated = newest.filter(({ path, digest }) =>
-    copies.some((each) => each.path === path && each.digest !== digest)
-  );
-  return [...hosts].flatMap(([node, { files, fault }]) => {
-    const lead = `${node} is not ready for the job ${nameJob(source)}`;
-    const all = (outdated.length > 0 ? outdated : newest)
-      .filter(({ path, digest }) => files[path]?.digest !== digest);
-    const own = all.filter(({ path }) => !isPackagePath(path));
-    const wanted = own.some(({ digest }) => digest !== "")
-      ? own.filter(({ digest }) => digest !== "")
-      : all;
-    const [first] = wanted;
-    if (first === undefined) {
-      return fault === null
-        ? []
-        : [{ key: source, what: `${lead}: ${fault}`, remedy: `correct that on ${node}` }];
-    }
-    const paths = wanted.filter((each) => each.node === first.node).map(({ path }) => path).sort();
-    const state = outdated.length > 0 ? "has an older" : "lacks";
-    const what = `${lead}: it ${state} ${firstOf(paths, NAMED_MAX)}`;
-    return [{ key: first.path, what, remedy: `on ${node}, ${adviseFetching(paths, first.node)}` }];
-  });
-}
-
-function adviseFetching(paths: readonly string[], node: string): string {
-  const packaged = paths.find(isPackagePath);
-  if (packaged !== undefined) return `install the package that has ${packaged} on ${node}`;
-  const reload = paths.some((path) => path.includes("/systemd/"))
-    ? " && systemctl daemon-reload"
-    : "";
-  return `run ${formatFetch(node, paths)}${reload}`;
-}
-
-export function isPackagePath(path: string): boolean {
-  return /^\/(usr\/(?!local\/)|s?bin\/|lib\/)/.test(path);
+  const own = lacks.filter(({ key }) => !isPackagePath(key));
+  const named = [own, lacks, faults].find(({ length }) => length > 0) ?? [];
+  const why = firstOf(named.map(({ what }) => what), NAMED_MAX, "; ");
+  return named.slice(0, 1).map(({ key, remedy }) => ({
+    key,
+    what: `${node} is not ready for the job ${nameJob(source)}: ${why}`,
+    remedy: `on ${node}, ${remedy}`,
+  }));
 }

@@ -82,6 +82,16 @@ export interface Traffic {
   readonly directClients: readonly string[];
 }
 
+/** What a database or a job says that it uses. Neither is observed. */
+export interface Usage {
+  readonly needs: readonly Requirement[];
+  readonly commands?: string;
+  /** A directory of configuration that reaches the other hosts by itself. */
+  readonly shared?: string;
+  /** True if each host has a configuration of its own, so that files only have to exist. */
+  readonly mayDiffer?: boolean;
+}
+
 export interface InspectorQuestions {
   readTraffic(units: readonly string[], address: string | null): Traffic;
   /** Looks at a service that runs on this host. */
@@ -98,6 +108,8 @@ export interface InspectorQuestions {
 }
 
 export interface InspectorCalls extends InspectorQuestions {
+  /** Returns the requirements with this host's values, without what it lacks itself. */
+  describe(usage: Usage): readonly Requirement[];
   /** Observes these services from now on, and no others. */
   observe(outlines: readonly Outline[]): null;
   /** Makes these settings, because the node `host` runs the service. `ledger` is a file that lists them. */

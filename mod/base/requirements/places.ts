@@ -78,6 +78,11 @@ export function isGenerated(path: string): boolean {
   return GENERATED.test(path);
 }
 
+/** True for a place that only packages install files in. */
+export function isPackagePath(path: string): boolean {
+  return /^\/(usr\/(?!local\/)|s?bin\/|lib\/)/.test(path);
+}
+
 export function isConfiguration(path: string): boolean {
   return isWithin(path, "/etc") || isWithin(path, "/usr/local/etc");
 }

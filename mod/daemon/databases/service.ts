@@ -47,6 +47,7 @@ import { replaceFile, type TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import type { DatabaseStatus } from "../../node/view.ts";
 import { Packages } from "../../host/linux/footprint/packages.ts";
+import type { InspectorProcess } from "../requirements/inspector_process.ts";
 import { readRequirements, updateRequirements } from "../requirements/records.ts";
 import { DatabaseAgent } from "./agent.ts";
 import { DatabaseInspector } from "./inspector.ts";
@@ -76,6 +77,7 @@ export interface DatabasesParts extends TreeParts {
   readonly settings: Pick<Settings, "run">;
   readonly places: AgentPlaces;
   readonly recorder: Pick<Recorder, "write">;
+  readonly inspect: InspectorProcess["call"];
 }
 
 interface Kept {
@@ -240,6 +242,11 @@ export class ReplicatedDatabases {
       name,
       node: this.#self,
       packages: this.#packages,
+      inspect: this.#parts.inspect,
+      findSource: () => {
+        const { writer, checks = {} } = this.#read(name).database ?? {};
+        return [writer, ...Object.keys(checks)].find((node) => node && node !== this.#self) ?? "";
+      },
       instance: () => keeper.monitor.instance,
       read: () => readRequirements(this.#parts, databaseResource(name)),
       update: (edit) =>

@@ -1,9 +1,10 @@
 /** What each host tells the others about its jobs, and what `status` makes of that. @module */
 import {
-  compareHosts,
+  dropNewer,
   type HostJob,
   type JobOwner,
   reportSkippedUpdate,
+  reportUnready,
 } from "../../base/jobs/findings.ts";
 import type { JobRecord } from "../../base/jobs/runs.ts";
 import { nameJob } from "../../base/jobs/source.ts";
@@ -14,10 +15,11 @@ import {
   findJobFault,
   findStrays,
   hasSkippedUpdate,
-  listJobFiles,
+  listJobUsage,
   listLocalJobs,
 } from "../../host/linux/jobs/survey.ts";
 import type { JobFinding, JobStatus } from "../../base/jobs/status.ts";
+import type { InspectorProcess } from "../requirements/inspector_process.ts";
 import type { Ledger } from "./ledger.ts";
 import { maskSecrets } from "../../base/text/secrets.ts";
 
@@ -25,6 +27,8 @@ export interface ServiceJobs extends JobOwner {
   readonly resource: string;
   /** The node on which its administrator has it; null while it is managed. */
   readonly unmanagedOn: string | null;
+  /** The directory of a database's configuration, which reaches its other hosts by itself. */
+  readonly shared: readonly string[];
   readonly sources: readonly string[];
   /** The nodes that could run it. */
   readonly nodes: readonly string[];
@@ -36,14 +40,20 @@ export interface HostReport {
   readonly strays: readonly (Finding & { readonly service: string })[];
 }
 
-/** Private, because a digest would let a reader guess a password in a script. */
+/** Private, because the digests of version 0.3.0 would let a reader guess a password in a script. */
 export const REPORT_PREFIX = "priv/jobs-";
 
+/** Version 0.3.0 has no `needs`, and ignores a job without its `files`, so neither misjudges the other. */
 export function parseReport(text: string): HostReport {
   try {
     const { jobs, strays }: HostReport = JSON.parse(text);
     return {
-      jobs: jobs.filter(({ files }) => files),
+      jobs: jobs.map((job) => ({
+        ...job,
+        needs: [...job.needs ?? []],
+        editedAt: { ...job.editedAt },
+        lacks: job.lacks?.filter(({ key }) => typeof key === "string") ?? [],
+      })),
       strays: strays.filter(({ key }) => typeof key === "string"),
     };
   } catch {
@@ -51,11 +61,19 @@ export function parseReport(text: string): HostReport {
   }
 }
 
+export interface SurveyParts {
+  readonly self: string;
+  readonly ledger: Ledger;
+  readonly inspect: InspectorProcess["call"];
+  readonly readReport: (node: string) => HostReport;
+}
+
 export async function surveyHost(
   services: readonly ServiceJobs[],
-  ledger: Ledger,
+  { self, ledger, inspect, readReport }: SurveyParts,
 ): Promise<HostReport> {
   const moving = services.flatMap(({ directories }) => directories);
+  const shared = services.flatMap((each) => each.shared);
   const local = services.length === 0 ? [] : await listLocalJobs(moving);
   const [jobs, strays] = [[], []] as [HostReport["jobs"][number][], HostReport["strays"][number][]];
   for (const service of services) {
@@ -65,10 +83,21 @@ export async function surveyHost(
     for (const source of service.sources) {
       const job = await readJob(source);
       const wasEnabled = (await ledger.read()).get(source)?.wasEnabled ?? false;
+      const { editedAt, ...usage } = await listJobUsage(source, job, [...moving, ...shared]);
+      const lacks = [];
+      for (const node of service.nodes.filter((each) => each !== self)) {
+        const other = readReport(node).jobs.find((each) => each.source === source);
+        if (other === undefined) continue;
+        const shortfalls = await inspect("check", other.needs, node);
+        lacks.push(...dropNewer(shortfalls, editedAt, other.editedAt));
+      }
+
       jobs.push({
         source,
         wasEnabled,
-        files: await listJobFiles(source, job, moving),
+        needs: await inspect("describe", usage),
+        editedAt,
+        lacks,
         fault: await findJobFault(job),
         hasSkippedUpdate: await hasSkippedUpdate(source),
       });
@@ -100,7 +129,10 @@ export function listJobFindings(
     );
     const skipped = hosts.filter(([, job]) => job.hasSkippedUpdate)
       .map(([node]) => reportSkippedUpdate(source, node)).filter(({ key }) => !isWaived(key));
-    return [...compareHosts(source, new Map(hosts), isWaived), ...skipped];
+    const unready = hosts.flatMap(([node, { lacks, fault }]) =>
+      reportUnready(source, node, { lacks: lacks.filter(({ key }) => !isWaived(key)), fault })
+    );
+    return [...unready, ...skipped];
   });
   return [
     ...named.map((each) => ({ ...each, service, kind: "stray" } as const)),

@@ -26,6 +26,7 @@ import type { Fact } from "../../streams.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
 import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
+import type { InspectorProcess } from "../requirements/inspector_process.ts";
 import { readRequirements } from "../requirements/records.ts";
 import { Launcher } from "./launcher.ts";
 import { Ledger } from "./ledger.ts";
@@ -59,6 +60,7 @@ const SOURCES = [
 export interface JobsParts extends TreeParts {
   readonly settings: Pick<Settings, "run" | "state">;
   readonly recorder: Pick<Recorder, "write">;
+  readonly inspect: InspectorProcess["call"];
   readonly processes: ProcessPort;
 }
 
@@ -91,7 +93,8 @@ export class Jobs {
 
   onFact(fact: Fact): void {
     if (fact.fact !== "config.applied" || !SOURCES.some((path) => touches(fact, path))) return;
-    if (touches(fact, PROTECTED_FILE)) this.#surveyAt = -Infinity;
+    const isReported = touches(fact, REPORT_PREFIX) && !touches(fact, REPORT_PREFIX + this.#self);
+    if (isReported || touches(fact, PROTECTED_FILE)) this.#surveyAt = -Infinity;
     this.#readServices();
     this.#schedule(0);
   }
@@ -135,6 +138,7 @@ export class Jobs {
         ...describeJobOwner(plan),
         formerJobs: listFormerJobs(this.#readText(RELEASED_JOBS_FILE), name),
         resource,
+        shared: database ? [String(Object(plan.service.details).config)] : [],
         unmanagedOn: plan.unmanaged?.node ?? null,
         sources: jobs.filter((source) => classifySource(source) !== null),
         nodes: nodes ?? this.#parts.runtime.spec.members.map((each) => each.name),
@@ -261,10 +265,14 @@ export class Jobs {
   }
 
   async #survey(): Promise<void> {
-    const [node, text] = [
-      this.#self,
-      JSON.stringify(await surveyHost(this.#listOwn(), this.#ledger)),
-    ];
+    const node = this.#self;
+    const report = await surveyHost(this.#listOwn(), {
+      self: node,
+      ledger: this.#ledger,
+      inspect: this.#parts.inspect,
+      readReport: (other) => this.#readReport(other),
+    });
+    const text = JSON.stringify(report);
     if (this.#isClosed || text === JSON.stringify(this.#readReport(node))) return;
     const reason = `${node} has inspected its timers and cron jobs`;
     await editFile(this.#parts, {

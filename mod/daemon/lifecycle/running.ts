@@ -114,21 +114,30 @@ export function surround(parts: RunningParts): Running {
   copies.onEvent = () => volumes.look();
   const scheduled = new ScheduledCopies({ runtime, member, settings, recorder });
   const { places } = ports.process;
-  const databases = new ReplicatedDatabases({ runtime, member, settings, recorder, places });
+  const services: ProtectedServices = new ProtectedServices({
+    runtime,
+    member,
+    settings,
+    recorder,
+    isReleasingDatabase: () => databases.isReleasing,
+  });
+  const { inspect } = services;
+  const databases = new ReplicatedDatabases({
+    runtime,
+    member,
+    settings,
+    recorder,
+    places,
+    inspect,
+  });
   ports.process.provide(DATABASE_COMMAND, (words, limitMs) => databases.ask(words, limitMs));
   const folders = settings.mount === "off" ? null : new OwnFolders({ runtime, member });
   return {
     folders,
     volumes,
     addresses,
-    services: new ProtectedServices({
-      runtime,
-      member,
-      settings,
-      recorder,
-      isReleasingDatabase: () => databases.isReleasing,
-    }),
-    jobs: new Jobs({ runtime, member, settings, recorder, processes: ports.process }),
+    services,
+    jobs: new Jobs({ runtime, member, settings, recorder, processes: ports.process, inspect }),
     control: new ResourceControl({
       runtime,
       member,

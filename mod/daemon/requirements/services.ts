@@ -1,6 +1,6 @@
 /**
  * Has this host's inspector observe and inspect the services that `protect` has set up. A database that
- * replicates itself has an inspector of its own.
+ * replicates itself has a schedule of its own.
  *
  * @module
  */
@@ -48,6 +48,7 @@ export class ProtectedServices {
   #retryAt = -Infinity;
   #isBusy = false;
   #isClosed = false;
+  #loan: ReturnType<typeof setTimeout> | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(parts: ServicesParts) {
@@ -67,13 +68,23 @@ export class ProtectedServices {
   }
 
   /** Answers a step of an operation. */
-  async ask({ name, args }: InspectorQuestion): Promise<unknown> {
+  ask({ name, args }: InspectorQuestion): Promise<unknown> {
     this.#usedAt = performance.now();
     this.#schedule(TICK_MS);
-    return await this.#process.call(name, ...args).catch((error) => {
+    return this.inspect(name, ...args);
+  }
+
+  /** Answers the databases and the jobs, for which the inspector stays as long as they keep asking. */
+  readonly inspect: InspectorProcess["call"] = (name, ...args) => {
+    clearTimeout(this.#loan);
+    this.#loan = this.#isClosed ? undefined : setTimeout(() => {
+      this.#loan = undefined;
+      this.#schedule(0);
+    }, LINGER_MS);
+    return this.#process.call(name, ...args).catch((error) => {
       throw new ProblemError("ha.task-failed", `inspecting the host: ${messageOf(error)}`);
     });
-  }
+  };
 
   /** Prepares for a service that is about to be recorded, so that its very first start is observed. */
   async expect(watch: Watch): Promise<void> {
@@ -110,6 +121,7 @@ export class ProtectedServices {
   close(): void {
     this.#isClosed = true;
     clearTimeout(this.#timer);
+    clearTimeout(this.#loan);
     this.#process.close();
   }
 
@@ -138,7 +150,7 @@ export class ProtectedServices {
       if (this.#isClosed) return;
       const isNeeded = this.#watched !== "" || this.#upkeep.isPending ||
         performance.now() < this.#usedAt + LINGER_MS;
-      if (!isNeeded && this.#inspectors.size === 0) this.#process.release();
+      if (!isNeeded && !this.#loan && this.#inspectors.size === 0) this.#process.release();
       if (isNeeded || !this.#catalogue.isEmpty) this.#schedule(TICK_MS);
     }, delayMs);
   }

@@ -7,6 +7,7 @@
 import { needAccount, needContent, needPackage } from "../../base/requirements/compare.ts";
 import type { Outline, StandbySettings } from "../../base/requirements/inspector_calls.ts";
 import { MOUNTS_FOLDER } from "../../base/requirements/places.ts";
+import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { Resource } from "../../ha/mod.ts";
 import type { Watch } from "./host_calls.ts";
 import { DROP_IN, formatNameDropIn } from "./nfs/server_name.ts";
@@ -53,6 +54,7 @@ export function describeWatch(
     root: directories.length === 0 && !plan.service.extraBytes ? null : root,
     address,
     needs: [
+      ...listDatabaseNeeds(plan.service),
       ...packages.map((each) => needPackage(each)),
       ...users.flatMap((each) => [needAccount("user", each), needAccount("group", each)]),
       ...layout.members.length > 0 ? [] : listFiles(plan.service).map((path) => needContent(path)),
@@ -60,6 +62,16 @@ export function describeWatch(
     waived,
   };
   return { outline, isolated: waived.includes(OBSERVATION) ? [] : layout.isolated };
+}
+
+/** Returns what a database that replicates itself cannot start without. */
+function listDatabaseNeeds({ name, resource, details }: Plan["service"]): Requirement[] {
+  const list = (fact: string): string[] =>
+    resource.startsWith("ocf:") && Object(details)[fact]?.match(/.+/g) || [];
+  return [
+    ...list("files").map((path) => ({ kind: "file", path, usedBy: name } as const)),
+    ...list("locales").map((each) => ({ kind: "locale", name: each, usedBy: name } as const)),
+  ];
 }
 
 export function describeStandby({ recipe, service, address }: Plan): StandbySettings {

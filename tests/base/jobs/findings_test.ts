@@ -1,6 +1,6 @@
 /** Which jobs belong to a service, what a host lacks, and what `status` says. */
 import assert from "node:assert/strict";
-import { compareHosts, findEvidence, type JobFiles } from "../../../mod/base/jobs/findings.ts";
+import { dropNewer, findEvidence, reportUnready } from "../../../mod/base/jobs/findings.ts";
 import { warnOfJobs } from "../../../mod/explain/services/job_warnings.ts";
 
 Deno.test("findEvidence() knows a service's directories and local clients", () => {
@@ -17,26 +17,25 @@ Deno.test("findEvidence() knows a service's directories and local clients", () =
   }
 });
 
-Deno.test("compareHosts() has the newest edit copied, and a missing program installed", () => {
-  const advise = (a: JobFiles, b: JobFiles) => {
-    const hosts = Object.entries({ a, b }).map(([node, files]) =>
-      [node, { files, fault: null, wasEnabled: true }] as const
-    );
-    return compareHosts("x.timer", new Map(hosts), (path) => path === "/own").map(({ remedy }) =>
-      remedy
-    ).join();
-  };
-  const [old, edited, any] = [{ digest: "1", editedAt: 1 }, { digest: "2", editedAt: 2 }, {
-    digest: "",
-    editedAt: 0,
-  }];
-  assert.equal(advise({ "/x": old, "/own": old }, { "/x": { ...old, editedAt: 5 } }), "");
-  assert.equal(
-    advise({ "/x": old, "/usr/bin/tar": any }, { "/x": edited }),
-    "on a, run rsync -saRL b:/x /",
-  );
-  assert.equal(advise({ "/x": old, "/usr/bin/tar": any }, {}), "on b, run rsync -saRL a:/x /");
-  assert.match(advise({ "/usr/bin/restic": any }, {}), /^on b, install the package/);
+Deno.test("the newest edit of a job is copied, before any missing program is installed", () => {
+  const shortfalls = ["/usr/bin/tar", "/x"].map((key) => ({
+    key,
+    what: key,
+    remedy: `get ${key}`,
+  }));
+  const cases = [
+    [{}, "/x"],
+    [{ "/x": 1 }, "/x"],
+    [{ "/x": 2 }, "/x"],
+    [{ "/x": 3 }, "/usr/bin/tar"],
+  ] as const;
+  for (const [own, wanted] of cases) {
+    const lacks = dropNewer(shortfalls, own, { "/x": 2 });
+    const findings = reportUnready("x.timer", "a", { lacks, fault: "it is odd" });
+    assert.deepEqual(findings.map(({ key }) => key), [wanted]);
+  }
+  assert.equal(reportUnready("x.timer", "a", { lacks: [], fault: "odd" })[0]?.key, "x.timer");
+  assert.deepEqual(reportUnready("x.timer", "a", { lacks: [], fault: null }), []);
 });
 
 Deno.test("warnOfJobs() reports all but a run that succeeds in time", () => {

@@ -1,7 +1,7 @@
 /** Finds what a running PostgreSQL server needs, or holds, besides its replicated data. @module */
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import type { Millis } from "../../../base/time.ts";
-import { readSmallText, statPath } from "../../../host/linux/fs/off_thread.ts";
+import { offThread, readSmallText, statPath } from "../../../host/linux/fs/off_thread.ts";
 import { readHostZone } from "../unit/environment.ts";
 import type { Archive } from "./archive.ts";
 import { ARCHIVE_FOLDERS, tryArchive } from "./archive_access.ts";
@@ -195,10 +195,9 @@ export class Inspection {
     const config = `${this.#programs.parameter("pgdata")}/`;
     const found: Requirement[] = [];
     for (const { path, usedBy } of files) {
-      if (!path.startsWith("/") || (this.#programs.sharesConfig && path.startsWith(config))) {
-        continue;
-      }
-      if (await statPath(path).catch(() => null)) found.push({ kind: "file", path, usedBy });
+      const real = path.startsWith("/") && await offThread(path, Deno.realPath).catch(() => null);
+      if (!real || (this.#programs.sharesConfig && real.startsWith(config))) continue;
+      found.push({ kind: "file", path, usedBy });
     }
     return found;
   }

@@ -38,14 +38,14 @@ function checkDurability({ live, shared }: Inspected): Requirement[] {
 function listFiles({ config, live, modules, shared }: Inspected): Requirement[] {
   if (!shared) return [];
   const uses = new Map([
-    ...config.files.map((path) => [path, "the configuration"] as const),
+    ...config.files.slice(1).map((path) => [path, "the configuration"] as const),
     ...modules.map((path) => [path, "a module"] as const),
     ...[...live].filter(([name]) => /^(tls-.*-(file|dir)|dir)$/.test(name))
       .map(([name, path]) =>
         [name === "dir" ? config.settings.get(name) ?? "" : path, `the setting ${name}`] as const
       ),
   ]);
-  return [...uses].filter(([path]) => path.startsWith("/") && !path.startsWith(`${shared}/`))
+  return [...uses].filter(([path]) => path.startsWith("/"))
     .sort().map(([path, usedBy]) => ({ kind: "file", path, usedBy }));
 }
 

@@ -20,7 +20,7 @@ import {
   removePath,
   writeDurably,
 } from "../../../host/linux/fs/off_thread.ts";
-import { hasLocale } from "../../requirements/host_check.ts";
+import { hasLocale } from "../../../host/linux/footprint/values/locale.ts";
 import type { DatabaseAgent } from "../agent.ts";
 import { ADMIN_UNITS, canUseUnits, isMasked } from "./server_unit.ts";
 

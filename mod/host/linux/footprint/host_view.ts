@@ -2,17 +2,24 @@
 import { encodeText, toHex } from "../../../base/codec/bytes.ts";
 import { hmac } from "../../../base/codec/seal.ts";
 import { describeNeeds, type HostView, UNHASHED } from "../../../base/requirements/compare.ts";
-import { isWithin } from "../../../base/requirements/places.ts";
+import type { Usage } from "../../../base/requirements/inspector_calls.ts";
+import {
+  isGenerated,
+  isHarmless,
+  isPackagePath,
+  isWithin,
+} from "../../../base/requirements/places.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { listed, type Shown } from "../../../base/requirements/unit_properties.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { hasLocale } from "./values/locale.ts";
 import { indexAccounts, readTable } from "./accounts.ts";
 import { packRequirements, unpackRequirements } from "./values/bundles.ts";
+import { listSettingsFiles } from "./configuration.ts";
 import { hashPath } from "./values/digests.ts";
 import { readDistribution } from "./distribution.ts";
-import { readLink, statFile } from "./files.ts";
-import { readFirewall, readSetting } from "./values/host_settings.ts";
+import { attempt, readLink, statFile } from "./files.ts";
+import { needHostNames, readFirewall, readSetting } from "./values/host_settings.ts";
 import type { Packages } from "./packages.ts";
 import { isPortTaken, listListeners } from "./sockets.ts";
 import { nameUnit } from "./units.ts";
@@ -21,6 +28,27 @@ export interface Tools {
   readonly packages: Packages;
   /** All nodes know it, but no reader of the record, who could otherwise guess a file's password. */
   readonly key: Uint8Array;
+}
+
+/** Asks for the content of the administrator's own files, and for the host names in them. */
+export function listUsageNeeds({ needs, commands = "", shared, mayDiffer }: Usage): Requirement[] {
+  if (mayDiffer) return [...needs];
+  const travels = (path: string) => shared !== undefined && isWithin(path, shared);
+  const all = needs.flatMap((need): Requirement[] => {
+    if (need.kind !== "file") return [need];
+    const real = attempt(() => Deno.realPathSync(need.path)) ?? need.path;
+    if (travels(real)) return [];
+
+    // A link travels too, but not what it leads to.
+    const target = travels(need.path) ? readLink(need.path) : "";
+    const path = target.startsWith("/") ? target : need.path;
+    const isOwn = !isPackagePath(real) && !isGenerated(real) && !isHarmless(real);
+    return [{ ...need, path, ...isOwn && statFile(real)?.isFile && { digest: "" } }];
+  });
+
+  const files = all.flatMap((need) => need.kind === "file" && "digest" in need ? need.path : []);
+  const settings = shared === undefined ? [] : listSettingsFiles(shared);
+  return [...all, ...needHostNames(commands, [...files, ...settings])];
 }
 
 /** Turns needs into the requirements that are recorded, with this host's values. */

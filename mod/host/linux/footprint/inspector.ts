@@ -13,7 +13,7 @@ import { readLines } from "../../../base/text/lines.ts";
 import { unpackRequirements } from "./values/bundles.ts";
 import { hasOwnRoot } from "./condition.ts";
 import { Fanotify } from "./fanotify.ts";
-import { type Tools, viewHost } from "./host_view.ts";
+import { describeHere, listUsageNeeds, type Tools, viewHost } from "./host_view.ts";
 import { Observer } from "./observer.ts";
 import { listCompanions } from "./own_packages.ts";
 import { Packages } from "./packages.ts";
@@ -71,6 +71,7 @@ function bindAnswers(observers: Observers, tools: Tools): Answers {
       const host = await viewHost(requirements, await showUnits(names), tools);
       return listShortfalls(requirements, host, source);
     },
+    describe: (usage) => describeHere(listUsageNeeds(usage), [], tools),
     reviewJobs,
     readTraffic,
     listCompanions: (units) => listCompanions(units, tools.packages),

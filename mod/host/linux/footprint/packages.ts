@@ -50,11 +50,6 @@ export class Packages {
     return (path) => found.get(path) ?? [];
   }
 
-  /** Returns null if the package is not installed. */
-  async readVersion(name: string): Promise<string | null> {
-    return parsePackages(await this.#query("--show", FORMAT, "--", name))[0]?.version ?? null;
-  }
-
   /** Returns null on a host without dpkg. */
   async listInstalled(): Promise<ReadonlyMap<string, Package> | null> {
     if (!await this.#refresh()) return null;

@@ -221,7 +221,7 @@ export async function hasUser(user: string): Promise<boolean> {
   return user === "root" || await runTool("id", "--", user).then(() => true, () => false);
 }
 
-export function hashText(text: string): string {
+function hashText(text: string): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }
 

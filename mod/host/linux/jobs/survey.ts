@@ -2,25 +2,24 @@
 import { parseCrontab, removeGuard, YIELDS_TO_TIMER } from "../../../base/jobs/crontab.ts";
 import {
   findEvidence,
-  isPackagePath,
-  type JobFiles,
+  type HostJob,
   type JobOwner,
   reportStray,
 } from "../../../base/jobs/findings.ts";
 import { classifySource } from "../../../base/jobs/source.ts";
+import { needAccount } from "../../../base/requirements/compare.ts";
+import type { Usage } from "../../../base/requirements/inspector_calls.ts";
 import { findMentions } from "../../../base/requirements/mentions.ts";
-import { isWithin, MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
+import {
+  isHarmless,
+  isPackagePath,
+  isWithin,
+  MOUNTS_FOLDER,
+} from "../../../base/requirements/places.ts";
 import type { Finding } from "../../../base/requirements/requirement.ts";
 import { listFolder, offThread } from "../fs/off_thread.ts";
 import { systemdRuns } from "../system/systemd.ts";
-import {
-  hashText,
-  hasUser,
-  type JobDefinition,
-  listCommands,
-  readJob,
-  showJobUnits,
-} from "./definition.ts";
+import { hasUser, type JobDefinition, listCommands, readJob, showJobUnits } from "./definition.ts";
 import { isHeld, locateTimerDropIn } from "./triggers.ts";
 import { secretsOfProgram } from "../../../base/text/secrets.ts";
 import { openPath } from "../fs/resolver.ts";
@@ -36,6 +35,9 @@ const PROGRAM_FOLDERS = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr
 /** Other places hold what jobs write, often on a file server that may hang. */
 const PROGRAM_PLACES = /^\/(etc|usr|s?bin|lib|opt|root|home|srv)\//;
 const COMMAND_WORD = /(?:^|[;&|(]|\bexec )[ \t]*([a-z][\w.-]*)(?=\s|$)/gm;
+/** Any other file that a job names is taken for its output. */
+const INPUT = /^\/(etc|usr\/local)\/|\/\.|\.(cfg|cnf|conf|env|ini|toml|ya?ml|pem|crt|key)$/;
+const OUTPUT = /(>|\b(touch|tee|flock)( +-\S+)* ) *["']?\/\S+/g;
 const FILES_MAX = 100;
 
 /** A job that this host starts by itself. */
@@ -49,26 +51,24 @@ export interface LocalJob {
   readAllScripts(): Promise<string>;
 }
 
-/** `moving` are the directories that only the service's host has. */
-export async function listJobFiles(
+/** Lists what a job uses, outside of the directories that are `moving` with a service. */
+export async function listJobUsage(
   source: string,
-  { files, commands }: JobDefinition,
+  { files, entries, ...job }: JobDefinition,
   moving: readonly string[],
-): Promise<JobFiles> {
-  const named = listNamedPaths(await addScripts(commands, moving));
-  const found = [];
-  for (const path of new Set([...files, ...named])) {
+): Promise<Usage & Pick<HostJob, "editedAt">> {
+  const commands = await addScripts(job.commands, moving);
+  const needs = entries.map(({ user }) => needAccount("user", user, ""));
+  const editedAt: Record<string, number> = {};
+  for (const path of new Set([...files, ...listNamedPaths(commands.replace(OUTPUT, ""))])) {
     if (path === locateTimerDropIn(source) || SERVICE_GUARD.test(path)) continue;
     const info = await statOwnFile(path, moving);
     if (!info?.isFile) continue;
-    const isCode = files.includes(path) || isProgram(path, info);
-    if (!isCode && !isWithin(path, "/etc")) continue;
-    const digest = isCode && !isPackagePath(path)
-      ? hashText(removeGuard(await readJobText(path)))
-      : "";
-    found.push([path, { digest, editedAt: digest === "" ? 0 : Number(info.mtime) }] as const);
+    if (!files.includes(path) && !isProgram(path, info) && !INPUT.test(path)) continue;
+    needs.push({ kind: "file", path, usedBy: source });
+    if (!isPackagePath(path) && !isHarmless(path)) editedAt[path] = Number(info.mtime);
   }
-  return Object.fromEntries(found.slice(0, FILES_MAX));
+  return { needs, commands, editedAt };
 }
 
 /** Returns the secrets in a job's files and scripts, which it may print without their names. */

@@ -36,7 +36,6 @@ export interface DatabaseEngine {
   /**
    * Defines the shell functions that the scripts in `scripts.ts` call:
    *
-   * - `check_host` and `check_standby` call `lack WHAT REMEDY` or `lack_package WHAT PACKAGE`.
    * - `check_start` fails, and prints why, if the running server would not start from its files.
    * - `holds_data` is true if this host's own server has data of a user.
    * - `set_up` prepares the running server, and calls `save_state` before it changes a file.
@@ -46,8 +45,9 @@ export interface DatabaseEngine {
    * - `boot on|off` does whatever `systemctl enable` does not cover.
    * - `drop_account` removes from the running server what `set_up` and pentad have put there.
    *
-   * These two are optional:
+   * These are optional:
    *
+   * - `check_host` and `check_standby` call `lack WHAT REMEDY` or `lack_package WHAT PACKAGE`.
    * - `hand_over` adapts a plain server to an administrator who restores a backup.
    * - `replace_former` gives the standby a server that takes the place of `$former_unit`.
    */

@@ -77,7 +77,6 @@ check_start() {
   why=$(mariadbd --user="$user" $more --help --verbose 2>&1 >/dev/null) && return
   printf '%s\\n' "$why" | grep -Eo -m 1 '(\\[ERROR]|^error:).*' >&2; return 1
 }
-check_standby() { each "$files" need_copy_of; }
 holds_data() {
   own=$(option datadir 2>/dev/null)
   has_data "$data" || has_data "\${own:-/var/lib/mysql}"

@@ -137,10 +137,6 @@ sql() {
 }
 setting() { runuser -u "$user" -- "$bin/postgres" -D "$config" -C "$1"; }
 has_account() { [ -n "$(sql -c "select 1 from pg_roles where rolname = '${ACCOUNT}'")" ]; }
-need_locale() {
-  [ -z "$(LC_ALL=$1 locale 2>&1 >/dev/null)" ] ||
-    lack_package "the locale $1 is missing" locales-all
-}
 need_tablespace() {
   if [ ! -d "$1" ]; then lack "the tablespace $1 is missing" "run install -d -o $user -m 700 '$1'"
   elif [ -n "$(ls -A "$1")" ]; then lack "the tablespace $1 is not empty" "move its files elsewhere"; fi
@@ -162,7 +158,6 @@ check_start() (
     [ -e "$bin/../lib/\${name%.so}.so" ] || fail "$name in shared_preload_libraries is not installed"
   done
 )
-check_host() { :; }
 check_standby() {
   [ -x "$bin/postgres" ] || return 0
   [ -d "$config" ] || [ "\${former_unit:-$unit}" != "$unit" ] ||
@@ -174,7 +169,7 @@ check_standby() {
       lack "the cluster $its_version/$its_name uses the port $port" \\
         "run pg_conftool $its_version $its_name set port $((port + 10)) && systemctl try-restart $its_unit"
   done
-  each "$locales" need_locale; each "$tablespaces" need_tablespace; each "$files" need_copy_of
+  each "$tablespaces" need_tablespace
 }
 holds_data() { has_data "$data" || has_data "$(setting data_directory 2>/dev/null || echo "$data")"; }
 set_up() {

@@ -95,14 +95,12 @@ fact files "$(lines | sed -En 's#^(include|loadmodule|tls-[a-z-]*-file)\\s+"?(/[
 const FUNCTIONS = `${HAS_DATA.redis}
 ${CLIENT}
 append() { { in_config 'cat redis.conf'; echo; cat; } | put redis.conf 640; }
-check_host() { :; }
 check_start() {
   case $(written tls-port) in '' | 0) tls= ;; *) tls='${REDIS_TRIAL_TLS.join(" ")}' ;; esac
   log=$(as_redis sh -ec ${shellWord(REDIS_TRIAL)} sh redis-server ${FILE} $tls)
   [ -z "$log" ] || fail "$(printf '%s\\n' "$log" | tail -n 2 |
     sed -E "s/^.*>>> '([^ ']*).*/\\\\1:/; s/^[0-9]+:[^#]*# //; s/ '.*'//" | paste -sd ' ')"
 }
-check_standby() { each "$files" need_copy_of; }
 holds_data() {
   has_data "$data" && return
   systemctl -q is-active "$unit" || return 1

@@ -61,7 +61,8 @@ lack() { printf '%s\\t%s\\n' "$1" "$2"; }
 lack_package() { printf '%s\\t\\t%s\\n' "$1" "$2"; }
 need_file() { [ -e "$1" ] || lack_package "$1 is missing" "$2"; }
 each() { printf '%s\\n' "$1" | grep . | while IFS= read -r item; do "$2" "$item"; done; }
-need_copy_of() { [ -e "$1" ] || lack "$1 is missing" "copy it from $source, with its owner and mode"; }
+check_host() { :; }
+check_standby() { :; }
 hand_over() { :; }
 replace_former() { :; }
 new_secret() { od -An -N 16 -tx1 /dev/urandom | tr -d ' \\n'; }

@@ -106,9 +106,10 @@ function* inspectHosts(state: State, cluster: Cluster): Asking<Step<State, Resul
   mustLackNothing(node, yield* inspectHost({ ...transfer, plan }, cluster));
   // Other differences belong into the verdict, as they would at any other time.
   const { requirements = [], ...rest } = yield* findNeeds(plan, [], cluster.files);
-  const packages = { ...rest, requirements: requirements.filter(({ kind }) => kind === "package") };
+  const kinds = ["package", ...plan.service.resource.startsWith("ocf:") ? ["file", "locale"] : []];
+  const vital = { ...rest, requirements: requirements.filter(({ kind }) => kinds.includes(kind)) };
   return {
-    state: { transfer: { ...transfer, plan }, needs: packages },
+    state: { transfer: { ...transfer, plan }, needs: vital },
     progress: `inspecting ${standby}`,
   };
 }

@@ -85,7 +85,14 @@ Deno.test("included files, modules and certificates outside the shared directory
     });
     assert.deepEqual(
       found.map((each) => "path" in each ? each.path : "key" in each && each.key),
-      [`${folder}/a.conf`, "/x/cert", ...modules, "module:/x/unsaved.so", "durability"],
+      [
+        `${folder}/a.conf`,
+        `${shared}/key`,
+        "/x/cert",
+        ...modules,
+        "module:/x/unsaved.so",
+        "durability",
+      ],
     );
   } finally {
     await Deno.remove(folder, { recursive: true });
