@@ -96,11 +96,6 @@ export function txnText(index: number): string {
  */
 export const UNCHANGED_TXN = 2 ** 48;
 
-/** Formats an event id, for example `1.9f3c2a7e.884120`. */
-export function formatEventId(id: EventId): string {
-  return `${id.node}.${id.boot.slice(0, 8)}.${id.seq}`;
-}
-
 /** Starts the ID of a standing record, which the keeper holds like a resource's cleanup record. */
 export const STANDING_PREFIX = "guests:";
 /** Begins the ID of the cleanup record of a running job, which is no resource either. */

@@ -9,8 +9,6 @@ import { KEY_TYPES, type PublicKey, publicKey } from "./host_key.ts";
 
 /** The path of the cluster's authorized_keys file in the replicated configuration. */
 export const AUTHORIZED_KEYS = "priv/authorized_keys";
-/** Maximum size of the file; a larger one is not read. */
-export const AUTHORIZED_KEYS_BYTES_MAX = 256 * 1024;
 /**
  * Restrictions on a node's SSH key: no port, agent or X11 forwarding. The key can still log in and
  * run programs, because `pentad deploy` and file transfers need that.

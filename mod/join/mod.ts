@@ -3,7 +3,6 @@ export { JoinCore } from "./core.ts";
 export type { JoinEffect, JoinEvent, JoinOptions } from "./events.ts";
 export {
   AUTHORIZED_KEYS,
-  AUTHORIZED_KEYS_BYTES_MAX,
   ownerOf,
   withNodeKey,
   withOnlyNodes,

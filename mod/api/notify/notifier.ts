@@ -95,14 +95,6 @@ export class Notifier {
     clearInterval(this.#timer);
   }
 
-  /**
-   * Returns why the last attempt to reach a target failed; null if it succeeded, or if there has
-   * been no attempt.
-   */
-  troubleOf(name: string): string | null {
-    return this.#troubles.get(name)?.why ?? null;
-  }
-
   /** Sends the notifications that are due. */
   async look(): Promise<void> {
     if (this.#busy) return;

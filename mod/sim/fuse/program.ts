@@ -233,12 +233,6 @@ export class SimProgram {
     this.#at(path, { call: "setattr", handle: null, set }, attributes(done));
   }
 
-  /** Changes attributes of an open file, as fchmod(2) and ftruncate(2) do. */
-  setattrOpen(file: OpenFile, set: SetAttributes, done: Done<Attributes>): void {
-    const call: FuseCall = { call: "setattr", handle: file.handle, set };
-    this.#walk.call(file.node, call, attributes(done));
-  }
-
   readlink(path: string, done: Done<string>): void {
     this.#walk.node(path, false, (found) => {
       if (!found.ok) return done(found);

@@ -24,8 +24,6 @@ export const ROOT_NODE = 1;
 export const IN_HEADER_BYTES = 40;
 /** Size of struct fuse_out_header: u32 len; i32 error; u64 unique. */
 export const OUT_HEADER_BYTES = 16;
-/** Size of struct fuse_write_in. */
-export const WRITE_IN_BYTES = 40;
 /** Size of struct fuse_entry_out: 40 bytes and a fuse_attr. */
 export const ENTRY_OUT_BYTES = 128;
 /** Size of struct fuse_dirent, without the name. */

@@ -34,7 +34,7 @@ import {
   readRequests,
   readTree,
 } from "./rows.ts";
-import { readSeal, type Seal, SEAL_SUFFIX, staleness, writeSeal } from "./generation_file.ts";
+import { readSeal, type Seal, staleness, writeSeal } from "./generation_file.ts";
 import { takeTail } from "./tail_epoch.ts";
 import { TAIL_SUFFIX } from "../../tail/tail_format.ts";
 import { isDiskFull } from "../fs/spare_files.ts";
@@ -358,11 +358,6 @@ function moveAside(path: string, aside: string): void {
   }
   syncDirectory(aside);
   syncDirectory(folderOf(path));
-}
-
-/** True if the database file exists, or if `config.db-seal` shows that it once did. */
-export function databaseExists(path: string): boolean {
-  return isThere(path) || isThere(`${path}${SEAL_SUFFIX}`);
 }
 
 /**
