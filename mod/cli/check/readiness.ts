@@ -12,7 +12,7 @@ import { RESTART_MS, timingOf } from "../../base/timing.ts";
 import { isThere, profileOf, votesWithout } from "../../explain/mod.ts";
 import { strandedOn } from "../../explain/protection.ts";
 import type { StatusDocument } from "../../node/view.ts";
-import type { Simulation } from "../../sim/mod.ts";
+import type { Simulation } from "../../sim/simulation.ts";
 import { grantsRestarts } from "../install/disarming.ts";
 import { type Finding, ill, well } from "./finding.ts";
 

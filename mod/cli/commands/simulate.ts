@@ -10,7 +10,7 @@ import { EXIT, ProblemError } from "../../base/problem/problem.ts";
 import { formatReason, isReasonCode } from "../../base/reason.ts";
 import type { SimulationDocument } from "../../explain/simulation.ts";
 import { isGuestId } from "../../ha/kinds.ts";
-import type { Simulation } from "../../sim/mod.ts";
+import type { Simulation } from "../../sim/simulation.ts";
 import type { Cli } from "../cli.ts";
 import { tellExposed } from "../client/protection.ts";
 import { tellSilent } from "../output/outlook.ts";
@@ -54,7 +54,7 @@ export function simulateCommand(cli: Cli): CommandUnknownOpts {
 /** Runs the simulation that a file describes. */
 export async function play(file: SimulationFile): Promise<Simulation> {
   const { simulationOf } = await import("../simulate/file.ts");
-  const { simulate } = await import("../../sim/mod.ts");
+  const { simulate } = await import("../../sim/simulation.ts");
   const result = simulate(simulationOf(file));
   const [broken] = result.violations;
   if (broken !== undefined) throw new Error(`In a simulation: ${broken}`);
@@ -189,7 +189,7 @@ export function documentOf({ lines, ...result }: Simulation): SimulationDocument
 
 async function page(cli: Cli, result: Simulation): Promise<void> {
   const { lines, resources, faults, fenced, quorate } = result;
-  const { printLine } = await import("../../sim/mod.ts");
+  const { printLine } = await import("../../sim/simulation.ts");
   for (const line of lines) if (line.at >= 0) cli.print.line(safeText(printLine(line)));
   cli.print.line("");
   cli.print.table(

@@ -7,7 +7,7 @@
 import { outlookText } from "../../base/cluster/death_outlook.ts";
 import { OWN_PROOFS } from "../../base/cluster/death_proof.ts";
 import { formatMillis } from "../../base/time.ts";
-import type { Simulation } from "../../sim/mod.ts";
+import type { Simulation } from "../../sim/simulation.ts";
 import { wordOf } from "../../explain/mod.ts";
 
 const TAKEOVER = /^takeover: .* from=(\S+), .* proof=(\S+), detect=([\d.]+)s fence=([\d.]+)s/;

@@ -5,7 +5,7 @@
  * @module
  */
 import type { Millis } from "../../base/time.ts";
-import { simulate, type SimulatedEvent, type Simulation } from "../../sim/mod.ts";
+import { simulate, type SimulatedEvent, type Simulation } from "../../sim/simulation.ts";
 import type { PlacementPlan } from "../import/plan.ts";
 import { simulationFile } from "../import/simulation.ts";
 import { readSimulation, simulationOf } from "../simulate/file.ts";

@@ -9,7 +9,7 @@ import { parseSections } from "../../api/imported_sections.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { parseJsonPlaces } from "../../base/text/json_places.ts";
 import { SECONDS_MAX, SIMULATION_FILE, type SimulationFile } from "../../explain/simulation.ts";
-import type { SimulationOptions } from "../../sim/mod.ts";
+import type { SimulationOptions } from "../../sim/simulation.ts";
 
 /** Maximum size of a simulation file in bytes. */
 export const SIMULATION_BYTES_MAX: number = 4 * 1024 * 1024;
