@@ -11,6 +11,7 @@ import { clearPlace, dropSocket, isInPlace, openTo, placeFault } from "./http/so
 import { privateRoom } from "./http/socket_place.ts";
 import { TcpFront } from "./http/tcp_front.ts";
 import { OperationRunner } from "./operations/runner.ts";
+import { within } from "../host/waiting.ts";
 
 /**
  * How long closing the server waits for requests in progress. A client that has not received its
@@ -260,10 +261,7 @@ class Doors {
   async close(limitMs: number): Promise<void> {
     this.#stopping.abort();
     this.#front?.stop();
-    const late = Promise.withResolvers<void>();
-    const timer = setTimeout(late.resolve, limitMs);
-    if (this.#underWay > 0) await Promise.race([this.#drained.promise, late.promise]);
-    clearTimeout(timer);
+    if (this.#underWay > 0) await within(limitMs, this.#drained.promise);
     // Wait one more turn of the event loop before closing the connections: a request counts as
     // completed as soon as its handler returns, but the response is only sent in the next turn.
     await new Promise((resolve) => setTimeout(resolve, 0));

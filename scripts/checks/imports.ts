@@ -124,6 +124,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   api: [
     "console/state",
     ...["base", "streams.ts", "node", "explain", "capture", "ha", "config", "join", "operations"],
+    "host/waiting.ts",
     "host/linux/system/garbage.ts",
     "host/linux/net/trust_store.ts",
   ],

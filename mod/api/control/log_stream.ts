@@ -13,6 +13,7 @@ import { type SseSource, STILL_HERE } from "../http/sse_reader.ts";
 import type { RunningNode } from "../node/running_node.ts";
 import { nodesOf, type Place } from "./places.ts";
 import { type LogRange, RemoteLog } from "./remote_log.ts";
+import { sleep } from "../../host/waiting.ts";
 
 /** How often a stream looks where its resources run, and retries a node that does not answer. */
 const LOOK_MS: Millis = 1000;
@@ -102,7 +103,7 @@ export class LogStream implements SseSource {
         const lines = await log.read();
         if (lines === null && !this.#isWanted(place)) break;
         await this.#send("line", (lines ?? []).map((text) => ({ ...place, text })));
-        await pause(PAGE_MS);
+        await sleep(PAGE_MS);
       }
     } catch (error) {
       await this.#send("gap", [{ ...place, text: `lines may be missing: ${whyOf(error)}` }]);
@@ -122,7 +123,7 @@ export class LogStream implements SseSource {
       const began = performance.now();
       for (const id of this.#places.keys()) await this.#lookFor(id, known);
       this.#lookedAt = began;
-      await pause(LOOK_MS);
+      await sleep(LOOK_MS);
     }
   }
 
@@ -152,7 +153,7 @@ export class LogStream implements SseSource {
       if (log !== null) await this.#copy(log);
       // A command that ends by itself has said why.
       if (log?.isOver === true || !this.#isWanted(place)) return;
-      await pause(LOOK_MS);
+      await sleep(LOOK_MS);
       log = await this.#open(place, { lines: 0, follow: true, ageMs: null }, false);
     }
   }
@@ -179,8 +180,4 @@ function moveText(id: string, before: string, now: string): string {
 
 function whyOf(error: unknown): string {
   return error instanceof ProblemError ? error.problem.why : messageOf(error);
-}
-
-function pause(ms: Millis): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -5,6 +5,7 @@
  * @module
  */
 import { ProblemError } from "../../base/problem/problem.ts";
+import { within } from "../../host/waiting.ts";
 
 /** A check takes a few seconds if members are silent, and longer only if a disk hangs. */
 const LIMIT_MS = 30_000;
@@ -31,13 +32,9 @@ export class HostCheck {
     // A process that hangs in the kernel cannot be killed. It stays the running one, so that
     // further requests do not pile up more of them.
     this.#running ??= this.#spawn().finally(() => this.#running = null);
-    const late = Promise.withResolvers<never>();
-    const timer = setTimeout(() => late.reject(this.#tooSlow()), this.#limitMs);
-    try {
-      return await Promise.race([this.#running, late.promise]);
-    } finally {
-      clearTimeout(timer);
-    }
+    const report = await within(this.#limitMs, this.#running);
+    if (report === null) throw this.#tooSlow();
+    return report;
   }
 
   async #spawn(): Promise<Report> {

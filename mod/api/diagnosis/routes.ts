@@ -14,6 +14,7 @@ import { groupsOf } from "../resource_groups.ts";
 import { json, type Route, route } from "../route.ts";
 import { wholeStatus } from "../routes/status.ts";
 import { PAST_EVENT } from "../schemas.ts";
+import { within } from "../../host/waiting.ts";
 
 /** Less than a client waits for the check. */
 const TRIALS_MS = 25_000;
@@ -160,22 +161,18 @@ export const diagnosisRoutes: readonly Route[] = [
 ];
 
 async function tryAbilities(node: RunningNode): Promise<readonly Finding[]> {
-  const late = Promise.withResolvers<readonly Finding[]>();
   const slow = ill(
     "warn",
     "trial",
     "the trial of ports and volumes takes too long",
     "look for a disk that hangs",
   );
-  const timer = setTimeout(() => late.resolve([slow]), TRIALS_MS);
   try {
-    return await Promise.race([answerOf(node, checkAbilities(await groundOf(node))), late.promise]);
+    return await within(TRIALS_MS, answerOf(node, checkAbilities(await groundOf(node)))) ?? [slow];
   } catch (error) {
     // The other findings say that this is no member, or that a file is damaged.
     if (error instanceof ProblemError) return [];
     throw error;
-  } finally {
-    clearTimeout(timer);
   }
 }
 

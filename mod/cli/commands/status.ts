@@ -6,6 +6,7 @@
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../cli.ts";
 import { showStatus } from "../client/show_status.ts";
+import { sleep } from "../../host/waiting.ts";
 
 const WATCH_MS = 1000;
 /**
@@ -24,21 +25,6 @@ export function statusCommand(cli: Cli): CommandUnknownOpts {
     .action(async ({ watch, full: isFull = false }) => {
       do {
         await showStatus(cli, { clear: watch && cli.io.terminal ? CLEAR : "", isFull });
-      } while (watch && await pause(cli.unwanted));
+      } while (watch && await sleep(WATCH_MS, cli.unwanted));
     });
-}
-
-/** Waits for the next update; returns false if the user stops the command. */
-function pause(signal: AbortSignal): Promise<boolean> {
-  if (signal.aborted) return Promise.resolve(false);
-  return new Promise((resolve) => {
-    const end = (more: boolean) => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", stop);
-      resolve(more);
-    };
-    const stop = () => end(false);
-    const timer = setTimeout(() => end(true), WATCH_MS);
-    signal.addEventListener("abort", stop);
-  });
 }

@@ -5,6 +5,7 @@ import type { Cli } from "../cli.ts";
 import { type Entry, JournalWriter, type ShadowedConfig } from "./journal.ts";
 import type { Observer, Sight } from "./observe/observer.ts";
 import { giveUpPowers } from "./drop_permissions.ts";
+import { sleep } from "../../host/waiting.ts";
 
 /** The polling interval. */
 const LOOK_MS: Millis = 1000;
@@ -46,7 +47,7 @@ export async function shadow(
     // deno-lint-ignore no-await-in-loop
     await written(writer, entry, journal);
     // deno-lint-ignore no-await-in-loop
-    await pause(ended.signal);
+    await sleep(LOOK_MS, ended.signal);
   }
   await written(writer, { at: Date.now(), ended: true }, journal);
   writer.close();
@@ -67,20 +68,6 @@ function print(cli: Cli, { at, sight }: { readonly at: Millis; readonly sight: S
   const services = Object.entries(sight.services)
     .map(([id, on]) => `${id}: ${on.length === 0 ? "not here" : on.join()}`);
   cli.print.line(`${new Date(at).toISOString()} ${[...nodes, ...services].join(", ")}`);
-}
-
-/** Resolves after {@link LOOK_MS}, or immediately if the user stops the command. */
-function pause(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const done = () => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", done);
-      resolve();
-    };
-    const timer = setTimeout(done, LOOK_MS);
-    signal.addEventListener("abort", done);
-    if (signal.aborted) done();
-  });
 }
 
 /** Aborts when the process is asked to terminate, so that the journal records a deliberate stop. */

@@ -7,6 +7,7 @@ import { readableText } from "../../host/linux/fs/readable.ts";
 import { textOf } from "../../host/linux/system/command.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
+import { poll, sleep, within } from "../../host/waiting.ts";
 
 /** Memory that must remain free in addition to what the test needs. */
 const SPARE_BYTES = 512 * 1024 ** 2;
@@ -59,7 +60,7 @@ export async function testBoot(test: BootTest, ports: QmpPorts): Promise<string>
     });
     while (hasAgent || performance.now() - began < watchMs) {
       // deno-lint-ignore no-await-in-loop -- the guest is watched until it is ready.
-      await pause();
+      await sleep(LOOK_MS);
       if (hasEnded) throw new Error("The guest powered itself off");
       // deno-lint-ignore no-await-in-loop
       await mustRun(sockets, ports);
@@ -125,28 +126,15 @@ async function agentAnswers(sockets: string): Promise<boolean> {
     using agent = await Deno.connect({ transport: "unix", path: agentPath(sockets) });
     await agent.write(new TextEncoder().encode('{"execute":"guest-ping"}\n'));
     const answer = agent.read(new Uint8Array(SAID_BYTES_MAX)).catch(() => null);
-    const timer = Promise.withResolvers<null>();
-    const timeout = setTimeout(() => timer.resolve(null), ANSWER_MS);
-    const bytes = await Promise.race([answer, timer.promise]);
-    clearTimeout(timeout);
-    return bytes !== null;
+    return await within(ANSWER_MS, answer) !== null;
   } catch {
     return false;
   }
 }
 
 async function until(limitMs: Millis, look: () => Promise<boolean>): Promise<void> {
-  const end = performance.now() + limitMs;
-  // deno-lint-ignore no-await-in-loop -- polls run one at a time.
-  while (!await look()) {
-    if (performance.now() > end) throw new Error("QEMU's monitor is not responding");
-    // deno-lint-ignore no-await-in-loop
-    await pause();
-  }
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  if (await poll(look, { limitMs, everyMs: LOOK_MS })) return;
+  throw new Error("QEMU's monitor is not responding");
 }
 
 function lastLine(text: string): string {

@@ -11,6 +11,7 @@ import type {
   JobState,
   ScriptResult,
 } from "../../operations/protect/host_calls.ts";
+import { within } from "../../host/waiting.ts";
 
 const ENVIRONMENT = { LC_ALL: "C", SYSTEMD_PAGER: "", SYSTEMD_COLORS: "0" };
 /** Long enough to count some millions of files. */
@@ -113,14 +114,4 @@ function prepare(given: HostCommand): Invocation {
   const env = { ...ENVIRONMENT, ...workerEnvironment(), ...given.env };
   if ("verb" in given) return prepareWorkerCall({ ...given, env });
   return { command: ["sh", "-euc", given.script, "sh", ...given.args], env };
-}
-
-async function within<Value>(ms: number, promise: Promise<Value>): Promise<Value | null> {
-  const late = Promise.withResolvers<null>();
-  const timer = setTimeout(() => late.resolve(null), ms);
-  try {
-    return await Promise.race([promise, late.promise]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

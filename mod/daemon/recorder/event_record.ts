@@ -11,6 +11,7 @@ import type { Overview, SampleLine } from "../../node/view.ts";
 import { encodeEvent, encodeSample, type Told } from "./recorded_event.ts";
 import { type Entry, type RingFile, RingWriter } from "./ring_writer.ts";
 import { offThread } from "../../host/linux/fs/off_thread.ts";
+import { within } from "../../host/waiting.ts";
 
 /** File name of the event record in the state directory. */
 export const RECORD_FILE = "events.ring";
@@ -68,10 +69,7 @@ export class EventRecord {
 
   /** Writes the remaining events, unless the disk hangs, and closes the file. */
   async close(): Promise<void> {
-    let late: ReturnType<typeof setTimeout> | undefined;
-    const limit = new Promise<void>((resolve) => late = setTimeout(resolve, CLOSE_MS));
-    await Promise.race([this.flushed(), limit]);
-    clearTimeout(late);
+    await within(CLOSE_MS, this.flushed());
     clearTimeout(this.#timer);
     this.#closed = true;
     this.#release();

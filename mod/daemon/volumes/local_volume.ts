@@ -16,13 +16,13 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { definitionPath } from "../../ha/agents/vm/vm.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { removePath } from "../../host/linux/fs/off_thread.ts";
-import { pause } from "../../host/linux/process/process_tracker.ts";
 import { deviceOf } from "../../operations/disks/stored.ts";
 import type { DrbdState, VolumeView } from "../../storage/mod.ts";
 import { must, run } from "../copies/programs.ts";
 import type { ReplicatedDisks } from "../copies/service.ts";
 import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
 import { type Extent, Mapping, type MappingFacts } from "./mappings.ts";
+import { poll } from "../../host/waiting.ts";
 
 /** How long a request waits for the other node. Proxmox VE aborts some of them after a minute. */
 export const PEER_MS = 25_000;
@@ -177,10 +177,5 @@ export class LocalVolume {
 
 /** Waits for a condition on what is in memory; returns false if the time has run out. */
 export async function waitUntil(isMet: () => boolean, limitMs = PEER_MS): Promise<boolean> {
-  const deadline = performance.now() + limitMs;
-  while (!isMet()) {
-    if (performance.now() > deadline) return false;
-    await pause(LOOK_MS);
-  }
-  return true;
+  return await poll(isMet, { limitMs, everyMs: LOOK_MS });
 }

@@ -1,5 +1,6 @@
 /** What the steps of the hand-over have in common. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
+import { poll } from "../../host/waiting.ts";
 
 /** The host on which a step runs. */
 export interface PveHost {
@@ -44,10 +45,5 @@ export function stepFailure(why: string): ProblemError {
 
 /** Waits for `condition`; throws `why` if it does not come true. */
 export async function waitUntil(condition: () => boolean, why: string): Promise<void> {
-  const end = performance.now() + WAIT_LIMIT_MS;
-  while (!condition()) {
-    if (performance.now() > end) throw stepFailure(why);
-    // deno-lint-ignore no-await-in-loop -- polls
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-  }
+  if (!await poll(condition, { limitMs: WAIT_LIMIT_MS, everyMs: LOOK_MS })) throw stepFailure(why);
 }

@@ -2,9 +2,9 @@
 import { adviseExtension, ZVOLS } from "../../../base/cluster/disk_place.ts";
 import { LIST_DATASETS, parseDatasets } from "../../../base/text/zfs_datasets.ts";
 import { pathExists } from "../../../host/linux/fs/off_thread.ts";
-import { pause } from "../../../host/linux/process/process_tracker.ts";
 import { must, run } from "../programs.ts";
 import { roundToLevel, type ThinPool, type VolumeManager } from "./manager.ts";
+import { poll } from "../../../host/waiting.ts";
 
 /** The property of the zvols that pentad has created, and may delete. */
 const OWNED = "pentad:owned";
@@ -134,12 +134,7 @@ async function exists(path: string): Promise<boolean> {
 
 /** ZFS does not wait for udev, which opens each new device, and then links it. */
 async function waitForUdev(isDone: () => Promise<boolean>): Promise<boolean> {
-  const deadline = performance.now() + UDEV_MS;
-  while (!await isDone()) {
-    if (performance.now() > deadline) return false;
-    await pause(LOOK_MS);
-  }
-  return true;
+  return await poll(isDone, { limitMs: UDEV_MS, everyMs: LOOK_MS });
 }
 
 function toName(path: string): string {

@@ -12,6 +12,7 @@ import {
   replicasIn,
   type State,
 } from "./state.ts";
+import { within } from "../../../host/waiting.ts";
 
 /** How long a follower may be silent before the writer refuses writes. */
 export const LAG_SECONDS = 3;
@@ -65,11 +66,8 @@ export class Followers {
         if (peer.question !== null && (peer.state !== null || lag >= LAG_SECONDS)) return;
         peer.question ??= this.#ask(peer, view).finally(() => peer.question = null)
           .then(() => void answered.add(node));
-        const late = Promise.withResolvers<void>();
         const isNew = peer.state === null && lag < LAG_SECONDS;
-        const timer = setTimeout(late.resolve, isNew ? LAG_SECONDS * 1000 : ANSWER_MS);
-        await Promise.race([peer.question, late.promise]);
-        clearTimeout(timer);
+        await within(isNew ? LAG_SECONDS * 1000 : ANSWER_MS, peer.question);
       }),
     );
     return new Set(answered);

@@ -11,6 +11,7 @@ import type { Millis } from "../../../base/time.ts";
 import type { ProbeCall, ProbeOf, ProbeOutcome } from "../../check_port.ts";
 import { describeStatus } from "../process/session.ts";
 import { AS_ORDINARY } from "../process/cgroup.ts";
+import { within } from "../../waiting.ts";
 
 type CommandCall = Omit<ProbeCall, "probe"> & { readonly probe: ProbeOf<"command"> };
 
@@ -60,10 +61,7 @@ export class CommandProbes {
       this.#unended.add(check);
       child.status.then(() => this.#unended.delete(check));
     }
-    const ended = Promise.withResolvers<null>();
-    const patience = setTimeout(() => ended.resolve(null), OUTPUT_MS);
-    await Promise.race([Promise.all([output, child.status]), ended.promise]);
-    clearTimeout(patience);
+    await within(OUTPUT_MS, Promise.all([output, child.status]));
     await reader.cancel();
     if (typeof end === "string") return { answer: "no", why: end };
     return outcomeOf(end, lastLine(await output, probe.command));

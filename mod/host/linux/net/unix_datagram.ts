@@ -1,5 +1,6 @@
 /** Sends datagrams to a service on a local Unix socket: unix(7), SOCK_DGRAM. @module */
 import { inMemory } from "../fs/lease_thread.ts";
+import { within } from "../../waiting.ts";
 
 const CLOSE_MS = 1000;
 
@@ -55,10 +56,7 @@ export class Datagrams {
    * wait is limited because a service that hangs must not keep a node from stopping.
    */
   async close(): Promise<void> {
-    const late = Promise.withResolvers<void>();
-    const timer = setTimeout(late.resolve, CLOSE_MS);
-    await Promise.race([this.#sent, late.promise]);
-    clearTimeout(timer);
+    await within(CLOSE_MS, this.#sent);
     if (this.#socket === null) return;
     this.#socket.close();
     remove(this.#own);

@@ -9,6 +9,7 @@ import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { reportSkippedUpdate, type SkippedUpdate } from "../../../base/updates/service_packages.ts";
 import { DPKG_STATUS } from "../footprint/packages.ts";
 import { pathExists, statPath } from "../fs/off_thread.ts";
+import { within } from "../../waiting.ts";
 
 /** An administrator may also mend a file by hand. */
 const RECHECK_MS = 60_000;
@@ -31,10 +32,7 @@ export class SkipWatch {
     if (!isDue || this.#isSearching || await pathExists(DPKG_AT_WORK)) return this.#findings;
 
     this.#stamp = stamp;
-    const answered = Promise.withResolvers<void>();
-    const timer = setTimeout(answered.resolve, ANSWER_MS);
-    await Promise.race([this.#search(search), answered.promise]);
-    clearTimeout(timer);
+    await within(ANSWER_MS, this.#search(search));
     return this.#findings;
   }
 

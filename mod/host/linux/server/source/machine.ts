@@ -10,6 +10,7 @@ import { shellWord } from "../../../../base/text/shell_word.ts";
 import { ProgramError, readRecords } from "../../data/programs.ts";
 import { DataWorkerError } from "../../data/worker_call.ts";
 import { type BoundedResult, commandOf, textOf } from "../../system/command.ts";
+import { poll } from "../../../waiting.ts";
 
 export const SSH_FAILED = 255;
 const OUTPUT_BYTES_MAX = 8 * 1024 ** 2;
@@ -145,10 +146,5 @@ export function quoteComplaint(text: string): string {
 
 /** Returns false if a condition has not come true in time. */
 export async function pollUntil(limitMs: number, isMet: () => Promise<boolean>): Promise<boolean> {
-  const deadline = performance.now() + limitMs;
-  while (!await isMet()) {
-    if (performance.now() > deadline) return false;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
-  return true;
+  return await poll(isMet, { limitMs, everyMs: POLL_MS });
 }
