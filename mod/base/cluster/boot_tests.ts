@@ -6,6 +6,7 @@
  */
 import { decodeText, encodeText } from "../codec/bytes.ts";
 import { isNodeName, isResourceId } from "../id.ts";
+import { isObject, parseJson } from "../codec/json.ts";
 
 export const BOOT_TESTS_FILE = "ha/boot_tests";
 
@@ -70,12 +71,8 @@ export function withResult(plan: BootTestPlan, id: string, result: BootTestResul
 }
 
 function valueIn(text: string): Partial<Record<string, unknown>> | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isObject(value) ? value : null;
-  } catch {
-    return null;
-  }
+  const value = parseJson(text);
+  return isObject(value) ? value : null;
 }
 
 function entriesOf<T>(value: unknown, isValid: (value: unknown) => value is T): Record<string, T> {
@@ -85,10 +82,6 @@ function entriesOf<T>(value: unknown, isValid: (value: unknown) => value is T): 
       isResourceId(id) && isValid(each) ? [[id, each]] : []
     ),
   );
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function isTime(value: unknown): value is number {

@@ -21,6 +21,7 @@ import {
   withNotes,
 } from "./database_lineage.ts";
 import { isBetween } from "./replicated_disk.ts";
+import { parseJson } from "../codec/json.ts";
 
 export { DATABASES_FOLDER };
 
@@ -111,12 +112,7 @@ export function newDatabase(nodes: readonly string[], now: number): ReplicatedDa
  */
 export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
-  let value: unknown = null;
-  try {
-    value = JSON.parse(text ?? "");
-  } catch {
-    // Invalid JSON, which pentad never writes: another program must have changed the file.
-  }
+  const value = parseJson(text ?? "") ?? null;
   const { writer, current, generation, at, rejected, checks, addresses, sole } = Object(value);
   if (sole !== undefined && !isSoleGrant(sole)) return null;
   if (addresses !== undefined && !areAddresses(addresses)) return null;

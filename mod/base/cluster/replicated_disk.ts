@@ -13,6 +13,7 @@ import { DISKS_FOLDER } from "../tree_paths.ts";
 import { type CopyFacts, NO_FACTS, parseFacts } from "./disk_facts.ts";
 import { isPlace } from "./disk_place.ts";
 import { type DiskTuning, isTuning } from "./disk_tuning.ts";
+import { parseJson } from "../codec/json.ts";
 
 export { DISKS_FOLDER };
 
@@ -212,12 +213,7 @@ export function diskAt(path: string): string | null {
 /** Parses a disk's record; null if it is invalid, in which case no copy counts as current. */
 export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
-  let value: unknown = null;
-  try {
-    value = JSON.parse(text ?? "");
-  } catch {
-    // Invalid JSON, which pentad never writes: another program must have changed the file.
-  }
+  const value = parseJson(text ?? "") ?? null;
   const found = Object(value) as Readonly<Record<string, unknown>>;
   const { minor, port, size, devices, current, at, isNew, faults, comparison } = found;
   const { rejected, overwritten, addresses, offered = {}, tuning = {}, growth, sole } = found;

@@ -11,6 +11,7 @@ import { isNodeName } from "../id.ts";
 import type { Millis } from "../time.ts";
 import { SCHEDULED_FOLDER } from "../tree_paths.ts";
 import { isBetween, isDiskName } from "./replicated_disk.ts";
+import { parseJson } from "../codec/json.ts";
 
 export { SCHEDULED_FOLDER };
 
@@ -186,12 +187,7 @@ export function compareSnapshots(one: SnapshotId, other: SnapshotId): number {
  */
 export function parseScheduled(bytes: Uint8Array): ScheduledCopy | null {
   const text = bytes.length > BYTES_MAX ? null : decodeText(bytes);
-  let value: unknown = null;
-  try {
-    value = JSON.parse(text ?? "");
-  } catch {
-    // Invalid JSON, which pentad never writes: another program must have changed the file.
-  }
+  const value = parseJson(text ?? "") ?? null;
   const fields = recordOf(value);
   const snapshots = recordOf(fields?.snapshots);
   const faults = recordOf(fields?.faults);

@@ -6,6 +6,7 @@
  * @module
  */
 import { nearest } from "./nearest.ts";
+import { parseJson } from "../codec/json.ts";
 
 /**
  * Some Windows editors write a byte order mark at the start of a file; RFC 8259 section 8.1 allows
@@ -139,7 +140,7 @@ class Scanner {
       if (char === "\n") break;
       if (char === "\\") this.#at++;
       if (char === '"') {
-        const value = parsed(this.#text.slice(from, this.#at));
+        const value = parseJson(this.#text.slice(from, this.#at));
         if (typeof value === "string") return value;
         throw this.#fault("a string contains a control character or an invalid escape");
       }
@@ -154,7 +155,7 @@ class Scanner {
         this.#at >= this.#text.length ? "unexpected end of file" : "a value is missing",
       );
     }
-    const value = parsed(word);
+    const value = parseJson(word);
     if (value === undefined) {
       const meant = nearest(word.toLowerCase(), ["true", "false", "null"]);
       throw this.#fault(
@@ -224,14 +225,5 @@ class Scanner {
 
   #fault(why: string): Fault {
     return new Fault(this.#line, why);
-  }
-}
-
-/** Parses one JSON token; undefined if it is invalid. */
-function parsed(token: string): unknown {
-  try {
-    return JSON.parse(token);
-  } catch {
-    return undefined;
   }
 }

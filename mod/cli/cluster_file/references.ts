@@ -5,6 +5,7 @@ import { decodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { type Io, unreadable } from "../io.ts";
 import type { YamlFile } from "./read_yaml.ts";
+import { isObject } from "../../base/codec/json.ts";
 
 const SECRET_BYTES_MAX = 4096;
 const FAULTS_MAX = 20;
@@ -13,7 +14,7 @@ type Mapping = Record<string, unknown>;
 
 /** Returns the file as the API takes it. `path` is where it was read from; null for standard input. */
 export async function withSecrets(io: Io, file: YamlFile, path: string | null): Promise<unknown> {
-  if (!isMapping(file.value)) return file.value;
+  if (!isObject(file.value)) return file.value;
   const sections = Object.entries(file.value).filter(([key]) => !key.startsWith("x-"));
   const sent = Object.fromEntries(sections);
   const faults: string[] = [];
@@ -32,13 +33,9 @@ export async function withSecrets(io: Io, file: YamlFile, path: string | null): 
   return sent;
 }
 
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 /** A reference is the value of a property or of a parameter, never the list of parameters itself. */
 function* referencesIn(value: unknown, at: string[]): Generator<[string[], Mapping]> {
-  if (!isMapping(value)) return;
+  if (!isObject(value)) return;
   const isPlace = at.length === (PAIR_KEYS.includes(at[2] ?? "") ? 4 : 3);
   if (!isPlace) {
     for (const [key, each] of Object.entries(value)) yield* referencesIn(each, [...at, key]);

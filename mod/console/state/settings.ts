@@ -1,5 +1,6 @@
 /** `priv/console.json`: how the console is served. While the file exists, it is on. @module */
 import { decodeText } from "../../base/codec/bytes.ts";
+import { parseJson } from "../../base/codec/json.ts";
 
 /** Not the port of `pentad page`, so that both can run on one host. */
 export const DEFAULT_PORT = 8845;
@@ -39,9 +40,5 @@ export function parseSettings(bytes: Uint8Array | null): ConsoleSettings | null 
 
 /** The fields of a JSON object; none if the bytes are anything else. */
 export function fieldsIn(bytes: Uint8Array | null): Readonly<Record<string, unknown>> {
-  try {
-    return Object(JSON.parse((bytes && decodeText(bytes)) ?? ""));
-  } catch {
-    return {};
-  }
+  return Object(parseJson((bytes && decodeText(bytes)) ?? ""));
 }

@@ -6,7 +6,7 @@
  */
 import { bool, decode, encode, type Infer, list } from "../../base/codec/schema.ts";
 import { struct, text, u32, u8 } from "../../base/codec/schema.ts";
-import { isObject } from "../../ha/agents/vm/qmp.ts";
+import { isObject, parseJson } from "../../base/codec/json.ts";
 
 export const STATE_FILE = "/var/lib/pve-manager/pve-replication-state.json";
 /** Proxmox VE reads no more of it. */
@@ -46,7 +46,7 @@ export function decodeReport(input: Uint8Array): ReplicationReport | null {
 
 /** Reads {@link STATE_FILE}. One that is damaged vouches for no copy. */
 export function readResults(content: string): readonly JobResult[] {
-  return entriesOf(parsed(content)).flatMap(([vmid, targets]) =>
+  return entriesOf(parseJson(content)).flatMap(([vmid, targets]) =>
     entriesOf(targets).flatMap(([name, state]): JobResult[] => {
       const target = name.replace(/^local\//, "");
       if (!/^\d{1,9}$/.test(vmid) || !NAME.test(target) || !isObject(state)) return [];
@@ -60,14 +60,6 @@ export function readResults(content: string): readonly JobResult[] {
       }];
     })
   ).slice(0, RESULTS_MAX);
-}
-
-function parsed(content: string): unknown {
-  try {
-    return JSON.parse(content);
-  } catch {
-    return null;
-  }
 }
 
 function entriesOf(value: unknown): readonly [string, unknown][] {

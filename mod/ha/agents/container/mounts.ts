@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { parseJson } from "../../../base/codec/json.ts";
 
 /** What one container, or one service of a compose project, will mount. */
 export interface Mounts {
@@ -51,7 +52,7 @@ export function isAnonymous(name: string): boolean {
  * compose file, because podman-compose prints paths relative to it.
  */
 export function readProject(output: string, file: string): readonly Mounts[] | null {
-  const project = fieldsOf(parsed(output.slice(Math.max(0, output.search(/^\{/m)))));
+  const project = fieldsOf(parseJson(output.slice(Math.max(0, output.search(/^\{/m)))));
   if (project.services === undefined) return null;
   const folder = file.slice(0, file.lastIndexOf("/"));
   return Object.entries(fieldsOf(project.services))
@@ -144,7 +145,7 @@ function readMountOption(text: string): Mount {
 
 /** Returns the volumes that an image declares, from its `Config.Volumes`, and nothing covers. */
 export function uncovered(output: string, { targets }: Mounts): readonly string[] {
-  const declared = Object.keys(fieldsOf(parsed(output))).map(plain);
+  const declared = Object.keys(fieldsOf(parseJson(output))).map(plain);
   return declared.filter((path) => !targets.includes(path));
 }
 
@@ -153,7 +154,7 @@ export function uncovered(output: string, { targets }: Mounts): readonly string[
  * own directory; null if the output cannot be parsed.
  */
 export function localVolumesIn(output: string): readonly string[] | null {
-  const volumes = parsed(output);
+  const volumes = parseJson(output);
   if (!Array.isArray(volumes)) return null;
   return volumes.map(fieldsOf).filter(({ Driver, Options }) => isLocal(Driver, Options))
     .map(({ Name }) => textOf(Name));
@@ -166,14 +167,6 @@ function isLocal(driver: unknown, options: unknown): boolean {
 
 export function plain(path: string): string {
   return path.replace(/(.)\/+$/, "$1");
-}
-
-export function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
 
 export function fieldsOf(value: unknown): Fields {

@@ -27,9 +27,10 @@ import {
 } from "../migration.ts";
 import type { Failure } from "../ocf/ocf.ts";
 import type { QemuStart, VmPorts } from "./qemu_start.ts";
-import { isObject, statusIn } from "./qmp.ts";
+import { statusIn } from "./qmp.ts";
 import type { QmpCommand } from "./qmp_client.ts";
 import { quoteOption } from "./qemu_command.ts";
+import { isObject } from "../../../base/codec/json.ts";
 
 /**
  * Name of the QEMU object that holds the TLS credentials for an incoming live migration. The object

@@ -6,6 +6,7 @@
  * @module
  */
 import { concat, encodeText } from "../../../base/codec/bytes.ts";
+import { isObject } from "../../../base/codec/json.ts";
 
 /**
  * Maximum size of a line in bytes. The answers that pentad needs are a few hundred bytes at most.
@@ -94,9 +95,4 @@ function versionIn(value: unknown): string {
 export function statusIn(value: unknown): string | null {
   const status = isObject(value) ? value.status : null;
   return typeof status === "string" && /^[a-z-]{1,40}$/.test(status) ? status : null;
-}
-
-/** True for a JSON object. */
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

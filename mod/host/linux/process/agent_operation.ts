@@ -14,8 +14,9 @@ import { describeLeft, type ProcessHunt, signalAll } from "./process_tracker.ts"
 import { boundLog } from "./log_limit.ts";
 import { findMountOperation, guardMount, type MountCreator } from "./mount_guard.ts";
 import { describeStatus, startFault, startLook } from "./session.ts";
-import { startSession, wordsOf } from "./session.ts";
+import { startSession } from "./session.ts";
 import { inMemory } from "../fs/lease_thread.ts";
+import { messageOf } from "../../../base/problem/message_of.ts";
 
 /** Time between SIGTERM and SIGKILL for an operation that exceeds its timeout. */
 const TERM_MS: Millis = 1000;
@@ -70,7 +71,7 @@ export async function runOperation(
     const fault = await startFault(spec, operation.timeoutMs);
     if (fault !== null) return failed(true, fault);
   } catch (error) {
-    return failed(false, wordsOf(error));
+    return failed(false, messageOf(error));
   }
   const refused = owner.refusal?.() ?? null;
   if (refused !== null) return failed(false, refused);
@@ -91,7 +92,7 @@ export async function runOperation(
       ? await startLook(spec, session, operation.timeoutMs)
       : startSession(spec, session);
   } catch (error) {
-    return failed(false, wordsOf(error));
+    return failed(false, messageOf(error));
   }
   const main = { pid: child.pid, start: readStat(child.pid)?.start ?? 0 };
   owner.hunt.know({ ...main, id });

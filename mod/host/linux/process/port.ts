@@ -34,11 +34,12 @@ import { LinuxMounts } from "./mounts.ts";
 import { lastLine } from "./output.ts";
 import { runPaths } from "./run_directory.ts";
 import { boundLog, readRecords, runMonitor } from "./session.ts";
-import { startFault, startSession, wordsOf, writeRecords } from "./session.ts";
+import { startFault, startSession, writeRecords } from "./session.ts";
 import { readAges } from "./resource_ages.ts";
 import { readStages, writeStage } from "./stage_records.ts";
 import { findPmxcfs } from "../fs/pmxcfs.ts";
 import { inMemory } from "../fs/lease_thread.ts";
+import { messageOf } from "../../../base/problem/message_of.ts";
 
 /** How often the daemon checks processes that are not its children. */
 const ADOPTED_LOOK_MS: Millis = 250;
@@ -182,7 +183,7 @@ export class LinuxProcessPort implements ProcessPort {
   }
 
   fault(command: readonly string[], done: (why: string | null) => void): void {
-    startFault({ command, environment: {}, directory: null }).catch(wordsOf).then(done);
+    startFault({ command, environment: {}, directory: null }).catch(messageOf).then(done);
   }
 
   refusal(id: ResourceId): string | null {
@@ -323,7 +324,7 @@ export class LinuxProcessPort implements ProcessPort {
     done: (failure: string | null) => void,
   ): void {
     const before = this.#lanes.get(id) ?? this.#ready;
-    const lane = before.then(work).catch(wordsOf).then((failure) => {
+    const lane = before.then(work).catch(messageOf).then((failure) => {
       if (this.#lanes.get(id) === lane) this.#lanes.delete(id);
       done(failure);
     });
@@ -389,7 +390,7 @@ export class LinuxProcessPort implements ProcessPort {
       const { groups } = this.#hunt;
       child = startSession(spec, { token: this.#keeper.token, kind: "resource", log, groups });
     } catch (error) {
-      return wordsOf(error);
+      return messageOf(error);
     }
     const main = { pid: child.pid, start: readStat(child.pid)?.start ?? 0 };
     this.#holdings.forked(id);

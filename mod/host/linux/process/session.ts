@@ -14,6 +14,7 @@ import { kernelBoot, type ProcessName } from "./proc.ts";
 import { NODE_VARIABLE, pause, type ProcessHunt, VARIABLE_OF } from "./process_tracker.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { offThread } from "../fs/off_thread.ts";
+import { messageOf } from "../../../base/problem/message_of.ts";
 
 export { boundLog } from "./log_limit.ts";
 
@@ -100,7 +101,7 @@ async function faultOf(spec: Omit<ProcessSpec, "id">): Promise<string | null> {
   try {
     if (!(await infoOf(directory)).isDirectory) return `"${directory}" is not a directory`;
   } catch (error) {
-    return `Cannot run in "${directory}": ${wordsOf(error)}`;
+    return `Cannot run in "${directory}": ${messageOf(error)}`;
   }
   // If the command starts with NAME=VALUE, keep the value out of the error message: it might be a
   // password, and the message is shown to every user who can read the status.
@@ -186,13 +187,13 @@ export async function runMonitor(
   const failed = (why: string) => ({ state: "failed", why }) as const;
   const unknown = (why: string) => ({ state: "running", why: `${UNCHECKED} ${why}` }) as const;
   const { hunt } = owner;
-  const fault = await startFault(spec, owner.timeoutMs).catch(wordsOf);
+  const fault = await startFault(spec, owner.timeoutMs).catch(messageOf);
   if (fault !== null) return unknown(`cannot run here: ${fault}`);
   let child: Deno.ChildProcess;
   try {
     child = await startLook(spec, { ...owner, groups: hunt.groups }, owner.timeoutMs);
   } catch (error) {
-    return unknown(`cannot be started on this host: ${wordsOf(error)}`);
+    return unknown(`cannot be started on this host: ${messageOf(error)}`);
   }
   const late = Promise.withResolvers<null>();
   const timer = setTimeout(() => late.resolve(null), owner.timeoutMs);
@@ -247,11 +248,6 @@ export function writeRecords(path: string, records: readonly SessionRecord[]): v
     Deno.writeTextFileSync(`${path}.new`, `${text}\n`, { mode: 0o600 });
     Deno.renameSync(`${path}.new`, path);
   });
-}
-
-/** Returns the message of an error, or any other thrown value as text. */
-export function wordsOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function recordOf(value: unknown): SessionRecord[] {

@@ -6,6 +6,7 @@
  * @module
  */
 import { inMemory } from "../fs/lease_thread.ts";
+import { readableNames } from "../fs/readable.ts";
 
 /** The device file for the management board (BMC). */
 export const BOARD = "/dev/ipmi0";
@@ -33,7 +34,7 @@ export function ownDrives(sys = "/sys"): readonly OwnDrive[] {
     }
   };
   const drives: OwnDrive[] = [];
-  for (const name of namesIn(`${sys}/block`)) {
+  for (const name of readableNames(`${sys}/block`)) {
     const [, controller] = /^(nvme\d+)n1$/.exec(name) ?? [];
     const path = `/dev/${name}`;
     if (controller !== undefined && read(`class/nvme/${controller}/transport`) === "pcie") {
@@ -47,13 +48,5 @@ export function ownDrives(sys = "/sys"): readonly OwnDrive[] {
 
 /** True if any device on this host can report whether the host lost power. */
 export function knowsPower(): boolean {
-  return namesIn("/dev").includes(BOARD.slice("/dev/".length)) || ownDrives().length > 0;
-}
-
-function namesIn(folder: string): readonly string[] {
-  try {
-    return [...inMemory(folder, Deno.readDirSync)].map(({ name }) => name).sort();
-  } catch {
-    return [];
-  }
+  return readableNames("/dev").includes(BOARD.slice("/dev/".length)) || ownDrives().length > 0;
 }

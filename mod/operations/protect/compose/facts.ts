@@ -4,11 +4,11 @@ import {
   type Fields,
   fieldsOf,
   listOf,
-  parsed,
   plain,
   textOf,
 } from "../../../ha/agents/container/mounts.ts";
 import { variablesOf } from "./project.ts";
+import { parseJson } from "../../../base/codec/json.ts";
 
 export interface Facts {
   /** The containers that run the project now; empty for an update, which replaces them. */
@@ -75,34 +75,38 @@ export interface PathFact {
 
 /** Reads the output of `container inspect`, without the containers of `compose run`. */
 export function readContainerFacts(output: string): readonly ContainerFact[] {
-  return listOf(parsed(output)).map(fieldsOf).flatMap(({ Name, Image, State, Config, Mounts }) => {
-    const labels = fieldsOf(fieldsOf(Config).Labels);
-    if (labels[LABELS.oneOff] === "True") return [];
-    const state = fieldsOf(State);
-    const mounts = listOf(Mounts).map(fieldsOf)
-      .filter(({ Type, RW }) => Type === "volume" || (Type === "bind" && RW !== false));
-    return [{
-      name: textOf(Name).replace(/^\//, ""),
-      service: textOf(labels["com.docker.compose.service"]),
-      imageId: idOf(Image),
-      pid: Number(state.Pid ?? 0),
-      command: listOf(fieldsOf(Config).Cmd).map(textOf),
-      isRunning: state.Running === true && state.Restarting !== true,
-      exitCode: Number(state.ExitCode ?? 0),
-      isUnhealthy: fieldsOf(state.Health ?? state.Healthcheck).Status === "unhealthy",
-      variables: variablesOf(fieldsOf(Config).Env),
-      mounts: mounts.map(({ Type, Name, Source, Destination }) => ({
-        source: plain(textOf(Type === "volume" ? Name : Source)),
-        target: plain(textOf(Destination)),
-        ...Type === "volume" && { mountpoint: textOf(Source) },
-      })),
-    }];
-  });
+  return listOf(parseJson(output)).map(fieldsOf).flatMap(
+    ({ Name, Image, State, Config, Mounts }) => {
+      const labels = fieldsOf(fieldsOf(Config).Labels);
+      if (labels[LABELS.oneOff] === "True") return [];
+      const state = fieldsOf(State);
+      const mounts = listOf(Mounts).map(fieldsOf)
+        .filter(({ Type, RW }) => Type === "volume" || (Type === "bind" && RW !== false));
+      return [{
+        name: textOf(Name).replace(/^\//, ""),
+        service: textOf(labels["com.docker.compose.service"]),
+        imageId: idOf(Image),
+        pid: Number(state.Pid ?? 0),
+        command: listOf(fieldsOf(Config).Cmd).map(textOf),
+        isRunning: state.Running === true && state.Restarting !== true,
+        exitCode: Number(state.ExitCode ?? 0),
+        isUnhealthy: fieldsOf(state.Health ?? state.Healthcheck).Status === "unhealthy",
+        variables: variablesOf(fieldsOf(Config).Env),
+        mounts: mounts.map(({ Type, Name, Source, Destination }) => ({
+          source: plain(textOf(Type === "volume" ? Name : Source)),
+          target: plain(textOf(Destination)),
+          ...Type === "volume" && { mountpoint: textOf(Source) },
+        })),
+      }];
+    },
+  );
 }
 
 /** Reads the output of `image inspect` for one image; null if there is none. */
 export function readImageFact(output: string): ImageFact | null {
-  const { Id, Size, Created, RepoDigests, RepoTags, Config } = fieldsOf(listOf(parsed(output))[0]);
+  const { Id, Size, Created, RepoDigests, RepoTags, Config } = fieldsOf(
+    listOf(parseJson(output))[0],
+  );
   if (!/^[0-9a-f]{64}$/.test(idOf(Id))) return null;
   return {
     id: idOf(Id),
@@ -116,7 +120,7 @@ export function readImageFact(output: string): ImageFact | null {
 
 /** Reads the output of `volume inspect` for one volume; null if there is none. */
 export function readVolumeFact(output: string, stranger: string): VolumeFact | null {
-  const { Name, Driver, Options, Labels, Mountpoint } = fieldsOf(listOf(parsed(output))[0]);
+  const { Name, Driver, Options, Labels, Mountpoint } = fieldsOf(listOf(parseJson(output))[0]);
   if (textOf(Name) === "") return null;
   return {
     name: textOf(Name),

@@ -1,12 +1,13 @@
 /** Finds the compose project that runs from a file, and how it was started. Pure. @module */
 import { type EngineName, ENGINES } from "../../../ha/agents/container/container.ts";
-import { fieldsOf, parsed, textOf } from "../../../ha/agents/container/mounts.ts";
+import { fieldsOf, textOf } from "../../../ha/agents/container/mounts.ts";
 import { PROJECT_FUNCTIONS } from "../../../ha/agents/container/store.ts";
 import type { Asking } from "../../calls.ts";
 import { cannotProtect } from "../recipe.ts";
 import { look } from "../task.ts";
 import type { PathFact } from "./facts.ts";
 import { absolute } from "./project.ts";
+import { parseJson } from "../../../base/codec/json.ts";
 
 /** How to call the compose program for the user's own files. */
 export interface Location {
@@ -113,7 +114,7 @@ function whyNotFound(file: string, names: readonly string[]): string {
 function readLabels(line: string): Location | null {
   const engine = ENGINES.find((each) => line.startsWith(`${each} `));
   if (engine === undefined) return null;
-  const labels = fieldsOf(parsed(line.slice(engine.length)));
+  const labels = fieldsOf(parseJson(line.slice(engine.length)));
   const label = (suffix: string) => textOf(labels[`com.docker.compose.project${suffix}`]);
   const folder = label(".working_dir");
   // Some applications give only the project's label to containers that they start themselves.

@@ -4,12 +4,12 @@ import {
   fieldsOf,
   listOf,
   type Mount,
-  parsed,
   readLong,
   readShort,
   readTmpfs,
   textOf,
 } from "../../../ha/agents/container/mounts.ts";
+import { parseJson } from "../../../base/codec/json.ts";
 
 /** The compose programs. `compose` is Docker Compose 2 and later. */
 export type Program = "compose" | "docker-compose-1" | "podman-compose";
@@ -47,7 +47,7 @@ export interface ServiceMount extends Mount {
 
 /** Returns the project with all services in the output; null if the output is not a project. */
 export function readComposeProject(output: string, origin: Origin): Project | null {
-  const printed = parsed(output.slice(Math.max(0, output.search(/^\{/m))));
+  const printed = parseJson(output.slice(Math.max(0, output.search(/^\{/m))));
   // Docker's programs print a file that they could read again.
   const document = fieldsOf(
     origin.program === "podman-compose"
