@@ -6,6 +6,8 @@ import { markProtecting, warningsOf } from "../../../mod/explain/mod.ts";
 import type { Protection, ServiceStatus } from "../../../mod/node/view.ts";
 import { NOT_READY, PINNED, PROTECTED, UNKNOWN, withVerdict } from "../../api/fakes/verdicts.ts";
 import { done, withDaemon } from "../world.ts";
+import { Pair } from "../../operations/interrupted/pair.ts";
+import { REQUEST, withHosts } from "../../operations/protect/world.ts";
 
 const TERMINAL = { terminal: true, env: { NO_COLOR: "1" } };
 const DOUBT: ServiceFinding = {
@@ -115,4 +117,13 @@ Deno.test("a resource that waits for its turn in a protect is no warning", () =>
   };
   assert.equal(warningsOf({ ...status, resources }).length, 1);
   assert.deepEqual(warningsOf({ ...status, resources, operations: [operation] }), []);
+});
+
+Deno.test("the status knows on which service protect is working", async () => {
+  using pair = new Pair();
+  withHosts(pair.node);
+  await pair.nodeA.request("POST", "/v1/protect", REQUEST);
+  pair.node.document.resources = withVerdict({ ...PINNED, service: "group:nginx" }).resources;
+  const { protection } = await (await pair.nodeA.request("GET", "/v1/status")).json();
+  assert.match(protection.summary, /^nginx is .*: pentad protect has not finished yet$/);
 });
