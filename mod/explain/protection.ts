@@ -19,7 +19,7 @@ import type { NodeWait } from "./services/waiting.ts";
 import { warnOfJobs } from "./services/job_warnings.ts";
 
 type Resources = { readonly resources: readonly ResourceStatus[] };
-type Inspected = Resources & Pick<StatusDocument, "services" | "databases">;
+type Inspected = Resources & Pick<StatusDocument, "services" | "services_unreadable" | "databases">;
 
 /** Maximum number of services that a sentence names; further ones are only counted. */
 const NAMED_MAX = 3;
@@ -162,11 +162,12 @@ export function warningsOfProtection(status: Inspected, said: readonly Warning[]
 
 /** Returns a test for verdicts that name a doubt. Unlike other unknowns, waiting does not end it. */
 function matchDoubts(
-  { services = [], databases = [] }: Inspected,
+  { services = [], databases = [], services_unreadable: isUnreadable }: Inspected,
 ): (verdict: Protection) => boolean {
   const doubts = [...services, ...databases].flatMap(({ findings = [] }) => findings)
     .filter(({ kind, waived }) => kind === "doubt" && !waived);
-  return ({ reason }) => doubts.some(({ what }) => reason.includes(what));
+  return ({ cause, reason }) =>
+    (isUnreadable && cause === "uninspected") || doubts.some(({ what }) => reason.includes(what));
 }
 
 /** True for advice, and for a doubt that no verdict names. Verdicts have warnings of their own. */

@@ -63,6 +63,9 @@ Deno.test("a finding appears once, and a doubt reaches the exit code", async () 
       assert.equal((await cli(["status"])).out.match(/^[!-] .*not watched/gm)?.length, 1);
     }
 
+    node.document = { ...withVerdict(DOUBTED), services_unreadable: true };
+    assert.equal((await cli(["status"])).code, EXIT.degraded);
+
     node.document = withService(PROTECTED, { findings: [{ ...DOUBT, waived: true }] });
     done(await cli(["status"]));
   });
