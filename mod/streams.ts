@@ -556,6 +556,8 @@ export type Request =
     readonly tag: Tag;
     readonly ids: readonly ResourceId[];
     readonly key: string;
+    /** Present if they have failed, which then counts like any other failure. */
+    readonly failure?: string;
   }
   /** Reload a resource on this node; the answer follows when that has ended. */
   | { readonly request: "ha.reload"; readonly tag: Tag; readonly id: ResourceId }

@@ -8,6 +8,7 @@ import { perNode } from "../base/instances.ts";
 import { hostOf } from "../base/address.ts";
 import { clauseOf, isProblemCode, PROBLEMS } from "../base/problem/problem.ts";
 import {
+  CRASHING,
   DEGRADED,
   findHold,
   HELD,
@@ -637,7 +638,7 @@ function warnOfSilence({ id, state, node, detail }: ResourceStatus): Warning[] {
       `check the provider's API, and the credentials on ${node}; pentad keeps trying while HA is armed`;
     return [{ grade, code: "ha.provider", what: `${id}: ${detail}`, fix }];
   }
-  if (!detail.includes(UNANSWERING) && !detail.includes(PARTIAL)) return [];
+  if (![UNANSWERING, PARTIAL, CRASHING].some((each) => detail.includes(each))) return [];
   const fix = `see pentad ha logs ${id}; to start it afresh, run pentad ha restart ${id}`;
   return [{ grade: "bad", code: "ha.unanswering", what: `${id}: ${detail}`, fix }];
 }

@@ -4,7 +4,7 @@ import type { Trial, TrialReport } from "../base/platform/trial.ts";
 import type { InspectorQuestion } from "../base/requirements/inspector_calls.ts";
 import type { ProfileName } from "../base/timing.ts";
 import type { ProvenTiming } from "../explain/mod.ts";
-import type { Answers } from "../explain/services/answers.ts";
+import type { Sighting } from "../explain/services/answers.ts";
 import type { SimulationDocument, SimulationRequest } from "../explain/simulation.ts";
 import type { DeviceAnswer, FenceAction, FenceDevice, FenceDeviceView } from "../ha/mod.ts";
 import type { Answer, Expectation } from "../streams.ts";
@@ -71,8 +71,8 @@ export interface NodeQuestions {
   tryHosts(trials: ReadonlyMap<string, Trial>): ReadonlyMap<string, TrialReport>;
   /** Runs a script that changes nothing. */
   lookAtHost(command: HostCommand): ScriptResult;
-  /** Connects to the ports of a protected service, which takes seconds. */
-  probePorts(address: string, ports: readonly string[]): Answers;
+  /** Asks a protected service as a client does, which takes seconds. */
+  askService(name: string): Sighting;
   /** `protect/outline.ts` has the typed form. */
   askInspector(question: InspectorQuestion): unknown;
   /** Says why this node could not take an address; null if it could. */

@@ -24,7 +24,7 @@ export const SERIES_ONLY: readonly string[] = [
     "services/actions",
     "services/drawn",
   ),
-  ...nameTests("twin/stories", "updates", "update_troubles", "differences"),
+  ...nameTests("twin/stories", "updates", "update_troubles", "differences", "clients"),
   ...nameTests("twin/servers/source", "variants"),
   ...nameTests("daemon", "systemd", "files/mount", "operations/killed"),
   ...nameTests(

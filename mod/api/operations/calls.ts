@@ -4,8 +4,8 @@ import type { HaView } from "../../ha/mod.ts";
 import type { NodeActions, NodeQuestions, SharedDiskState } from "../../operations/calls.ts";
 import { importChange, writeImport } from "../imported_files.ts";
 import type { RunningNode } from "../node/running_node.ts";
+import { askService } from "./ask_service.ts";
 import { findUnsafeDevice, powerCycle } from "./fence_devices.ts";
-import { collectAnswers } from "./port_probe.ts";
 import { settledStatusOf } from "./settled_status.ts";
 
 /** The same methods, each with the node as its first argument, and asynchronous. */
@@ -46,7 +46,7 @@ export const QUESTIONS: OnNode<NodeQuestions> = {
     return reports;
   },
   lookAtHost: (node, script) => node.lookAtHost(script),
-  probePorts: (_node, address, ports) => collectAnswers(address, ports),
+  askService,
   askInspector: (node, question) => node.askInspector(question),
   checkAddress: (node, request) => node.checkAddress(request),
 };

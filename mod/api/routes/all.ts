@@ -1,4 +1,5 @@
 /** The list of all routes. @module */
+import { askServiceRoute } from "../diagnosis/service_answers.ts";
 import { volumeRoutes } from "../volumes/routes.ts";
 import { checkRoutes } from "../checks/routes.ts";
 import { consoleRoutes } from "../console/routes.ts";
@@ -43,6 +44,7 @@ export const ROUTES: readonly Route[] = [
   ...eventRoutes,
   ...diagnosisRoutes,
   hostServicesRoute,
+  askServiceRoute,
   ...sampleRoutes,
   ...captureRoutes,
   ...notificationRoutes,

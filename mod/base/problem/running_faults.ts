@@ -36,6 +36,8 @@ export const POWERED_OFF = "it has been powered off";
 export const DEGRADED = "the server is degraded";
 /** Prefix of a report that clients are waiting in vain; the port follows. */
 export const UNANSWERING = "it has stopped accepting connections on port";
+/** Reports that a unit is active only because of `Restart=`. */
+export const CRASHING = "it keeps crashing, and systemd keeps starting it again";
 /** Prefix of a report that one of the units behind a wrapper is down. */
 export const PARTIAL = "only a part of it runs";
 /** Prefix of a report that an address is on its interface, but clients may be sent elsewhere. */

@@ -7,6 +7,7 @@
  */
 import { isRecord } from "../cluster/database_lineage.ts";
 import { decodeText, encodeText, textLength } from "../codec/bytes.ts";
+import { parseIp } from "../ip.ts";
 import { isWithin } from "./places.ts";
 import { PROTECT_WHOLE_SERVER } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
@@ -56,7 +57,26 @@ export const NO_FOOTPRINT: FootprintRecord = {
   ...NOTHING_OBSERVED,
 };
 
+/** What the nodes that have run a service know of its clients. */
+export interface ClientsRecord {
+  /** When it has answered another host, by the node that ran it. */
+  readonly answeredAt: Readonly<Record<string, string>>;
+  /** The machines that use its host's own address. */
+  readonly direct: readonly string[];
+  readonly findings: readonly HostFinding[];
+}
+
+export const NO_CLIENTS: ClientsRecord = { answeredAt: {}, direct: [], findings: [] };
+export const DIRECT_CLIENTS_MAX = 8;
+export const CHECK_PENDING: HostFinding = {
+  kind: "doubt",
+  key: "check",
+  what: "its check has not passed yet",
+  remedy: "wait a moment",
+};
+
 export interface RequirementsRecord {
+  readonly clients?: ClientsRecord;
   readonly footprint?: FootprintRecord;
   /** As last seen where the service ran, so they still count while it moves. */
   readonly requirements: readonly Requirement[];
@@ -121,7 +141,7 @@ export function parseRequirements(bytes: Uint8Array | null): RequirementsRecord 
   } catch {
     return UNREADABLE_RECORD;
   }
-  const { version, requirements, hosts = {}, waived, footprint } = Object(value);
+  const { version, requirements, hosts = {}, waived, footprint, clients } = Object(value);
   if (typeof version === "number" && version > VERSION) return null;
 
   const needs = readEntries<Requirement>(requirements, REQUIREMENT_FIELDS);
@@ -133,12 +153,23 @@ export function parseRequirements(bytes: Uint8Array | null): RequirementsRecord 
     requirements: [...isWhole ? [] : UNREADABLE_RECORD.requirements, ...dropBundled(needs)],
     hosts: Object.fromEntries(findings),
     waived: readTexts(waived),
+    ...(isRecord(clients) && { clients: readClients(clients) }),
     ...(isRecord(footprint) && { footprint: readFootprint(footprint) }),
   };
 }
 
 function readTexts(list: unknown): string[] {
   return Array.isArray(list) ? list.filter((each) => typeof each === "string") : [];
+}
+
+function readClients(fields: Partial<Record<keyof ClientsRecord, unknown>>): ClientsRecord {
+  const times = Object.entries(isRecord(fields.answeredAt) ? fields.answeredAt : {})
+    .flatMap(([node, at]) => typeof at === "string" && Date.parse(at) > 0 ? [[node, at]] : []);
+  return {
+    answeredAt: Object.fromEntries(times),
+    direct: readTexts(fields.direct).filter(parseIp).slice(0, DIRECT_CLIENTS_MAX),
+    findings: readEntries<HostFinding>(fields.findings, HOST_FIELDS),
+  };
 }
 
 function readFootprint(lists: Partial<Record<keyof FootprintRecord, unknown>>): FootprintRecord {
@@ -156,7 +187,7 @@ function readFootprint(lists: Partial<Record<keyof FootprintRecord, unknown>>): 
 }
 
 export function printRequirements(
-  { requirements, hosts, waived, footprint }: RequirementsRecord,
+  { requirements, hosts, waived, footprint, clients }: RequirementsRecord,
 ): Uint8Array {
   const remembered = footprint && readFootprint(footprint);
   const isForgetful = OBSERVED_LISTS.some((name) =>
@@ -177,6 +208,7 @@ export function printRequirements(
     hosts: Object.fromEntries(lists.map(([node, each]) => [node, limitEntries(each, room)])),
     waived,
     footprint: remembered,
+    clients: clients && readClients(clients),
   };
   return encodeText(`${JSON.stringify(record, null, 2)}\n`);
 }
@@ -297,10 +329,11 @@ export function matchesWaiver(key: string, waiver: string): boolean {
 
 /** Returns the findings about the service and about those of its hosts that are in `nodes`. */
 export function listFindings(
-  { requirements, hosts, waived }: RequirementsRecord,
+  { requirements, hosts, waived, clients = NO_CLIENTS }: RequirementsRecord,
   nodes: readonly string[],
 ): ServiceFinding[] {
-  const common = requirements.filter(isFinding).map((each) => ({ ...each, node: null }));
+  const common = [...requirements.filter(isFinding), ...clients.findings]
+    .map((each) => ({ ...each, node: null }));
   const own = Object.entries(hosts).filter(([node]) => nodes.includes(node))
     .flatMap(([node, findings]) => findings.map((each) => ({ ...each, node })))
     .filter(({ key }) => !common.some((each) => each.key === key));

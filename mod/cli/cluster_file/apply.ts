@@ -82,11 +82,13 @@ async function protectListed(cli: Cli, file: unknown): Promise<ApplyResult["chan
       .map((key) => fields.find((field) => field.name === key)?.after ?? undefined);
     const subject = action === "add" ? { service, name } : { service: name };
     // A reference has its value by now, unless it keeps what the cluster has.
-    const provider = typeof given.provider === "object" ? given.provider?.value : given.provider;
+    const [provider, check] = [given.provider, given.check]
+      .map((each) => typeof each === "object" ? each?.value : each);
     const input = {
       ...given,
       ...subject,
       provider,
+      check,
       size,
       standby,
       disk: disk === "true" || undefined,

@@ -122,6 +122,7 @@ const CHANGE = `
   POST /v1/unprotect
   POST /v1/services/{name}/unmanage
   POST /v1/services/{name}/manage
+  POST /v1/services/{name}/ask
 `;
 
 /**

@@ -25,6 +25,8 @@ import { memberOf } from "../../base/cluster/cluster.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { reachFrom } from "../../host/linux/net/reach.ts";
 import { listHostAddresses } from "../../host/linux/system/host_facts.ts";
+import { askAsClient } from "../requirements/client_probe.ts";
+import type { ProtectedServices } from "../requirements/services.ts";
 import { runTrial } from "../requirements/trial.ts";
 import { logCommand, type LogRange } from "./log_commands.ts";
 import { LogReaders } from "./log_readers.ts";
@@ -45,6 +47,7 @@ export interface ControlParts {
   readonly runtime: NodeRuntime;
   readonly member: NodeRequests;
   readonly databases: ReplicatedDatabases;
+  readonly services: Pick<ProtectedServices, "askService">;
   readonly processes: ProcessPort;
   /** The node's run directory. */
   readonly run: string;
@@ -122,6 +125,13 @@ export class ResourceControl {
         return await this.#compare(call);
       case "try-host":
         return { outcome: "done", text: JSON.stringify(await runTrial(call.trial)) };
+      case "ask-service":
+        return { ...DONE, text: JSON.stringify(await this.#parts.services.askService(call.name)) };
+      case "be-client": {
+        const { spec, self } = this.#parts.runtime;
+        const reply = await askAsClient(call.request, memberOf(spec, self)?.name ?? "");
+        return { ...DONE, text: JSON.stringify(reply) };
+      }
       case "read-log":
         return await this.#logs.read(call.reader);
       case "close-log":

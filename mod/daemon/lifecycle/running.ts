@@ -109,42 +109,36 @@ export function surround(parts: RunningParts): Running {
   const tickets = new Tickets(runtime, member);
   const disks = new SharedDisks({ runtime, member, tests, places: ports.places });
   const captures = new Captures(runtime, settings.disks);
-  const copies = new ReplicatedDisks({ runtime, member, settings, recorder });
+  const common = { runtime, member, settings, recorder };
+  const copies = new ReplicatedDisks(common);
   const volumes = new Volumes({ runtime, member, copies, recorder });
   copies.onEvent = () => volumes.look();
-  const scheduled = new ScheduledCopies({ runtime, member, settings, recorder });
+  const scheduled = new ScheduledCopies(common);
   const { places } = ports.process;
   const services: ProtectedServices = new ProtectedServices({
-    runtime,
-    member,
-    settings,
-    recorder,
+    ...common,
     isReleasingDatabase: () => databases.isReleasing,
+    callMember: (node, call) => control.call(node, call),
   });
   const { inspect } = services;
-  const databases = new ReplicatedDatabases({
-    runtime,
-    member,
-    settings,
-    recorder,
-    places,
-    inspect,
-  });
+  const databases = new ReplicatedDatabases({ ...common, places, inspect });
   ports.process.provide(DATABASE_COMMAND, (words, limitMs) => databases.ask(words, limitMs));
   const folders = settings.mount === "off" ? null : new OwnFolders({ runtime, member });
+  const control: ResourceControl = new ResourceControl({
+    runtime,
+    member,
+    databases,
+    services,
+    processes: ports.process,
+    run: settings.run,
+  });
   return {
     folders,
     volumes,
     addresses,
     services,
-    jobs: new Jobs({ runtime, member, settings, recorder, processes: ports.process, inspect }),
-    control: new ResourceControl({
-      runtime,
-      member,
-      databases,
-      processes: ports.process,
-      run: settings.run,
-    }),
+    jobs: new Jobs({ ...common, processes: ports.process, inspect }),
+    control,
     proxmox: proxmoxOf(parts, member),
     ...{ runtime, member, membership, tickets, disks, tests, renewal, desk },
     ...{ backups, captures, copies, scheduled, databases, ports },

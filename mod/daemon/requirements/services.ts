@@ -12,16 +12,18 @@ import { listFindings, NO_REQUIREMENTS } from "../../base/requirements/record.ts
 import type { Settings } from "../../base/settings.ts";
 import type { Millis } from "../../base/time.ts";
 import { PROTECTED_FILE, touches } from "../../base/tree_paths.ts";
+import type { Sighting } from "../../explain/services/answers.ts";
 import type { ServiceStatus } from "../../node/view.ts";
 import type { Watch } from "../../operations/protect/host_calls.ts";
 import type { Fact } from "../../streams.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import { Catalogue, type Entry } from "./catalogue.ts";
+import { type ClientsParts, ServiceClients } from "./clients.ts";
 import { convergeDropIns, formatDropIn } from "./drop_ins.ts";
 import { InspectorProcess } from "./inspector_process.ts";
 import { updateRequirements } from "./records.ts";
-import { measureUse, type Role, ServiceInspector } from "./service_inspector.ts";
+import { measureUse, type Role, ServiceInspector, type ServiceParts } from "./service_inspector.ts";
 import { Upkeep, type UpkeepParts } from "./upkeep.ts";
 
 const TICK_MS: Millis = 2000;
@@ -30,7 +32,7 @@ const LINGER_MS: Millis = 120_000;
 /** An inspector that fails at its start is not started more often. */
 const RETRY_MS: Millis = 20_000;
 
-export interface ServicesParts extends UpkeepParts {
+export interface ServicesParts extends UpkeepParts, ClientsParts {
   readonly settings: Pick<Settings, "run" | "state">;
   readonly recorder: Pick<Recorder, "write">;
 }
@@ -42,6 +44,7 @@ export class ProtectedServices {
   readonly #inspectors = new Map<string, ServiceInspector>();
   readonly #catalogue: Catalogue;
   readonly #upkeep: Upkeep;
+  readonly #clients: ServiceClients;
   #expected: Watch | null = null;
   #watched = "";
   #usedAt = -Infinity;
@@ -59,6 +62,7 @@ export class ProtectedServices {
       deriveKey(parts.runtime.node.join.keys.clusterKey, "pentad requirements 1")
     );
     this.#upkeep = new Upkeep(parts, this.#process);
+    this.#clients = new ServiceClients(parts, (name) => this.#bindService(name));
   }
 
   onFact(fact: Fact): void {
@@ -86,6 +90,12 @@ export class ProtectedServices {
     });
   };
 
+  async askService(name: string): Promise<Sighting> {
+    const entry = this.#catalogue.find(name);
+    if (entry !== undefined) return await this.#clients.ask(entry);
+    throw new ProblemError("ha.no-such-resource", `"${name}" is not a protected service`);
+  }
+
   /** Prepares for a service that is about to be recorded, so that its very first start is observed. */
   async expect(watch: Watch): Promise<void> {
     [this.#expected, this.#usedAt] = [watch, performance.now()];
@@ -98,7 +108,8 @@ export class ProtectedServices {
   }
 
   status(): readonly ServiceStatus[] {
-    return this.#catalogue.list().flatMap(({ plan: { service }, members, nodes, record }) => {
+    return this.#catalogue.list().flatMap((entry) => {
+      const { plan: { service }, members, nodes, record } = entry;
       const disk = this.#inspectors.get(service.name)?.disk;
       return members.length === 0 ? [] : [{
         name: service.name,
@@ -110,8 +121,7 @@ export class ProtectedServices {
           record,
           nodes ?? this.#parts.runtime.spec.members.map(({ name }) => name),
         ),
-        ports: service.ports ??
-          record.requirements.flatMap((need) => need.kind === "port" ? [need.name] : []),
+        ...this.#clients.status(entry),
         used_percent: disk ? measureUse(disk) : record.footprint?.usedPercent,
         ...(disk && { disk }),
       }];
@@ -160,6 +170,7 @@ export class ProtectedServices {
     if (this.isRecordDamaged) return;
     if (performance.now() > this.#usedAt + LINGER_MS) this.#expected = null;
     if (performance.now() >= this.#retryAt) await this.#watch();
+    this.#clients.tend(this.#listOwn()).catch((error) => this.#faults.report(error));
     const names = this.#listOwn().map(({ plan }) => plan.service.name);
     for (const name of this.#inspectors.keys()) {
       if (!names.includes(name)) this.#inspectors.delete(name);
@@ -167,7 +178,7 @@ export class ProtectedServices {
     for (const name of names) {
       const service = this.#catalogue.find(name);
       if (service === undefined || this.#isClosed) continue;
-      const inspector = this.#inspectors.get(name) ?? this.#createInspector(name);
+      const inspector = this.#inspectors.get(name) ?? new ServiceInspector(this.#bindService(name));
       this.#inspectors.set(name, inspector);
       const host = this.#upkeep.findHost(this.#self, service);
       const prepare = host === null ? undefined : () => this.#upkeep.prepareStandby(service, host);
@@ -200,8 +211,8 @@ export class ProtectedServices {
     }
   }
 
-  #createInspector(name: string): ServiceInspector {
-    return new ServiceInspector({
+  #bindService(name: string): ServiceParts {
+    return {
       node: this.#self,
       process: this.#process,
       findRole: () => this.#findRole(name),
@@ -211,7 +222,7 @@ export class ProtectedServices {
           edit: (record) => this.#catalogue.find(name) === undefined ? record : edit(record),
           reason: `service ${name}: ${this.#self} has inspected its host`,
         }),
-    });
+    };
   }
 
   #findRole(name: string): Role {

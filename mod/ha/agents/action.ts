@@ -60,6 +60,8 @@ export interface IpAction {
   /** Whether to check, before this node takes the address, that no other host uses it. */
   readonly probe: boolean;
   readonly provider?: Provider;
+  /** The client command of the protected service at this address. */
+  readonly check?: string;
   /** The TCP port at which other nodes try the address if nothing else answers; 0: they do not try. */
   readonly reachPort?: number;
 }

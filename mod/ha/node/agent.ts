@@ -311,6 +311,7 @@ export class Agent {
       mayStart: permit.start,
       view: this.#viewOf(permit),
       readiness,
+      fail: (id, why) => this.onLost(id, why, permit.definitions),
       specOf: (each) => this.#specOf(each, permit.machines),
     });
   }

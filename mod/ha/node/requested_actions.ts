@@ -38,6 +38,7 @@ export interface Circumstances {
   readonly view: OrderView;
   readonly readiness: ReadinessFacts;
   readonly specOf: (resource: Resource) => StartSpec;
+  readonly fail: (id: ResourceId, why: string) => void;
 }
 
 export class RequestedActions {
@@ -64,7 +65,7 @@ export class RequestedActions {
 
   /** Restarts all of the resources or none. The agent stops and starts them in their order. */
   #restart(
-    { ids, key }: { readonly ids: readonly ResourceId[]; readonly key: string },
+    { ids, key, failure }: Extract<ActionRequest, { request: "ha.restart-resources" }>,
     circumstances: Circumstances,
   ): Answer {
     const locals = ids.flatMap((id) => this.#locals.get(id) ?? []);
@@ -75,7 +76,8 @@ export class RequestedActions {
     }
     for (const local of locals) {
       this.#keys.set(local, key);
-      this.beginRestart(local);
+      if (failure === undefined) this.beginRestart(local);
+      else circumstances.fail(local.id, failure);
     }
     return DONE;
   }

@@ -35,9 +35,10 @@ export function* exportCluster(ground: Ground): Sliced<Exported> {
   const warnings = warningsOf(ground, current);
   for (const [name, entry] of listServiceEntries(files)) {
     // The entry of the address has the reference, and one place to fill in is enough.
-    const { provider, ...rest } = entry;
+    const { check: _, ...open } = entry;
+    const { provider, ...rest } = open;
     const address = { section: "resources", name: `ip:${name}` } as const;
-    put("services", name, secrets.isSecret(address, ["provider"], provider) ? rest : entry);
+    put("services", name, secrets.isSecret(address, ["provider"], provider) ? rest : open);
   }
   for (const kind of STORAGE_KINDS) {
     for (const [name, entry] of storedIn(ground, kind)) {

@@ -256,6 +256,7 @@ function services(): SectionSchema {
     address: LINE.optional(),
     interface: LINE.optional(),
     provider: secret().optional(),
+    check: secret().optional(),
     data: paths,
     config: paths,
     jobs: z.array(LINE).optional().meta({ description: "Timers, and files of cron" }),

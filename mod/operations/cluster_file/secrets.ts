@@ -61,6 +61,8 @@ export class Secrets {
 
   isSecret(item: Item, field: Field, value: unknown): boolean {
     if (typeof value !== "string" || !GUARDED.includes(item.section)) return false;
+    // Each client program takes its password in another way.
+    if (field[0] === "check") return true;
     if (item.section === "services" && field[0] !== "provider") return false;
     if (mayBeSecret(field, value)) return true;
     const place = placeOf(item, field);
@@ -151,7 +153,7 @@ function placeOf({ section, name }: Item, field: Field): string {
 
 function isRecognized({ section }: Item, [key, name]: Field, value: string): boolean {
   if (value === "") return false;
-  if (CERTAIN.test(name ?? key)) return true;
+  if (CERTAIN.test(name ?? key) || key === "check") return true;
   if (name === undefined) {
     // The path of a health check is no secret, unlike that of a webhook.
     if (section === "checks" && key === "url") return /[@?]/.test(value);

@@ -2,7 +2,7 @@
 import { predates } from "../../base/build/build.ts";
 import { COMPARISON_STEP } from "../../base/databases/comparison.ts";
 import { bool, type Infer, list, option, struct, text } from "../../base/codec/schema.ts";
-import { u32, union } from "../../base/codec/schema.ts";
+import { u16, u32, union } from "../../base/codec/schema.ts";
 import { TRIAL } from "../../base/platform/trial.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { RESOURCES_MAX } from "../../ha/mod.ts";
@@ -16,6 +16,18 @@ const IDS = list(ID, RESOURCES_MAX);
 const KEY = text(200);
 const IP = text(64);
 export const ADDRESSES_MAX = 256;
+
+export const CLIENT_PORTS_MAX = 32;
+
+/** With `greets`, each port gets a whole connection, which the server may log or count as an error. */
+const CLIENT_REQUEST = struct({
+  name: ID,
+  address: text(255),
+  ports: list(u16, CLIENT_PORTS_MAX),
+  command: option(text(16_384)),
+  greets: bool,
+});
+export type ClientRequest = Infer<typeof CLIENT_REQUEST>;
 
 /** The tags are part of the wire format. */
 export const MEMBER_CALL = union({
@@ -42,6 +54,10 @@ export const MEMBER_CALL = union({
   compare: [30, struct({ id: ID, step: COMPARISON_STEP })],
   /** The answer is a `TrialReport` as JSON. Version 0.2.0 gives none. */
   "try-host": [16, struct({ trial: TRIAL })],
+  /** Has a protected service asked from another host. The answer is a `Sighting` as JSON. */
+  "ask-service": [40, struct({ name: ID })],
+  /** Asks a service from this host. The answer is a `Reply` as JSON. */
+  "be-client": [41, struct({ request: CLIENT_REQUEST })],
 });
 export type MemberCall = Infer<typeof MEMBER_CALL>;
 /** The calls that change nothing. */

@@ -15,6 +15,7 @@ import type { Cluster } from "../operation.ts";
 import type { Asking } from "../calls.ts";
 import { describeLinkChange, type LinkChange, writeLink } from "../links/change.ts";
 import { isBare } from "./change.ts";
+import { describeCheck, setCheck } from "./group/check.ts";
 import { planRelink } from "./link.ts";
 import { describeRecovery, readRecovery, setRecovery } from "./group/recovery.ts";
 import { readRequirements } from "./outline.ts";
@@ -30,6 +31,7 @@ export interface Amendment {
   readonly links: readonly LinkChange[];
   /** Absent if it stays as it is. */
   readonly recovery: Recovery | undefined;
+  readonly check: string | undefined;
   /** What changes, as sentences. */
   readonly lines: readonly string[];
 }
@@ -59,7 +61,9 @@ export function* planAmendment(
   const recovery = request.recover_on === readRecovery(plan, cluster)
     ? undefined
     : request.recover_on;
+  const { check } = request;
   const lines = [
+    ...describeCheck(plan, check, cluster),
     ...recovery === undefined ? [] : describeRecovery(plan, recovery, cluster),
     ...links.map(describeLinkChange),
     ...waived.filter((key) => !record.waived.includes(key)).map((key) =>
@@ -72,10 +76,10 @@ export function* planAmendment(
   // A service that version 0.2.0 has protected keeps the host's mounts until its owner asks.
   const isAsked = plan.service.layout === undefined && isBare(request, revoked);
   const isolated = isAsked ? record.footprint?.isolable ?? [] : [];
-  if (isolated.length === 0) return { plan, waived, links, recovery, lines };
+  if (isolated.length === 0) return { plan, waived, links, recovery, check, lines };
   const service = { ...plan.service, layout: { ...readUnitLayout(plan), isolated } };
   lines.push(`from its next start, ${isolated.join(", ")} has PrivateMounts=yes, and is observed`);
-  return { plan: { ...plan, service }, waived, links, recovery, lines };
+  return { plan: { ...plan, service }, waived, links, recovery, check, lines };
 }
 
 export function* addJobs(
@@ -91,7 +95,10 @@ export function* addJobs(
   return { ...amendment, plan, lines: [...lines, ...yield* planJobs(plan, added, cluster)] };
 }
 
-export function amend({ plan, waived, links, recovery, lines }: Amendment, cluster: Cluster): void {
+export function amend(
+  { plan, waived, links, recovery, check, lines }: Amendment,
+  cluster: Cluster,
+): void {
   const { files, note } = cluster;
   if (lines.length === 0) return;
   const path = requirementsPath(plan.service.resource);
@@ -106,6 +113,7 @@ export function amend({ plan, waived, links, recovery, lines }: Amendment, clust
   writeRecord(files, { ...plan, request: { ...plan.request, waive: waived } });
   for (const change of links) writeLink(files, change);
   if (recovery !== undefined) setRecovery(plan, recovery, cluster);
+  setCheck(plan, check, cluster);
   lines.forEach((line) => note(line));
 }
 

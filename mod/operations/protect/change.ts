@@ -112,7 +112,8 @@ export function isBare(
   { service: _, ...options }: ProtectRequest,
   revoked: readonly string[],
 ): boolean {
-  return [...Object.values(options), revoked].flat().every((value) => !value);
+  return options.check === undefined &&
+    [...Object.values(options), revoked].flat().every((value) => !value);
 }
 
 function hasCandidates(plan: Plan, request: ProtectRequest, { files }: Cluster): boolean {

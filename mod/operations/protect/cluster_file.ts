@@ -47,6 +47,7 @@ function describeService(plan: Plan, files: Draft): Entry {
     address: address ?? undefined,
     interface: defined?.get("interface"),
     provider: defined?.get("provider"),
+    check: defined?.get("check"),
     data: recipe === "unit" ? listPaths("data") : request.data,
     config: recipe === "unit" ? listPaths("configuration") : request.config,
     jobs: request.jobs,
@@ -93,7 +94,7 @@ function checkEntry(name: string, entry: Entry, complaints: Complaints): void {
   if (size !== undefined) complaints.check(at("size"), () => readSize({ size: `${size}` }));
   if (address !== undefined) complaints.check(at("address"), () => checkAddress(`${address}`));
 
-  for (const key of ["interface", "provider"].filter((each) => entry[each])) {
+  for (const key of ["interface", "provider", "check"].filter((each) => entry[each])) {
     const action = kindOf(`ip:${name}`)?.read(ANY_ADDRESS, new Map([[key, `${entry[key]}`]]));
     if (address === undefined) complaints.add(at(key), `"${key}" needs an address`);
     else if (typeof action === "string") complaints.add(at(key), action);
@@ -148,6 +149,7 @@ function extend(plan: Plan, before: Entry, wanted: Entry): Entry {
     ...(isLarger && { size: wanted.size }),
     interface: wanted.interface ?? before.interface,
     provider: wanted.provider ?? before.provider,
+    check: wanted.check ?? before.check,
     privileged: wanted.privileged || before.privileged,
     ...(!isSameAddress && { address: wanted.address }),
   });

@@ -16,6 +16,7 @@ import {
   mustStay,
   resolveDirectories,
 } from "./directories.ts";
+import { describeCheck } from "./group/check.ts";
 import { addLink } from "./link.ts";
 import { describeRecovery } from "./group/recovery.ts";
 import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
@@ -82,6 +83,7 @@ export function* addNeeds(
     ...plan.service.notes ?? [],
     ...yield* describeVolumes(plan.service, "protect"),
     ...describeGaps(needs, plan),
+    ...describeCheck(plan, plan.request.check, cluster),
     ...yield* describeClients(plan, needs.requirements ?? []),
     ...yield* planJobs(applyChange(plan), plan.before ? [] : plan.request.jobs ?? [], cluster),
     ...isRestarting(plan) ? describeRunningJobs(status, { service: plan.service.name }) : [],

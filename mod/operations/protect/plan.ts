@@ -33,6 +33,8 @@ export interface ProtectRequest {
   readonly address?: string | undefined;
   readonly interface?: string | undefined;
   readonly provider?: string | undefined;
+  /** The client command; an empty one removes it. */
+  readonly check?: string | undefined;
   readonly size?: string | undefined;
   readonly recover_on?: Recovery | undefined;
   /** The volume group or directory in which each host creates the disk. */
@@ -151,6 +153,8 @@ export interface Plan<Details = unknown> {
   readonly unmanaged?: Unmanaged | undefined;
   /** For `unprotect` and a change: the resources that were meant to run when it began. */
   readonly started?: readonly string[];
+  /** For `unprotect`: the ports that the plain service must open, such as `tcp/80`. */
+  readonly expectedPorts?: readonly string[];
   /** For `unprotect`: true if its resources have been removed by hand, and only the disk is left. */
   readonly isOrphaned?: true;
   /** For a change: the recorded plan. The units, directories and hosts here are then only what is added. */
@@ -197,9 +201,9 @@ function migratePlan(plan: Plan): Plan {
   return { version: 2, ...plan, service: { files, ...service, details } };
 }
 
-/** The provider step may hold a token, and once the address is defined, only its resource needs it. */
-function dropProvider(plan: Plan): Plan {
-  return { ...plan, request: { ...plan.request, provider: undefined } };
+/** These may hold a token, and once the address is defined, only its resource needs them. */
+function dropCommands(plan: Plan): Plan {
+  return { ...plan, request: { ...plan.request, provider: undefined, check: undefined } };
 }
 
 /** Returns the recorded plans; null if the record is damaged. */
@@ -209,7 +213,7 @@ export function parsePlans(text: string): readonly Plan[] | null {
 }
 
 export function printPlans(plans: readonly Plan[]): string {
-  return `${JSON.stringify(plans.map(migratePlan).map(dropProvider), null, 1)}\n`;
+  return `${JSON.stringify(plans.map(migratePlan).map(dropCommands), null, 1)}\n`;
 }
 
 /** Returns true if the request names a whole server, as in `server:office`. */

@@ -123,6 +123,9 @@ export const PROTECT = operation({
         description: "For an address in none of the hosts' subnets",
       }),
       provider: LINE.min(1).optional().meta({ description: "As the property of an ip resource" }),
+      check: LINE.optional().meta({
+        description: "A shell command that asks the service at $PENTAD_ADDRESS; empty: none",
+      }),
       size: z.string().max(64).optional().meta({
         description: "Default: twice the data, and at least 1G",
       }),

@@ -52,6 +52,7 @@ export function restartInspection(files: Draft, { service, request, owners = [] 
   files.write(
     path,
     printRequirements({
+      ...record.clients && { clients: record.clients },
       requirements: [
         ...owners,
         ...record.requirements.filter((need) => isAccountNeed(need) || need.kind === "port"),

@@ -34,6 +34,7 @@ import {
   undoTasks,
 } from "./task_list.ts";
 import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
+import { expectAnswers, LAST_CHECK } from "./units/clients.ts";
 
 type State = GuestState | { readonly plan: Plan; readonly position: Position };
 
@@ -69,7 +70,7 @@ export const UNPROTECT = operation({
     const { service, plan_id: agreed, plan_only: isPlanOnly } = input;
     if (GUEST_ID.test(service)) return beginGuest("unprotect", input, cluster);
     mustBeArmed(cluster);
-    const recorded = planFor(service, cluster);
+    const recorded = expectAnswers(planFor(service, cluster), cluster);
     checkTasks(tasksOf(recorded), cluster);
     // A first step cannot travel. On another node, the look just before the stop has to do.
     const plan = cluster.status.node?.name === recorded.source
@@ -88,7 +89,13 @@ export const UNPROTECT = operation({
     *next(state, cluster): Asking<Step<State, Outcome>> {
       if ("guest" in state) return yield* advanceGuest(state, cluster);
       const { plan, position } = state;
-      return settle(plan, yield* runTasks(tasksOf(plan), position, cluster), cluster);
+      try {
+        return settle(plan, yield* runTasks(tasksOf(plan), position, cluster), cluster);
+      } catch (error) {
+        // After the last task, there is nothing left to undo or to complete.
+        if (position.task !== LAST_CHECK || !(error instanceof ProblemError)) throw error;
+        return { problem: error.problem, isUndone: false };
+      }
     },
     *undo(state, cluster): Asking<UndoStep<State, Outcome>> {
       if ("guest" in state) return yield* undoGuest(state, cluster);

@@ -1,9 +1,8 @@
 /** The stages of an update that move the services, and check them. Pure. @module */
 import { predates } from "../../base/build/build.ts";
 import { perNode } from "../../base/instances.ts";
-import { compareSightings, findAddress, type Sighting } from "../../explain/services/answers.ts";
+import { compareSightings } from "../../explain/services/answers.ts";
 import { whyNotEmpty, whyNotStandby } from "../../explain/stopping.ts";
-import type { ServiceStatus } from "../../node/view.ts";
 import { ask, type Asking } from "../calls.ts";
 import { enterMaintenance, leaveMaintenance, whyNotMaintained } from "../cluster/maintenance.ts";
 import { callPatiently, currentRun } from "../control/restart.ts";
@@ -45,11 +44,6 @@ const [ORDERS_MIN, ORDERS_MAX] = [4, 40];
 const INSPECTION_MS = 30_000;
 /** A program that crashes soon after its start has done so by then. */
 const STEADY_S = 5;
-
-export function* probeService({ status }: Cluster, service: ServiceStatus): Asking<Sighting> {
-  const [address, { ports = [] }] = [findAddress(status, service), service];
-  return { ports, answers: address ? yield* ask("probePorts", address, ports) : {} };
-}
 
 /**
  * Returns null once the followers have caught up, with their writers' present configuration in effect.
@@ -136,7 +130,7 @@ export function* checkServices(round: Round, cluster: Cluster): Asking<RoundStep
     const usual = round.usual[service.resource];
     const node = running.find(({ id }) => service.members.includes(id))?.node;
     if (usual === undefined || !node) continue;
-    const found = compareSightings(usual, yield* probeService(cluster, service));
+    const found = compareSightings(usual, yield* ask("askService", service.name));
     if (service.inspected_by[0] !== node) found.push("it has not been inspected");
     if (found.length === 0) continue;
     if (round.tries >= PROBES_MAX) stop(`${service.name} on ${node}: ${found.join("; ")}`);

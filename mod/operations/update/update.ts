@@ -53,7 +53,6 @@ import {
   awaitStandbys,
   checkServices,
   endMaintenance,
-  probeService,
   spreadServices,
 } from "./service_stages.ts";
 import { enter, findNode, type RoundStep, stop, waitOrStop } from "./stage.ts";
@@ -234,7 +233,7 @@ function* makePlan(round: Round, cluster: Cluster): Asking<RoundStep> {
   const usual: Record<string, Sighting> = {};
   for (const service of status.services ?? []) {
     if (isLeftUnfinished(cluster, service.resource)) continue;
-    usual[service.resource] = yield* probeService(cluster, service);
+    usual[service.resource] = yield* ask("askService", service.name);
   }
   for (const line of outcome.plan) cluster.note(line);
   const queue = orderHosts(round, status).map(({ node }) => node);

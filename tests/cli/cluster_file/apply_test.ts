@@ -370,6 +370,24 @@ Deno.test("the provider of a service may be a reference, and is then shown nowhe
   });
 });
 
+Deno.test("the check of a service is shown nowhere, whatever it looks like", async () => {
+  const file = `services:
+  nginx: {address: 192.0.2.10/24, data: [/var/www], check: ask ann%s3cr3t}`;
+  await withSite(async (site) => {
+    withHostsInTurn(site.node);
+    const nodes = site.node.document.nodes.map((each) => ({ ...each, version: "0.4.0" }));
+    site.node.document = { ...site.node.document, nodes };
+    site.react = manage;
+    const planned = await site.apply(file, "--dry-run");
+    const applied = done(await site.apply(file, "--json"));
+
+    assert.match(site.node.text("ha/resources.cfg"), /check ask ann%s3cr3t\n/);
+    assert.doesNotMatch(JSON.stringify([planned, applied, await site.export()]), /s3cr3t/);
+    await site.agreesWith(file);
+    await site.agreesWith(await site.export());
+  });
+});
+
 Deno.test("an empty entry for the timing shortens no wait, and leaves the default alone", async () => {
   const steps = [
     ["", ""],

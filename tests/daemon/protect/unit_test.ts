@@ -187,7 +187,7 @@ Deno.test({ name: SECOND, ignore: isSkipped(SECOND, missing) }, async () => {
   await sh(
     "echo 'server { listen 192.0.2.1:81; }' > /etc/nginx/conf.d/a.conf; systemctl restart nginx",
   );
-  assert.match(await wayBack(), /a.conf has the service listen on 192.0.2.1, which goes away/);
-  await sh("rm /etc/nginx/conf.d/a.conf");
+  assert.match(await wayBack(), /it listens on TCP port 81 of 192.0.2.1, which goes away/);
+  await sh("rm /etc/nginx/conf.d/a.conf; systemctl restart nginx");
   assert.equal(await wayBack(), "");
 });

@@ -69,3 +69,26 @@ Deno.test("an instance that never ran is only reported, and hides the failure of
     "failed,its unit b is failed",
   ]);
 });
+
+Deno.test("a crash loop is reported, and then fails; a worker may exit as often as it likes", () => {
+  const follow = (journal: string) => {
+    const unit = new ProtectedUnit();
+    let outcomes = "";
+    for (let run = 0; run < 8; run++) {
+      const state = {
+        Id: "web",
+        ActiveState: "active",
+        InvocationID: `${run}`,
+        NRestarts: `${run}`,
+      };
+      unit.judge(
+        [new Map(Object.entries(state))],
+        { look: (_, done) => done(journal), mayBeSilent: true },
+        (health) => outcomes += health.state === "failed" ? "F" : "why" in health ? "w" : ".",
+      );
+    }
+    return outcomes;
+  };
+  assert.equal(follow("Failed with result 'exit-code'.\n".repeat(3)), "...wwwwF");
+  assert.equal(follow(""), "........");
+});

@@ -497,6 +497,53 @@ Deno.test("only the address keeps the provider's token", async () => {
   assert.deepEqual(holders, ["ha/resources.cfg"]);
 });
 
+function upgradeNodes(node: FakeNode): void {
+  const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.4.0" }));
+  node.document = { ...node.document, nodes };
+}
+
+Deno.test("only the address keeps the check, and the verdict waits for a new one", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  withHosts(node);
+  const protect = (more: object) => ended(pair, "/v1/protect", { ...REQUEST, ...more });
+  const find = (text: string) => [...node.tree.keys()].filter((at) => node.text(at).includes(text));
+  assert.match((await protect({ check: "true" })).why, /would ignore --check/);
+  upgradeNodes(node);
+  assert.match((await protect({ check: "true", address: undefined })).why, /needs --address/);
+
+  for (const check of ["ask bob%s3cr3t", "ask ann%s3cr3t"]) {
+    assert.equal((await protect({ check })).why, "");
+    assert.match((await protect({ check })).notes.join(), /nothing changes/);
+    assert.deepEqual(find(check), ["ha/resources.cfg"]);
+    assert.deepEqual(find("has not passed yet"), ["ha/requirements/group-nginx"]);
+  }
+  await protect({ check: "" });
+  assert.deepEqual([...find("s3cr3t"), ...find("has not passed yet")], []);
+});
+
+Deno.test("unprotect succeeds only if the plain service opens its ports", async () => {
+  const cases = [
+    ["tcp/*:80", /^$/],
+    ["tcp/192.0.2.10:80", /TCP port 80 of 192.0.2.10, which goes away/],
+    ["", /^it is a plain service on nodeA, but it does not listen on TCP port 80/],
+  ] as const;
+  for (const [sockets, why] of cases) {
+    using pair = new Pair();
+    const { node } = pair;
+    const { hosts } = withHosts(node);
+    await ended(pair, "/v1/protect", REQUEST);
+    upgradeNodes(node);
+    Object.assign(hosts.nodeA?.outputs ?? {}, { sockets });
+    const lists = { members: [], directories: [], inspected_by: [], findings: [] };
+    const service = { name: "nginx", resource: "group:nginx", ports: ["tcp/*:80"], ...lists };
+    node.document = { ...node.document, services: [service] };
+
+    const body = { service: "nginx", ...sockets === "" && { timeout_s: 5 } };
+    assert.match((await ended(pair, "/v1/unprotect", body)).why, why);
+  }
+});
+
 Deno.test("the plan promises no takeover without padding beside a node of 0.2.0", async () => {
   for (const [version, wait] of [["0.3.0", /waits 20.2 s/], ["0.2.0", /waits 1 m 0 s/]] as const) {
     using pair = new Pair();

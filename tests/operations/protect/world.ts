@@ -23,7 +23,7 @@ import type { HostCommand, Script } from "../../../mod/operations/protect/host_c
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { BARE_HOST } from "../../base/requirements/bare_host.ts";
-import { NO_TRAFFIC } from "../../base/requirements/sockets.ts";
+import { NO_TRAFFIC, parseSockets } from "../../base/requirements/sockets.ts";
 import { diskOn, putDisk } from "../disks/world.ts";
 
 export const REQUEST = { service: "nginx", data: ["/var/www"], address: "192.0.2.10/24" } as const;
@@ -123,7 +123,7 @@ export function withHostsInTurn(node: FakeNode): void {
 }
 
 /** It finds no more than the package. The comparison is the real one. */
-function playInspector({ versions, users }: FakeHost): InspectorQuestions {
+function playInspector({ versions, users, outputs }: FakeHost): InspectorQuestions {
   const view: HostView = {
     ...BARE_HOST,
     findVersion: (name) => versions[name] ?? null,
@@ -139,7 +139,7 @@ function playInspector({ versions, users }: FakeHost): InspectorQuestions {
     },
     check: (requirements, source) => listShortfalls(requirements, view, source),
     listCompanions: () => [],
-    readTraffic: () => NO_TRAFFIC,
+    readTraffic: () => ({ ...NO_TRAFFIC, sockets: parseSockets(outputs.sockets ?? "") }),
     reviewJobs: (_owner, added) => ({
       faults: added.includes("gone.timer") ? ["systemd cannot load gone.timer"] : [],
       strays: [],

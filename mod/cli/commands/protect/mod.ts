@@ -52,6 +52,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--address <ip/prefix>", "an unused address that moves with the service")
     .option("--interface <name>", "for an address in none of the hosts' subnets, such as a /32")
     .option("--provider <text>", "the command or OCF agent that routes the address to a host")
+    .option("--check <command>", "a client's shell command, which asks it at $PENTAD_ADDRESS")
     .option("--name <name>", "of the group and the disk; default: that of the service")
     .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
     .option(

@@ -2,7 +2,8 @@
 import { messageOf } from "../../../base/problem/message_of.ts";
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
 import { GUEST_ID } from "../../../base/proxmox/drives.ts";
-import { PROOF_KEY } from "../../../base/requirements/record.ts";
+import { awaitsPort, listPublicPorts } from "../../../base/requirements/ports.ts";
+import { CHECK_PENDING, PROOF_KEY } from "../../../base/requirements/record.ts";
 import { protectionSummary } from "../../../explain/protection.ts";
 import { awaitsInspection } from "../../../node/findings.ts";
 import type { ResourceStatus, ServiceStatus, StatusDocument } from "../../../node/view.ts";
@@ -13,11 +14,9 @@ import { untilDone } from "../../client/outcome.ts";
 import { answerLine } from "../../output/protection.ts";
 import { addressOf, lookAtMove, type ResourceOrGroup, resourcesIn } from "../ha/orders.ts";
 import { resourceId } from "../../../base/id.ts";
-import { collectAnswers } from "../../../api/operations/port_probe.ts";
 import {
   compareSightings,
-  findAddress,
-  REFUSES,
+  listEvidence,
   type Sighting as PortSighting,
 } from "../../../explain/services/answers.ts";
 import { extendJobWait, followDeferredMove, type MoveAnswer } from "../../ahead/jobs.ts";
@@ -69,10 +68,18 @@ async function settled({ client, io }: Cli, id: string): Promise<ResourceOrGroup
     const now = await client.get<ResourceOrGroup>(addressOf(id));
     const { code, cause = "" } = now.protection ?? {};
     const isFinal = ["ha.protected", "ha.unmanaged", undefined].includes(code) ||
-      LASTING.includes(cause);
+      LASTING.includes(cause) || (cause === "uninspected" && await hasLastingDoubt(client, id));
     if (isFinal || performance.now() > end || io.signal.aborted) return now;
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
+}
+
+async function hasLastingDoubt(client: Cli["client"], id: string): Promise<boolean> {
+  const { services } = await client.get<StatusDocument>("/v1/status");
+  return services?.find(({ resource }) => resource === id)?.findings.some((each) =>
+    each.kind === "doubt" && !each.waived && !awaitsPort(each) &&
+    !["inspection", CHECK_PENDING.key].includes(each.key)
+  ) ?? false;
 }
 
 /** True if nothing has been found against the service but the failure of an earlier proof. */
@@ -119,11 +126,11 @@ interface Sighting extends PortSighting {
 
 /** Null for a database, whose driver asks the server itself. */
 async function lookAtService({ client }: Cli, id: string): Promise<Sighting | null> {
-  const { services = [], resources } = await client.get<StatusDocument>("/v1/status");
+  const { services = [] } = await client.get<StatusDocument>("/v1/status");
   const service = services.find(({ resource }) => resource === id);
   if (service === undefined) return null;
-  const [address, { ports = [] }] = [findAddress({ resources }, service), service];
-  return { service, ports, answers: address ? await collectAnswers(address, ports) : {} };
+  const path = `/v1/services/${service.name}/ask`;
+  return { ...await client.change<PortSighting>("POST", path, { limitMs: VERDICT_MS }), service };
 }
 
 /** Returns the differences that last, because a server may need time to open its ports. */
@@ -135,17 +142,23 @@ async function compareOn(cli: Cli, node: string, usual: Sighting): Promise<reado
     const lines = now?.service.inspected_by[0] === node
       ? listDifferences(usual, now)
       : ["it has not been inspected"];
-    if (lines.length === 0) {
-      const answers = Object.entries(usual.answers).filter(([, how]) => how !== REFUSES).map((
-        [port, how],
-      ) => `; port ${port} ${how}`);
-      cli.print.note(`on ${node}, it has the same ports and needs nothing more${answers.join("")}`);
-    }
+    if (now !== null && lines.length === 0) cli.print.note(`on ${node}, ${describeProof(now)}`);
     if (lines.length === 0 || performance.now() > end || cli.io.signal.aborted) {
       return lines.map((line) => `on ${node}, ${line}`);
     }
     await new Promise((resolve) => setTimeout(resolve, PROBE_MS));
   }
+}
+
+function describeProof(sighting: Sighting): string {
+  const evidence = listEvidence(sighting);
+  if (evidence.length === 0) {
+    return "it has started, but nothing shows that a client gets an answer; --check would ask it";
+  }
+  const hasUnasked = sighting.check?.answer !== "yes" &&
+    listPublicPorts(sighting.ports).some((id) => id.startsWith("udp"));
+  const limits = hasUnasked ? ["its UDP ports were not asked"] : [];
+  return ["it has the same ports and needs nothing more", ...evidence, ...limits].join("; ");
 }
 
 function listDifferences(usual: Sighting, now: Sighting): string[] {

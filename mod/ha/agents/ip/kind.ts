@@ -50,6 +50,10 @@ export const ipKind: ResourceKind<IpAction> = {
       option: { flags: "--provider <text>" },
       isCommand: true,
     },
+    check: {
+      type: "text",
+      description: "ip: the shell command with which another node asks the protected service here",
+    },
     reach_port: {
       type: "integer",
       min: 0,
@@ -100,6 +104,7 @@ function readIp(name: string, properties: WrittenProperties): IpAction | string 
   // With `recover_on=storage`, the previous node is only locked out of the disks and may still hold
   // the IP address, so do not probe for duplicate addresses. A provider's network may answer any probe.
   const probe = properties.get("recover_on") !== "storage" && provider === undefined;
+  const check = properties.get("check");
   return {
     kind: "ip",
     address: formatIp(bytes),
@@ -107,6 +112,7 @@ function readIp(name: string, properties: WrittenProperties): IpAction | string 
     interface: on,
     probe,
     ...(provider && { provider }),
+    ...(check && { check }),
     ...(port !== undefined && { reachPort: Number(port) }),
   };
 }

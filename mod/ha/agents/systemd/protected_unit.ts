@@ -5,13 +5,17 @@
  *
  * @module
  */
-import { HELD, PARTIAL, UNANSWERING } from "../../../base/problem/running_faults.ts";
+import { CRASHING, HELD, PARTIAL, UNANSWERING } from "../../../base/problem/running_faults.ts";
 import type { ProcessHealth } from "../../../host/ports.ts";
 import { SYSTEMCTL, unitHealth, type UnitState } from "./unit.ts";
 
 /** A run, a port or the lack of any port counts once so many checks in a row have seen it. */
 const LASTING = 3;
 const WAITING_CHECKS_MAX = 6;
+/** So many crashes in two minutes are a loop. */
+const LOOP_CRASHES = 3;
+/** After so many checks, a failure no longer uses up the restarts, so it cannot end in `error`. */
+const STEADY_CHECKS = 8;
 /** From here on, the kernel chooses the ports of clients. */
 const EPHEMERAL_MIN = 32_768;
 /** With these results, no mistake in a configuration has ended the run. */
@@ -33,6 +37,12 @@ was_stopped() {
 }
 if was_stopped "$(read_id "UNIT=$1")"; then echo last; elif was_stopped "$2"; then echo steady; fi`;
 
+/** Prints a line for each recent failure of a unit. A worker that exits on purpose has none. */
+function listCrashes(unit: string): readonly string[] {
+  const failed = ["_PID=1", `UNIT=${unit}`, "MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c"];
+  return ["journalctl", "-q", "-o", "cat", "--since=-2min", `--lines=${LOOP_CRASHES}`, ...failed];
+}
+
 /** Calls `done` with the output of a command that changes nothing; with null if that has failed. */
 export type Look = (command: readonly string[], done: (output: string | null) => void) => void;
 
@@ -40,7 +50,7 @@ export function showWithChildren(unit: string, children: readonly string[]): rea
   return SYSTEMCTL.show(unit, ...children).toSpliced(
     2,
     0,
-    "--property=InvocationID,ControlGroup,PartOf,ConsistsOf",
+    "--property=InvocationID,ControlGroup,PartOf,ConsistsOf,NRestarts",
   );
 }
 
@@ -58,6 +68,7 @@ export class ProtectedUnit {
   readonly #runs = new Map<string, Run>();
   #ports = new Ports();
   #isHeld = false;
+  #checks = 0;
 
   noteParts(main: UnitState): readonly string[] {
     const parts = main.get("SubState") === "exited" ? main.get("ConsistsOf") ?? "" : "";
@@ -85,6 +96,18 @@ export class ProtectedUnit {
       });
     }
     this.#isHeld = false;
+    this.#checks++;
+    const restless = own.find((each) =>
+      Number(each.get("NRestarts")) >= LOOP_CRASHES && !this.#hasLasted(each)
+    );
+    if (restless !== undefined) {
+      // One instance of several must not keep taking the others down.
+      const mayFail = this.#checks >= STEADY_CHECKS && own.length <= 2;
+      return look(listCrashes(restless.get("Id") ?? ""), (lines) => {
+        if ((lines ?? "").trim().split("\n").length < LOOP_CRASHES) done({ state: "running" });
+        else done({ state: mayFail ? "failed" : "running", why: CRASHING });
+      });
+    }
     const filter = own.flatMap((each) => each.get("ControlGroup") || [])
       .flatMap((group) => ["or", "cgroup", group]).slice(1);
     if (mayBeSilent || filter.length === 0) return done({ state: "running" });

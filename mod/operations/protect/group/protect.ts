@@ -15,6 +15,7 @@ import { applyChange, originalOf, type Plan } from "../plan.ts";
 import { endWithPreflight, type Preflight } from "../preflight.ts";
 import { isRecorded, removeRecord, restartInspection, writeRecord } from "../record.ts";
 import { hostTask, type Task } from "../task.ts";
+import { setCheck } from "./check.ts";
 import { awaitStandby, confineDisk, makeDisk } from "./disk_tasks.ts";
 import {
   isDefined,
@@ -124,6 +125,7 @@ function defineMembers(plan: Plan, members: readonly Member[], cluster: Cluster)
   for (const { id, properties } of members) {
     defineResource(cluster, id, { ...properties, state: "started" });
   }
+  setCheck(plan, plan.request.check, cluster);
   const ids = members.map(({ id }) => id);
   if (disk !== null) {
     editGroup(cluster, { edit: "set", name, members: [...storageOf(plan), ...ids] });

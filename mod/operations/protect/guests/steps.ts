@@ -47,7 +47,7 @@ import { isMoving, listTasks } from "./tasks.ts";
 /** The first version with the storage. Proxmox VE drops a storage whose plugin it lacks. */
 const FIRST_VERSION = "0.3.0";
 const ONLY_FOR_SERVICES =
-  "with disk waive revoke proof name data config address interface provider recover_on size"
+  "with disk waive revoke proof name data config address interface provider check recover_on size"
     .split(" ");
 
 interface GuestRequest extends Wish {

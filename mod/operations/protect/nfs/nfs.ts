@@ -182,7 +182,7 @@ function* inspect(request: ProtectRequest): Asking<Service<Details>> {
       files: {},
     },
   };
-  const preflight = yield* preflightUnit({ service, address: null }, "protect");
+  const preflight = yield* preflightUnit({ service }, "protect");
   return { ...service, notes: mustPass(preflight, "protect") };
 }
 

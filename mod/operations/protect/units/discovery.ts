@@ -79,7 +79,7 @@ export function* discover(
   for (const shown of units.values()) yield* mustKeepDefinition(shown, directories);
   for (const shown of added.values()) mustCoverVolumes(shown, whole.directories, request);
   const preflight = yield* preflightUnit(
-    { service: { ...whole, directories }, address: null },
+    { service: { ...whole, directories } },
     "protect",
   );
   const isAlone = whole.directories.length === 0 && request.address === undefined &&

@@ -3,11 +3,11 @@ import { listInstances, type Shown } from "../../../base/requirements/unit_prope
 import { describeUser } from "../../../base/shell/data_worker.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { ask, type Asking } from "../../calls.ts";
-import type { Lack } from "../host_calls.ts";
 import { judgeUsers, listUsers } from "../other_users.ts";
 import type { Plan, Service } from "../plan.ts";
 import type { Direction, Preflight } from "../preflight.ts";
 import { errorOf, lookForLines } from "../task.ts";
+import { findBoundPorts } from "./clients.ts";
 import { findConfigTest, runConfigTest } from "./config_tests.ts";
 import { showUnit } from "./unit_facts.ts";
 
@@ -18,15 +18,8 @@ const VERIFY = `systemd-analyze verify --man=no --generators=yes -- "$1"`;
 const EDITED = `started=/run/systemd/units/invocation:$1; shift
 [ ! -L "$started" ] || find "$@" -xdev -type f -newer "$started" -print -quit 2> /dev/null || :`;
 
-/** Takes an address and directories. Prints a file that names the address, if a socket is bound to it. */
-const BOUND = `address=$1; shift
-case $address in *:*) version=6 ;; *) version=4 ;; esac
-[ "$(cat /proc/sys/net/ipv$version/ip_nonlocal_bind)" = 0 ] || exit 0
-[ -n "$(ss -Hltun src "[$address]")" ] || exit 0
-grep -RIsl -Ei "^[^#]*(listen|bind)[^#]*\\b$address\\b" -- "$@" | head -n 1`;
-
 export function* preflightUnit(
-  { service, address }: Pick<Plan, "service" | "address">,
+  { service }: Pick<Plan, "service">,
   direction: Direction,
 ): Asking<Preflight> {
   const all = yield* showMembers(service);
@@ -38,12 +31,13 @@ export function* preflightUnit(
     ),
   ];
   found.push(...yield* checkStarts(service, all));
-  const folders = listConfigFolders(service);
   const lacks = found.flatMap((each) => each.lacks);
-  if (direction === "unprotect" && address !== null && all.some(isActive) && folders.length > 0) {
-    lacks.push(...yield* checkListeners(address, folders));
-  }
   return { lacks, notes: found.flatMap((each) => each.notes) };
+}
+
+export function* preflightWayBack(plan: Plan): Asking<Preflight> {
+  const { lacks, notes } = yield* preflightUnit(plan, "unprotect");
+  return { lacks: [...lacks, ...yield* findBoundPorts(plan)], notes };
 }
 
 /** Whether the units of a protected service that run on this host would start again. */
@@ -130,12 +124,4 @@ function* findUnitFault(unit: string, shown: Shown): Asking<string | null> {
     ...capture("WorkingDirectory", /^(\/.*)/),
   );
   return absent === undefined ? null : `${shellWord(absent)} is missing`;
-}
-
-function* checkListeners(address: string, folders: readonly string[]): Asking<readonly Lack[]> {
-  const [host = ""] = address.split("/");
-  return (yield* lookForLines(BOUND, host, ...folders)).map((file) => ({
-    what: `${file} has the service listen on ${host}, which goes away`,
-    remedy: "remove the address there",
-  }));
 }

@@ -7,9 +7,10 @@ import { type GroupRecipe, protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
 import { applyChange, type Plan, readUnitLayout } from "../plan.ts";
 import { recipe } from "../recipe.ts";
+import { planLastCheck } from "./clients.ts";
 import { type Details, discover } from "./discovery.ts";
 import { dropRemovedUnits, inspectUnits, UNIT_SCRIPTS } from "./handover.ts";
-import { preflightUnit } from "./preflight.ts";
+import { preflightUnit, preflightWayBack } from "./preflight.ts";
 import { copySettings } from "./settings_files.ts";
 
 const SLUG_MAX = 24;
@@ -29,13 +30,15 @@ export const UNIT_RECIPE = recipe<Details>({
   ],
   protect: (plan) => protectAsGroup(plan, planCutover(plan)),
   extend: (plan) => extendGroup(plan, planCutover(plan)),
-  inspectWayBack: (plan) => preflightUnit(plan, "unprotect"),
-  unprotect: (plan) =>
-    unprotectGroup(plan, {
+  inspectWayBack: preflightWayBack,
+  unprotect: (plan) => [
+    ...unprotectGroup(plan, {
       members: membersOf(plan),
-      preflight: () => preflightUnit(plan, "unprotect"),
+      preflight: () => preflightWayBack(plan),
       start: [enterBoot(plan)],
     }),
+    ...planLastCheck(plan),
+  ],
   handover: handOverGroup<Details>({
     ...UNIT_SCRIPTS,
     inspect: inspectUnits,
@@ -48,7 +51,7 @@ function planCutover(plan: Plan): GroupRecipe {
   const service = { ...whole.service, directories: plan.service.directories };
   return {
     prepare: [...leaveBootElsewhere(plan), ...copySettings(plan)],
-    preflight: () => preflightUnit({ service, address: plan.address }, "protect"),
+    preflight: () => preflightUnit({ service }, "protect"),
     stop: [leaveBoot(plan, plan.source)],
     members: membersOf(whole),
   };
