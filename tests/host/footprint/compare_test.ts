@@ -103,6 +103,10 @@ testCases("a firewall counts only for what it does to the service", [
   ...expand(needSetting("sysctl", "net.ipv4.ip_forward"), [
     ["echo 1 > /proc/sys/net/ipv4/ip_forward", "echo 0 > /proc/sys/net/ipv4/ip_forward", /not 1/],
   ]),
+  // This comes last, because nft stays hidden.
+  ...expand(needSetting("firewall", "forward"), [
+    [MASQUERADE, "mount -t tmpfs none /usr/sbin", /lacks the rule/],
+  ]),
 ]);
 
 function setZone(name: string): string {

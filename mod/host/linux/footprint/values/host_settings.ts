@@ -4,7 +4,6 @@ import { type HostFirewall, summarizeFirewall } from "../../../../base/requireme
 import type { Requirement } from "../../../../base/requirements/requirement.ts";
 import { parseIptables, parseNftRuleset } from "../../../../base/requirements/ruleset.ts";
 import type { Shown } from "../../../../base/requirements/unit_properties.ts";
-import { nullIfAbsent } from "../../fs/off_thread.ts";
 import { resultOf } from "../../system/command.ts";
 import { listCommandLines } from "../configuration.ts";
 import { attempt, cacheByFile, readLink, readText } from "../files.ts";
@@ -125,7 +124,10 @@ export async function readFirewall(): Promise<HostFirewall> {
 
 /** Returns null if the program is not installed. It prints nothing if the kernel lacks its tables. */
 async function listRules(...command: readonly string[]): Promise<string | null> {
-  const result = await resultOf(command, BOUNDS).catch(nullIfAbsent);
+  const result = await resultOf(command, BOUNDS).catch((error) => {
+    if (error instanceof Deno.errors.NotFound) return null;
+    throw error;
+  });
   if (result?.out.endsWith(" bytes in total)\n")) throw new Error("The firewall is too large");
   return result?.out ?? null;
 }
