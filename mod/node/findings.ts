@@ -1,15 +1,18 @@
 /** What the findings of a service's inspection mean for its verdict. Pure. @module */
 import { predates } from "../base/build/build.ts";
 import { databaseResource } from "../base/cluster/replicated_database.ts";
+import type { ResourceId } from "../base/id.ts";
 import { GUEST_ID } from "../base/proxmox/drives.ts";
+import { adviseCourse, adviseWholeServer } from "../base/requirements/course.ts";
 import { RECORD_DAMAGED } from "../base/requirements/protected_record.ts";
 import { FINDING_KINDS, type ServiceFinding } from "../base/requirements/record.ts";
 import { firstOf } from "../base/text/first_of.ts";
 import { shellWord } from "../base/text/shell_word.ts";
 import { PROTECTED_FILE } from "../base/tree_paths.ts";
-import type { Gap } from "../ha/mod.ts";
-import type { NodeStatus, Overview } from "./view.ts";
+import type { Gap, HaView } from "../ha/mod.ts";
+import type { NodeStatus, Overview, ServiceStatus } from "./view.ts";
 
+type Resources = Pick<HaView, "resources" | "endpoint">;
 type Versions = { readonly nodes: readonly Pick<NodeStatus, "version">[] };
 
 /** Maximum number of findings that a reason names. */
@@ -40,6 +43,7 @@ export function findFootprintGap(
   overview: Pick<Overview, "services" | "services_unreadable"> & Versions,
   id: string,
   standby: string,
+  ha?: Resources,
 ): Gap | null {
   if (overview.services_unreadable && !GUEST_ID.test(id)) return UNREADABLE;
   const service = overview.services?.find(({ members }) => members.includes(id));
@@ -49,12 +53,31 @@ export function findFootprintGap(
     active,
     standby,
     waiving: `pentad protect ${name} --waive`,
+    findWholeServer: () => ha ? recommendServer(overview, ha, service, standby) : null,
   });
   const isExcused = !awaitsInspection(overview) ||
     findings.some(({ key, waived }) => key === "inspection" && waived);
   if (gap !== null || isExcused || [active, ...others].includes(standby)) return gap;
   const reason = `${active === null ? "its host" : standby} has not inspected it yet`;
   return { cause: "uninspected", reason, remedy: "wait a moment", isUnknown: true, isSudden: true };
+}
+
+/** Returns null for a whole server, and for the kernel's NFS server, which no container can run. */
+function recommendServer(
+  { nodes }: Versions,
+  { resources, endpoint }: Resources,
+  { name, members, directories, inspected_by: [node] }: ServiceStatus,
+  standby: string,
+): string | null {
+  const isNfs = directories.some((path) => path.startsWith("/var/lib/nfs/"));
+  if (node === undefined || isNfs || members.includes(`server:${name}`)) return null;
+  const address = endpoint(`ip:${name}` as ResourceId) ?? undefined;
+  return adviseWholeServer({
+    node,
+    protectedAs: name,
+    hasOtherResources: resources.some(({ id }) => !members.includes(id)),
+    options: { address, ...nodes.length > 2 && { standby } },
+  });
 }
 
 /** False during an upgrade from a version that never inspects. */
@@ -64,10 +87,11 @@ export function awaitsInspection({ nodes }: Versions): boolean {
 
 function judgeFindings(
   findings: readonly ServiceFinding[],
-  { active, standby, waiving }: {
+  { active, standby, waiving, findWholeServer }: {
     readonly active: string | null;
     readonly standby: string;
     readonly waiving: string;
+    readonly findWholeServer?: () => string | null;
   },
 ): Gap | null {
   const open = findings.filter(({ kind, node, waived }) =>
@@ -85,7 +109,7 @@ function judgeFindings(
       ? { cause: "uninspected", isUnknown: true }
       : { cause: first.kind === "lack" ? "requirement" : "unreplicated" },
     reason: firstOf(open.map(({ what }) => what), NAMED_MAX, "; "),
-    remedy: `${first.remedy}; or ${waive}`,
+    remedy: `${adviseCourse(open, findWholeServer?.() ?? null)}; or ${waive}`,
     // The service would run there all the same, so its host may still be drained.
     isSudden: true,
   };

@@ -19,7 +19,7 @@ export type Judged =
 
 /** Returns a function that says whether a resource survives the loss of its host. */
 export function judgeOf(ha: HaView, overview: Overview): (id: ResourceId) => Judged {
-  const verdictOf = ha.verdicts(surroundingsOf(overview, ha.fenceDevices));
+  const verdictOf = ha.verdicts(surroundingsOf(overview, ha));
   const blindness = whyBlind(overview);
   const ages = replicaAges(overview);
   const standstills = findStandstills(ha, overview);
@@ -78,7 +78,7 @@ function isSoleOwner({ ha }: Overview, name: string): boolean {
 export function groundsOf(ha: HaView, overview: Overview): string | null {
   if (overview.scheduled_copies !== undefined || overview.replicas !== undefined) return null;
   if (findStandstills(ha, overview).size > 0) return null;
-  const { lossOf, leaseGap } = surroundingsOf(overview, ha.fenceDevices);
+  const { lossOf, leaseGap } = surroundingsOf(overview, ha);
   const hosts = overview.nodes.map(({ id }) => nodeId(id))
     .map((id) => [lossOf(id, false), lossOf(id, true), leaseGap(id)]);
   const findings = [
@@ -128,7 +128,7 @@ function whyBlind({ failed, quorate }: Overview): Gap | null {
 }
 
 /** Derives what a verdict needs to know from the rest of the status. */
-export function surroundingsOf(overview: Overview, devices: HaView["fenceDevices"]): Surroundings {
+export function surroundingsOf(overview: Overview, ha: HaView): Surroundings {
   const losses = new Map<NodeId, readonly [Millis | Gap, Millis | Gap]>();
   const leases = new Map<NodeId, Gap | null>();
   const lossOf = (host: NodeId, acceptsStorage: boolean): Millis | Gap => {
@@ -136,7 +136,7 @@ export function surroundingsOf(overview: Overview, devices: HaView["fenceDevices
     if (node === undefined) return FORMER_MEMBER;
     return modeGap(overview) ?? witnessGap(overview) ?? quorumGap(overview, node) ??
       findSoleOwnerGap(overview, node) ?? proofTime(node, acceptsStorage) ??
-      proofGap(node, devices);
+      proofGap(node, ha.fenceDevices);
   };
   return {
     lossOf(host, acceptsStorage) {
@@ -150,7 +150,7 @@ export function surroundingsOf(overview: Overview, devices: HaView["fenceDevices
     },
     copyGap: (id, node, outageMs) =>
       snapshotGap(overview, { id, node, outageMs }) ?? bootGap(overview, id, node) ??
-        findRequirementGap(overview, id, node) ?? findFootprintGap(overview, id, node),
+        findRequirementGap(overview, id, node) ?? findFootprintGap(overview, id, node, ha),
   };
 }
 

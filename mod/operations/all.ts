@@ -12,6 +12,7 @@ import { JOB_OPERATIONS } from "./jobs/operations.ts";
 import type { AnyOperation } from "./operation.ts";
 import { UPDATE } from "./protect/compose/update.ts";
 import { MANAGE } from "./protect/handover/manage.ts";
+import { FETCH } from "./protect/handover/fetch.ts";
 import { UNMANAGE } from "./protect/handover/unmanage.ts";
 import { PROTECT } from "./protect/protect.ts";
 import { UNPROTECT } from "./protect/unprotect.ts";
@@ -31,6 +32,7 @@ export const OPERATIONS: readonly AnyOperation[] = [
   VOLUME_ADD,
   PROTECT,
   UNPROTECT,
+  FETCH,
   UNMANAGE,
   MANAGE,
   UPDATE,

@@ -15,6 +15,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin", "booted/single_unit"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs", "drawn"),
+  ...nameTests("twin", "remedies"),
   ...nameTests("twin/servers", "life", "node", "rollback"),
   ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
   ...nameTests(

@@ -1,4 +1,5 @@
 /** Jobs that do not follow their service, and hosts that could not run one that does. Pure. @module */
+import { adviseCourse } from "../requirements/course.ts";
 import { findMentions } from "../requirements/mentions.ts";
 import { isPackagePath, isWithin } from "../requirements/places.ts";
 import type { Finding, Requirement } from "../requirements/requirement.ts";
@@ -102,9 +103,9 @@ export function reportUnready(
   const own = lacks.filter(({ key }) => !isPackagePath(key));
   const named = [own, lacks, faults].find(({ length }) => length > 0) ?? [];
   const why = firstOf(named.map(({ what }) => what), NAMED_MAX, "; ");
-  return named.slice(0, 1).map(({ key, remedy }) => ({
+  return named.slice(0, 1).map(({ key }) => ({
     key,
     what: `${node} is not ready for the job ${nameJob(source)}: ${why}`,
-    remedy: `on ${node}, ${remedy}`,
+    remedy: `on ${node}, ${adviseCourse(named, null)}`,
   }));
 }

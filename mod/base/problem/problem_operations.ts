@@ -27,6 +27,12 @@ export const OPERATION_PROBLEMS = {
     status: 422,
     exit: EXIT.failed,
   },
+  "ha.cannot-fetch": {
+    title: "Cannot fetch from the other host",
+    remedy: "remove the cause, and run the command again; or copy it by other means",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.no-job": {
     title: "Cannot find the job",
     remedy: "see the names with pentad job list",

@@ -9,7 +9,7 @@ import { needContent, needPackage } from "./compare.ts";
 import type { MovingDirectory, Outline } from "./inspector_calls.ts";
 import { findHome, isConfiguration, isGenerated, isHarmless, isWithin } from "./places.ts";
 import { matchesWaiver } from "./record.ts";
-import { quoteForPasting } from "./remedies.ts";
+import { PROTECT_WHOLE_SERVER, quoteForPasting } from "./remedies.ts";
 import type { Requirement } from "./requirement.ts";
 
 /** `owns`: the directory comes with its package or unit. `names`: its configuration or unit has the path. */
@@ -147,7 +147,7 @@ export function adviseProtect(
   if (root !== null) return `run pentad protect ${name}${more}`;
   const units = partners.toReversed().map(shellWord).join(" ");
   const options = `--name ${name}${address === null ? "" : ` --address ${address}`}`;
-  return `on its host, run pentad unprotect ${name} && pentad protect ${units}${more} ${options}`;
+  return `on its host, run pentad unprotect ${name} && pentad protect ${units} ${options}${more}`;
 }
 
 /** A server that files its data under its host's name, as in `queue@nodeA`, starts empty on another host. */
@@ -162,9 +162,9 @@ export function judgeHostName(
     const name = top && path.slice(top.length).split("/").slice(0, -1).find(isNamed);
     if (!name) continue;
     const what =
-      `it keeps data in ${top} under its host's name (${name}), so another host would not find that`;
-    const remedy = "configure a fixed name for it, which works on both hosts";
-    return [{ kind: "unreplicated", key: "hostname", what, remedy }];
+      `it keeps data in ${top} under its host's name (${name}), so after a takeover it ` +
+      "would start without that data";
+    return [{ kind: "unreplicated", key: "hostname", what, remedy: PROTECT_WHOLE_SERVER }];
   }
   return [];
 }

@@ -19,6 +19,8 @@ export interface HostView {
   /** `like` is a digest from another host, which the result must be comparable with. */
   digestFile(path: string, like: string): string | null;
   digestPassword(user: string, like: string): string | null;
+  /** False if the package manager certainly cannot install this package. */
+  isOffered(name: string): boolean;
   findVersion(name: string): string | null;
   findAccount(type: string, nameOrId: string): Account | null;
   listDropIns(unit: string): readonly string[] | null;
@@ -140,11 +142,12 @@ export function listShortfalls(
   host: HostView,
   source: string,
 ): Shortfall[] {
+  const byKey = new Map(requirements.map((need) => [identifyRequirement(need), need]));
   const all = requirements.flatMap((requirement) => {
     const difference = compare(requirement, host, source);
     if (difference === null) return [];
 
-    const remedy = adviseRemedy(requirement, host, source, requirements);
+    const remedy = adviseRemedy(requirement, { host, source, all: byKey });
     return [{ ...difference, remedy, requirement, key: identifyRequirement(requirement) }];
   });
   // The service's own package will bring most of what is missing without it.

@@ -103,6 +103,10 @@ export interface InspectorQuestions {
     owner: JobOwner,
     added: readonly string[],
   ): { readonly faults: readonly string[]; readonly strays: readonly Finding[] };
+  /** Returns an encrypted archive of some files and passwords of this host. */
+  packItems(items: readonly string[]): string;
+  /** Installs such an archive. Unlike the other questions, this changes the host. */
+  installItems(archive: string): null;
   /** The other units of the same packages that are enabled and running. */
   listCompanions(units: readonly string[]): readonly string[];
 }

@@ -114,7 +114,7 @@ const REQUIREMENT_FIELDS: Readonly<Record<Requirement["kind"], readonly string[]
   advice: FINDING_FIELDS,
 };
 /** Version 0.3.0 drops these, until the next inspection. */
-const OPTIONAL_FIELDS = ["digest", "group", "home", "shell"];
+const OPTIONAL_FIELDS = ["digest", "group", "home", "shell", "owner"];
 const HOST_FIELDS = Object.fromEntries(FINDING_KINDS.map((kind) => [kind, FINDING_FIELDS]));
 
 export function requirementsPath(id: string): string {

@@ -1,67 +1,73 @@
 /**
- * Root pastes the commands in a finding into a shell, and a service's user may have chosen the names
- * in them. So each name must arrive as it is, and run nothing on either host. Pure.
+ * Words what to do on a host that lacks a requirement. A remedy has a command only if that works as
+ * printed, clears the finding, and changes nothing else; otherwise it says the goal in words.
+ *
+ * Root pastes the commands into a shell, and a service's user may have chosen the names in them. So
+ * each name must arrive as it is, and run nothing. Pure.
  *
  * @module
  */
 import { encodeText, toHex } from "../codec/bytes.ts";
 import { adviseInstall, type Distribution } from "../platform/distribution.ts";
 import { shellWord } from "../text/shell_word.ts";
+import { listAccountDifferences } from "./accounts.ts";
+import { PASSWORD_PREFIX } from "./fetchable.ts";
+import { isPackagePath, stripFileName } from "./places.ts";
 import type { Requirement } from "./requirement.ts";
 
-type Account = Extract<Requirement, { readonly kind: "account" }>;
+type Of<Kind> = Extract<Requirement, { readonly kind: Kind }>;
+type Account = Of<"account">;
+
+/** The remedy for whatever two commands cannot mend: a whole server takes everything along. */
+export const PROTECT_WHOLE_SERVER = "protect the whole server instead (see pentad protect --help)";
+/** A new number would leave the account's files with the old one, which may be another's. */
+const ID_CLASH = `install the system afresh with the same IDs, or ${PROTECT_WHOLE_SERVER}`;
+const UNITS_FOLDER = "/etc/systemd/system";
 
 /** What a remedy depends on, of the host that falls short. */
 interface Standby {
   readonly distribution: Distribution;
+  exists(path: string): boolean;
+  isOffered(wanted: string): boolean;
   findVersion(name: string): string | null;
   findAccount(type: string, nameOrId: string): Account | null;
   listDropIns(unit: string): readonly string[] | null;
+  readLink(path: string): string | null;
+  readSetting(need: Of<"setting">): string;
 }
 
-/** The remedy for whatever two commands cannot mend: a whole server takes everything along. */
-export const PROTECT_WHOLE_SERVER = "protect the whole server instead (see pentad protect --help)";
+export interface RemedyContext {
+  readonly host: Standby;
+  /** The node on which the requirements were found. */
+  readonly source: string;
+  /** All of them, by their keys. */
+  readonly all: ReadonlyMap<string, Requirement>;
+}
 
-/** Returns what to do on a host that does not meet `need`, which is one of `all` that `source` has. */
-export function adviseRemedy(
-  need: Requirement,
-  host: Standby,
-  source: string,
-  all: readonly Requirement[],
-): string {
+/** Returns what to do on a host that does not meet `need`. */
+export function adviseRemedy(need: Requirement, context: RemedyContext): string {
+  const { host, source } = context;
   switch (need.kind) {
     case "file":
     case "content":
-      return adviseCopy(need.path, host, source);
+      return adviseFile(need, context);
     case "package":
-      return host.findVersion(need.name) === null
-        ? adviseInstall(host.distribution, [need.name])
-        : `${
-          adviseInstall(host.distribution, [`${need.name}=${need.version}`])
-        }, or upgrade it on both hosts`;
+      return advisePackage(need, context);
+    case "locale":
+      return adviseInstall(host.distribution, ["locales-all"]);
     case "account":
-      return adviseAccount(need, host, all);
-    case "password": {
-      // The name passes through a shell on each host.
-      const word = shellWord(shellWord(need.name));
-      return `run ssh ${source} getent shadow ${word} | cut -d: -f1,2 | chpasswd -e`;
-    }
-    case "unit": {
-      const extra = host.listDropIns(need.name)?.find((path) =>
-        !need.dropIns.split(" ").includes(encodeURI(path.slice(path.lastIndexOf("/") + 1)))
-      );
-      return extra === undefined
-        ? `install, link or unmask it as on ${source}, and run systemctl daemon-reload`
-        : `run rsync -aR ${
-          quoteForPasting(extra)
-        } ${source}:/ && ssh ${source} systemctl daemon-reload`;
-    }
+      return adviseAccount(need, context);
+    case "password":
+      return adviseFetch(source, PASSWORD_PREFIX + need.name);
+    case "unit":
+      return adviseUnit(need, context);
     case "link":
-      return `move away what is there, and run ln -sT ${quoteForPasting(need.target)} ${
-        quoteForPasting(need.path)
-      }`;
-    case "mount":
-      return `mount it as on ${source}`;
+      return host.exists(stripFileName(need.path)) && !host.exists(need.path) &&
+          !host.readLink(need.path)
+        ? adviseCommands(["ln", "-sT", "--", need.target, need.path])
+        : "put such a link in its place";
+    case "setting":
+      return adviseSetting(need, context);
     case "port":
       return "stop that program; ss -lntup names it";
     default:
@@ -69,41 +75,130 @@ export function adviseRemedy(
   }
 }
 
-function adviseCopy(path: string, host: Standby, source: string): string {
-  // Only dpkg is asked for the owner of a file, but dnf takes a path in place of a package.
-  if (host.distribution.manager === "dnf" && /^\/usr\/(?!local\/)/.test(path)) {
-    return `${adviseInstall(host.distribution, [path])}, in the version of ${source}`;
-  }
-  const reload = path.includes("/systemd/") ? " && systemctl daemon-reload" : "";
-  return `run ${formatFetch(source, [path])}${reload}`;
+function adviseCommands(...commands: readonly (readonly string[])[]): string {
+  return `run ${commands.map((words) => words.map(quoteForPasting).join(" ")).join(" && ")}`;
 }
 
-function adviseAccount(
-  { type, name, id, groups }: Account,
-  host: Standby,
-  all: readonly Requirement[],
+function adviseFetch(source: string, item: string): string {
+  return adviseCommands(["pentad", "service", "fetch", source, item]);
+}
+
+function adviseFile(
+  { path, owner }: Of<"file" | "content">,
+  { host, source, all }: RemedyContext,
 ): string {
-  const own = host.findAccount(type, name);
-  if (own !== null && (id === "" || own.id === id)) {
-    const absent = groups.split(",").filter((each) => !`,${own.groups}`.split(",").includes(each));
-    return `run usermod --append --groups ${shellWord(absent.join())} ${shellWord(name)}`;
+  // Only dpkg is asked for the owner of a file, but dnf takes a path in place of a package.
+  if (isPackagePath(path)) {
+    return host.distribution.manager === "dnf" && !host.exists(path)
+      ? adviseInstall(host.distribution, [path])
+      : `install it as on ${source}, in the same version`;
   }
-  const option = type === "user" ? "--uid" : "--gid";
-  const holder = id === "" ? null : host.findAccount(type, id);
-  const first = holder === null
-    ? ""
-    : `free that ID with ${type}mod ${option} NUMBER ${shellWord(holder.name)}, then `;
-  const hasGroup = type === "user" &&
-    all.some((each) => each.kind === "account" && each.type === "group" && each.name === name);
-  const command = [
-    ...own === null ? [`${type}add`, ...hasGroup ? ["--gid", name] : []] : [`${type}mod`],
-    ...own === null && type === "user" && Number(id) >= 1000 && Number(id) < 60_000
-      ? ["--create-home", ...hasGroup ? [] : ["--no-user-group"]]
-      : [],
-    ...id === "" ? ["--system"] : [option, id],
-    name,
-  ];
-  return `${first}run ${command.map(shellWord).join(" ")}`;
+
+  // An account that is required has a finding of its own, which comes first.
+  const [user = "", group = ""] = owner?.split(":") ?? [];
+  const isKnown = (type: string, name: string) =>
+    /^\d+$/.test(name)
+      ? host.findAccount(type, name) === null
+      : all.has(`${type}:${name}`) || host.findAccount(type, name) !== null;
+  return owner !== undefined && isKnown("user", user) && isKnown("group", group)
+    ? adviseFetch(source, path)
+    : `provide it as on ${source}, with its owner and mode`;
+}
+
+/** Another version would be a downgrade, or would upgrade further packages, so it gets no command. */
+function advisePackage({ name }: Of<"package">, { host, source }: RemedyContext): string {
+  if (host.findVersion(name) !== null) {
+    return `install the version that ${source} has, or upgrade it on both hosts`;
+  }
+  return host.isOffered(name)
+    ? adviseInstall(host.distribution, [name])
+    : `install it from where ${source} got it, because apt does not offer it`;
+}
+
+function adviseUnit({ name, dropIns }: Of<"unit">, context: RemedyContext): string {
+  const { host, source, all } = context;
+  const own = host.listDropIns(name);
+  if (own === null) {
+    const file = all.get(`${UNITS_FOLDER}/${name.replace(/@.*\./, "@.")}`);
+    return file?.kind === "content" && !host.exists(file.path)
+      ? adviseFile(file, context)
+      : `install, link or unmask it as on ${source}`;
+  }
+
+  const extra = own.filter((path) =>
+    !dropIns.split(" ").includes(encodeURI(path.slice(path.lastIndexOf("/") + 1)))
+  );
+  // Any other drop-in belongs to a package, or applies to further units.
+  if (extra.some((path) => stripFileName(path) !== `${UNITS_FOLDER}/${name}.d`)) {
+    return "give both hosts the same drop-ins";
+  }
+  const moves = extra.map((path) => ["mv", "-b", path, `${path}.disabled`]);
+  return `${adviseCommands(...moves, ["systemctl", "daemon-reload"])}; or give ${source} the same`;
+}
+
+/** Forwarding gets no command, because without its firewall the host would route for anybody. */
+function adviseSetting(need: Of<"setting">, { host, source }: RemedyContext): string {
+  const { type, name, value } = need;
+  if (type === "zone" && host.exists(`/usr/share/zoneinfo/${name}`)) {
+    return adviseCommands(["ln", "-sfT", `/usr/share/zoneinfo/${name}`, "/etc/localtime"]);
+  }
+  if (type === "hosts" && host.readSetting(need) === "") {
+    const lines = value.split(" ").map((address) => `${address} ${name}`);
+    return `${adviseCommands(["printf", "\\n%s\\n", ...lines])} >> /etc/hosts`;
+  }
+  return `set it up as on ${source}`;
+}
+
+function adviseAccount(need: Account, { host, source, all }: RemedyContext): string {
+  const { type, name, group, home, shell } = need;
+  const memberships = need.groups.split(",").filter(Boolean);
+  const groups = type === "group" ? [need] : [...new Set([group ?? [], memberships].flat())]
+    .map((each) =>
+      all.get(`group:${each}`) as Account ?? { ...need, type: "group", name: each, id: "" }
+    );
+  if ([need, ...groups].some((each) => hasIdClash(each, host))) return ID_CLASH;
+
+  // With --force, the remedies of a group and of its users work in any order.
+  const additions = groups.filter((each) => host.findAccount("group", each.name) === null)
+    .map((each) => ["groupadd", "--force", ...formatId("--gid", each.id), each.name]);
+  if (type === "group") return adviseCommands(...additions);
+
+  // usermod refuses a new home while the user has a process, and a new group changes files' owners.
+  const own = host.findAccount(type, name);
+  const differences = own === null ? [] : listAccountDifferences(need, own);
+  if (!group || !home || shell === undefined || differences.some((field) => field !== "shell")) {
+    return `set the account up as on ${source}`;
+  }
+
+  const joining = memberships.length === 0
+    ? []
+    : [...own ? ["--append"] : [], "--groups", need.groups];
+  // An empty home would hide that the user's files are missing.
+  const command = own === null
+    ? [
+      "useradd",
+      ...formatId("--uid", need.id),
+      "--gid",
+      group,
+      "--no-create-home",
+      "--home-dir",
+      home,
+      "--shell",
+      shell,
+    ]
+    : ["usermod", ...differences.length > 0 ? ["--shell", shell] : []];
+  return adviseCommands(...additions, [...command, ...joining, name]);
+}
+
+function hasIdClash({ type, name, id }: Account, host: Standby): boolean {
+  if (id === "") return false;
+  const own = host.findAccount(type, name);
+  return own === null ? host.findAccount(type, id) !== null : own.id !== id;
+}
+
+/** An empty ID is any that is free among those of the system. */
+function formatId(option: string, id: string): string[] {
+  return [...Number(id) < 1000 ? ["--system"] : [], ...id === "" ? [] : [option, id]];
 }
 
 /** Quotes a word for bash. Control characters are spelled out, because no terminal is sent any. */
@@ -112,18 +207,4 @@ export function quoteForPasting(word: string): string {
     /\p{Cc}+/gu,
     (characters) => `'$'${toHex(encodeText(characters)).replace(/../g, "\\x$&")}''`,
   );
-}
-
-/** Returns the command that fetches files from a node. With `-s`, no shell there sees their names. */
-export function formatFetch(node: string, paths: readonly string[]): string {
-  const sources = paths.map((path) => `${node}:${path.split("/").map(escapeWildcards).join("/")}`);
-  return `rsync -saRL ${sources.map(quoteForPasting).join(" ")} /`;
-}
-
-/**
- * rsync still expands wildcards, and takes a backslash as an escape only in a name that has one. It
- * refuses a path with both, however that is quoted.
- */
-function escapeWildcards(name: string): string {
-  return /[*?[]/.test(name) ? name.replace(/[*?[\\]/g, "\\$&") : name;
 }

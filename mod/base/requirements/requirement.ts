@@ -21,6 +21,7 @@ export type Requirement =
     readonly path: string;
     readonly usedBy: string;
     readonly digest?: string;
+    readonly owner?: string;
   }
   | { readonly kind: "locale"; readonly name: string; readonly usedBy: string }
   /** A package, in the version that the next start would run. If that is empty, any will do. */
@@ -31,6 +32,8 @@ export type Requirement =
     readonly path: string;
     readonly home: string;
     readonly digest: string;
+    /** Such as `root:adm`. Present only if another host can fetch the file. */
+    readonly owner?: string;
   }
   /** A user or a group. An empty `id` may differ. `groups` is a list with commas. */
   | { readonly kind: "account" }

@@ -130,6 +130,7 @@ const CHANGE = `
  * one step of a command that also works on the host.
  */
 const CLOSED = `
+  POST /v1/services/fetch
   GET /metrics
   GET /livez
   GET /readyz

@@ -16,6 +16,7 @@ import {
   PROOF_KEY,
   type RequirementsRecord,
 } from "../../base/requirements/record.ts";
+import { isConfiguration } from "../../base/requirements/places.ts";
 import type { Millis } from "../../base/time.ts";
 import type { InspectorProcess } from "./inspector_process.ts";
 import type { RecordEdit } from "./records.ts";
@@ -176,12 +177,13 @@ export class ServiceInspector {
 /** A copied file is outdated by its next edit or renewal, so it is better off moving. */
 function reportShortfall(shortfall: Shortfall, node: string, outline: Outline): HostFinding {
   const { key, what, remedy, requirement, isMinor } = shortfall;
-  const home = requirement.kind === "content" && outline.root !== null ? requirement.home : "";
+  const home = requirement.kind === "content" ? requirement.home : "";
+  const shouldMove = home !== "" && (outline.root !== null || !isConfiguration(home));
   return {
     kind: isMinor ? "advice" : "lack",
     key,
     what: `on ${node}, ${what}`,
-    remedy: home === "" ? `on ${node}, ${remedy}` : adviseProtect(outline, ["--config", home]),
+    remedy: shouldMove ? adviseProtect(outline, ["--config", home]) : `on ${node}, ${remedy}`,
   };
 }
 

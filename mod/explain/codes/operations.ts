@@ -6,6 +6,10 @@ export const OPERATIONS: Explanations = {
     "pentad protect has looked at the service on this host, and changed nothing",
     "the service does not run here, a directory cannot move to another host, or a node is away",
   ],
+  "ha.cannot-fetch": [
+    "pentad service fetch checks everything on both hosts before it replaces anything",
+    "a file is large or each host's own, a user could redirect its path, or its owner is missing",
+  ],
   "ha.no-job": ["nothing was changed", "the name is mistyped, or the job was removed"],
   "ha.cannot-release-job": [
     "nothing was changed, and the job still follows its service",

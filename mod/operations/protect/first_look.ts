@@ -17,9 +17,10 @@ import {
   resolveDirectories,
 } from "./directories.ts";
 import { describeCheck } from "./group/check.ts";
+import { describeOutlook } from "./advice.ts";
 import { addLink } from "./link.ts";
 import { describeRecovery } from "./group/recovery.ts";
-import { addChecksums, describeGaps, findNeeds, type Needs } from "./needs.ts";
+import { addChecksums, findNeeds, type Needs } from "./needs.ts";
 import {
   applyChange,
   isRestarting,
@@ -82,9 +83,9 @@ export function* addNeeds(
   const notes = [
     ...plan.service.notes ?? [],
     ...yield* describeVolumes(plan.service, "protect"),
-    ...describeGaps(needs, plan),
     ...describeCheck(plan, plan.request.check, cluster),
     ...yield* describeClients(plan, needs.requirements ?? []),
+    ...describeOutlook({ plan, needs }, [], cluster),
     ...yield* planJobs(applyChange(plan), plan.before ? [] : plan.request.jobs ?? [], cluster),
     ...isRestarting(plan) ? describeRunningJobs(status, { service: plan.service.name }) : [],
     ...plan.before === undefined ? describeRecovery(plan, plan.request.recover_on, cluster) : [],

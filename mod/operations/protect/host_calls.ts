@@ -36,6 +36,8 @@ export interface Lack {
   readonly what: string;
   /** What to do on that host, beginning with a verb. */
   readonly remedy: string;
+  /** Other ways past it. Present only if a whole server would not have this lack. */
+  readonly choices?: readonly string[];
 }
 
 /** The `ip` resource that a service would get on the host of `node`. */

@@ -7,9 +7,12 @@ import {
   needPackage,
   type Shortfall,
 } from "../../base/requirements/compare.ts";
+import { mergeRemedies, type RemedyStep, REPEAT_COMMAND } from "../../base/requirements/course.ts";
+import { isConfiguration } from "../../base/requirements/places.ts";
 import { isFinding, NO_FOOTPRINT } from "../../base/requirements/record.ts";
-import type { Requirement } from "../../base/requirements/requirement.ts";
-import { shellWord } from "../../base/text/shell_word.ts";
+import { quoteForPasting } from "../../base/requirements/remedies.ts";
+import type { Finding, Requirement } from "../../base/requirements/requirement.ts";
+import { firstOf } from "../../base/text/first_of.ts";
 import type { Asking } from "../calls.ts";
 import type { Draft } from "../draft.ts";
 import type { Lack } from "./host_calls.ts";
@@ -18,7 +21,8 @@ import { applyChange, isWaived, type Plan, readChecksums, type Service } from ".
 import { lookAtDistribution } from "./task.ts";
 import { findOwnSettings } from "./units/settings_files.ts";
 
-const OWNERS_MAX = 100;
+/** A line of a refusal names so many findings, and counts the others. */
+const NAMED_MAX = 32;
 
 export interface Needs {
   /** Absent if a node with version 0.2.0 has begun the operation. */
@@ -31,7 +35,7 @@ export interface Needs {
 /** Runs on the source. `owners` are words such as `user 33`. */
 export function* findNeeds(plan: Plan, owners: readonly string[], files: Draft): Asking<Needs> {
   const { outline } = planWatch(applyChange(plan), files, plan.request.waive ?? []);
-  const accounts = owners.slice(0, OWNERS_MAX).map((each) => each.split(" "))
+  const accounts = owners.map((each) => each.split(" "))
     .map(([type = "", id = ""]) => needAccount(type, id));
   const record = readRequirements(files, plan.service.resource);
   const survey = yield* askInspector(
@@ -74,13 +78,10 @@ export function* addChecksums(
   };
 }
 
-/** Says what would keep the service from being protected, whichever host takes over. */
-export function describeGaps({ requirements = [] }: Needs, plan: Plan): readonly string[] {
-  return requirements.flatMap((need) =>
-    (need.kind === "unreplicated" || need.kind === "doubt") && !isWaived(need.key, plan.request)
-      ? [`it will not count as protected yet: ${need.what}`]
-      : []
-  );
+/** Returns what would keep the service from being protected, whichever host takes over. */
+export function listGaps({ requirements = [] }: Needs, { request }: Plan): readonly Finding[] {
+  return requirements.filter((need) => need.kind === "unreplicated" || need.kind === "doubt")
+    .filter(({ key }) => !isWaived(key, request));
 }
 
 /** Runs on the standby. `settings` are the differences that `protect` removes by itself. */
@@ -99,31 +100,56 @@ export function* checkNeeds(
   const open = all.filter(({ key, isMinor, requirement: { kind } }) =>
     !isWaived(key, plan.request) && (!isMinor || kind === "package")
   );
-  const isAbsent = ({ requirement, isMinor }: Shortfall) =>
-    requirement.kind === "package" && !isMinor;
-  const absent = open.filter(isAbsent).map(({ key }) => key.slice("package:".length));
   const settings = yield* findOwnSettings(open, plan);
-  const others = open.filter((each) => !isAbsent(each) && !settings.includes(each.key));
-  return { lacks: [...others.map(addChoices), ...yield* reportAbsent(absent)], settings };
+  const others = open.filter(({ key }) => !settings.includes(key)).map(preferMoving);
+  return { lacks: mergeRemedies(others).map(reportStep), settings };
 }
 
 export function* reportAbsent(packages: readonly string[]): Asking<readonly Lack[]> {
   if (packages.length === 0) return [];
   const distribution = yield* lookAtDistribution();
-  const names = namePackages(distribution, packages);
-  const what = `${names.join(", ")} ${names.length === 1 ? "is" : "are"} not installed`;
+  const what = describeAbsent(namePackages(distribution, packages));
   return [{ what, remedy: adviseInstall(distribution, packages) }];
 }
 
-function addChoices({ key, what, remedy, requirement }: Shortfall): Lack {
-  const home = requirement.kind === "content" ? requirement.home : "";
-  if (home !== "") {
-    return { what, remedy: `${remedy}; or let it move, with --config ${shellWord(home)}` };
+function describeAbsent(names: readonly string[]): string {
+  return `${names.join(", ")} ${names.length === 1 ? "is" : "are"} not installed`;
+}
+
+/** An application has many more files than those that it has been seen to use. */
+function preferMoving(shortfall: Shortfall): Shortfall {
+  const home = findHome(shortfall);
+  if (home === "" || isConfiguration(home)) return shortfall;
+  return { ...shortfall, remedy: `${REPEAT_COMMAND} --config ${quoteForPasting(home)}` };
+}
+
+function reportStep({ remedy, findings }: RemedyStep<Shortfall>): Lack {
+  const absent = findings.flatMap(({ requirement: need, isMinor }) =>
+    need.kind === "package" && !isMinor ? [need.name] : []
+  );
+  const what = absent.length === findings.length
+    ? describeAbsent(absent)
+    : firstOf(findings.map((each) => each.what), NAMED_MAX, "; ");
+  return { what, remedy, choices: listChoices(findings) };
+}
+
+/** Returns the options of `protect` with which these shortfalls would not count. */
+function listChoices(findings: readonly Shortfall[]): readonly string[] {
+  const formatOptions = (option: string, values: readonly string[]) =>
+    [...new Set(values)].map((value) => `${option} ${quoteForPasting(value)}`).join(" ");
+  const homes = findings.map(findHome);
+  if (homes.every(isConfiguration)) {
+    return [`let it move, with ${formatOptions("--config", homes)}`];
   }
-  const isEssential = requirement.kind === "package" || requirement.kind === "unit" ||
-    (requirement.kind === "account" && !isPerson(requirement.id));
-  return {
-    what,
-    remedy: isEssential ? remedy : `${remedy}; or accept that with --waive ${shellWord(key)}`,
-  };
+
+  const isEssential = findings.some(({ requirement: need }) =>
+    need.kind === "package" || need.kind === "unit" ||
+    (need.kind === "account" && !isPerson(need.id))
+  );
+  if (isEssential || findings.length > NAMED_MAX) return [];
+  return [`accept that with ${formatOptions("--waive", findings.map(({ key }) => key))}`];
+}
+
+function findHome({ requirement }: Shortfall): string {
+  return requirement.kind === "content" ? requirement.home : "";
 }

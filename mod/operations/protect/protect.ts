@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { GUEST_ID } from "../../base/proxmox/drives.ts";
+import { isAccountNeed } from "../../base/requirements/record.ts";
 import { tryPlan } from "../abilities/protect.ts";
 import type { Asking } from "../calls.ts";
 import { placeText } from "../disks/definition.ts";
@@ -20,6 +21,7 @@ import {
 } from "../operation.ts";
 import { linkText } from "../links/choice.ts";
 import { LINE } from "../resource_properties.ts";
+import { describeLacks, describeOutlook } from "./advice.ts";
 import { addJobs, amend, planAmendment, recordProof } from "./amendment.ts";
 import { findActiveNode, findPlan, isBare, lookAgain, wantsChange } from "./change.ts";
 import { firstLook } from "./first_look.ts";
@@ -55,7 +57,6 @@ import {
 } from "./task_list.ts";
 
 const PATH_MAX = 1024;
-const LACKS_MAX = 40;
 
 interface Terms {
   readonly isPlanOnly: boolean;
@@ -74,6 +75,8 @@ interface Inspecting extends Terms {
   readonly plan: Plan;
   readonly needs: Needs;
   readonly lacks: readonly string[];
+  /** The last lines of a refusal, once the standby has been inspected. */
+  readonly outlook?: readonly string[];
 }
 
 interface Working {
@@ -294,14 +297,17 @@ function* inspect(state: Inspecting, cluster: Cluster): Asking<Inspecting> {
   const plan = { ...state.plan, hosts: { ...state.plan.hosts, [node]: facts } };
   const isUsed = node === plan.source || node === plan.standby;
   const more = isUsed ? yield* recipeOf(plan).inspectHost?.(plan, cluster) ?? [] : [];
-  const lines = [...lacks, ...more ?? []].map(({ what, remedy }) =>
-    `${node}: ${what}; on ${node}, ${remedy}`
-  );
-  return { ...state, plan, lacks: [...state.lacks, ...lines].slice(0, LACKS_MAX) };
+  return {
+    ...state,
+    plan,
+    lacks: [...state.lacks, ...describeLacks([...lacks, ...more ?? []], node)],
+    ...node === plan.standby && { outlook: describeOutlook(state, lacks, cluster) },
+  };
 }
 
-function mustLackNothing({ lacks }: Inspecting): void {
-  if (lacks.length > 0) throw new ProblemError("ha.hosts-unready", lacks.join("\n"));
+function mustLackNothing({ lacks, outlook = [] }: Inspecting): void {
+  if (lacks.length === 0) return;
+  throw new ProblemError("ha.hosts-unready", [...lacks, ...outlook].join("\n"));
 }
 
 function beginTasks(state: Inspecting, cluster: Cluster): FirstStep<State, Outcome> {
@@ -315,7 +321,11 @@ function beginTasks(state: Inspecting, cluster: Cluster): FirstStep<State, Outco
     throw cannotProtect("the service has changed since the plan was shown");
   }
   if (plan.before === undefined) removeRecord(cluster.files, plan);
-  return { ...advance(plan, moveTo(tasks[0] as Task)), preview: result };
+
+  // Until now, the state has had no room for a second copy of thousands of owners.
+  const bundles = state.needs.requirements?.filter((need) => need.kind === "bundle") ?? [];
+  const owners = [...plan.owners ?? [], ...bundles.filter(isAccountNeed)];
+  return { ...advance({ ...plan, owners }, moveTo(tasks[0] as Task)), preview: result };
 }
 
 function settle(

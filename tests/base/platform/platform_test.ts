@@ -26,7 +26,7 @@ Deno.test("a remedy has the names and the command of the closest known distribut
 Deno.test("a packaged program is installed, not copied, on a host without dpkg", () => {
   const host = { ...BARE_HOST, distribution: parseDistribution(ROCKY) };
   const [lack] = listShortfalls([needContent("/usr/sbin/nginx")], host, "h1");
-  assert.equal(lack?.remedy, "run dnf install /usr/sbin/nginx, in the version of h1");
+  assert.equal(lack?.remedy, "run dnf install /usr/sbin/nginx");
 });
 
 Deno.test("a port is opened in the firewall that filters, and only to the other node", () => {

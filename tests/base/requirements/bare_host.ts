@@ -10,6 +10,7 @@ export const BARE_HOST: HostView = {
   readSetting: () => "",
   digestFile: () => null,
   digestPassword: () => null,
+  isOffered: () => true,
   findVersion: () => null,
   findAccount: () => null,
   listDropIns: () => null,

@@ -167,6 +167,9 @@ const ALICE: Account = {
   name: "alice",
   id: "1500",
   groups: "staff",
+  group: "users",
+  home: "/home/alice",
+  shell: "/bin/sh",
 };
 const SOURCE: HostView = {
   ...BARE_HOST,
@@ -180,14 +183,14 @@ const UNIT: Requirement = { kind: "unit", name: "a.service", dropIns: "" };
 const PASSWORD: Requirement = { kind: "password", name: "alice", digest: "" };
 
 const DIFFERENCES: readonly (readonly [Requirement, Partial<HostView>, RegExp])[] = [
-  [needContent("/etc/a $b"), { digestFile: () => "two" }, /^run rsync -saRL 'h1:\/etc\/a \$b' \/$/],
-  [needPackage("a"), { findVersion: () => "2" }, /^minor: run apt-get install a=1,/],
+  [needContent("/etc/a $b"), { digestFile: () => "two" }, /^provide it as on h1/],
+  [needPackage("a"), { findVersion: () => "2" }, /^minor: install the version that h1 has/],
   [needPackage("a", ""), { findVersion: () => "2" }, /^$/],
   [needPackage("a", ""), BARE_HOST, /^run apt-get install a$/],
   [
     needAccount("user", "1500"),
     BARE_HOST,
-    /^run useradd --create-home --no-user-group --uid 1500 alice$/,
+    / useradd --uid 1500 --gid users .* --groups staff alice$/,
   ],
   [needAccount("user", "alice", ""), { findAccount: () => ({ ...ALICE, id: "7" }) }, /^$/],
   [
@@ -195,9 +198,9 @@ const DIFFERENCES: readonly (readonly [Requirement, Partial<HostView>, RegExp])[
     { findAccount: () => ({ ...ALICE, groups: "" }) },
     /--groups staff alice$/,
   ],
-  [PASSWORD, BARE_HOST, /^run ssh h1 getent shadow alice/],
+  [PASSWORD, BARE_HOST, /^run pentad service fetch h1 password:alice$/],
   [PASSWORD, { digestPassword: () => "two" }, /^minor: /],
-  [UNIT, { listDropIns: () => ["/etc/systemd/system/a.service.d/c.conf"] }, /c\.conf h1:\/ /],
+  [UNIT, { listDropIns: () => ["/etc/systemd/system/a.service.d/c.conf"] }, /c\.conf\.disabled /],
   [{ kind: "port", name: "tcp/*:80" }, { isPortTaken: () => true }, /^stop that program/],
 ];
 

@@ -222,6 +222,12 @@ export const CHANGES: readonly Change[] = [
   operation("job remove", "certbot.timer"),
   operation("protect", "nginx --data /var/www --yes", { prepare: withHostsInTurn }),
   operation("unprotect", "nginx --yes"),
+  operation("service fetch", "nodeB /etc/nginx --yes", {
+    prepare(node, world) {
+      withHostsInTurn(node);
+      like("service fetch").prepare?.(node, world);
+    },
+  }),
   operation("service unmanage", "nginx"),
   operation("service manage", "nginx", {
     prepare(node, world) {

@@ -4,7 +4,7 @@ import { PROTECTED_FILE } from "../../../mod/operations/protect/record.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { manage, REQUEST, withHosts, type World, worldOf } from "../protect/world.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
-import { Pair } from "./pair.ts";
+import { Pair, setNode } from "./pair.ts";
 import type { Row } from "./row.ts";
 
 const PROTECT = ["POST", "/v1/protect", REQUEST] as const;
@@ -64,6 +64,15 @@ export const PROTECT_ROWS: readonly Row[] = [
     variant: "another directory",
     request: ["POST", "/v1/protect", { service: "nginx", data: ["/srv/uploads"] }],
     prepare: withProtected,
+  },
+  {
+    ...COMMON,
+    kind: "service fetch",
+    request: ["POST", "/v1/services/fetch", { source: "nodeB", items: ["/etc/nginx"] }],
+    prepare(node) {
+      withHosts(node);
+      for (const name of ["nodeA", "nodeB"]) setNode(node, name, { version: "0.4.0" });
+    },
   },
   { ...COMMON, kind: "service unmanage", request: UNMANAGE, prepare: withProtected },
   { ...COMMON, kind: "service manage", request: MANAGE, prepare: withUnmanaged },

@@ -83,6 +83,15 @@ const REFUSALS: readonly Refusal[] = [
     },
   ],
   [
+    "a unit that each host needs",
+    "ha.cannot-protect",
+    /its own ssh.service; protect the whole server instead: on nodeA, run pentad protect server:/,
+    ({ hosts }) =>
+      Object.assign(hosts.nodeA?.outputs ?? {}, {
+        'systemctl show -- "$1"': "Id=ssh.service\nLoadState=loaded",
+      }),
+  ],
+  [
     "a Quadlet's volume",
     "ha.cannot-protect",
     /can write to volume:db, which would not move/,
@@ -95,14 +104,19 @@ const REFUSALS: readonly Refusal[] = [
   [
     "another version",
     UNREADY,
-    /1\.26 instead of 1\.22\.1-9; .* install nginx=1\.22\.1-9/,
+    /1\.26 instead of 1\.22\.1-9; .* install the version that nodeA has/,
     changeStandby({ versions: { nginx: "1.26" } }),
   ],
-  ["a missing user", UNREADY, /run useradd --uid 33 www-data$/, changeStandby({ users: {} })],
+  [
+    "a missing user",
+    UNREADY,
+    / useradd --system --uid 33 .* www-data$/,
+    changeStandby({ users: {} }),
+  ],
   [
     "a user ID of another user",
     UNREADY,
-    /usermod --uid NUMBER bob, then run usermod --uid 33 www-data$/,
+    /ID 34 instead of 33; .*same IDs\n.* run pentad protect server:main --address 192.0.2.10\/24$/,
     changeStandby({ users: { "www-data": "34", bob: "33" } }),
   ],
   [

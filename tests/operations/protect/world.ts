@@ -123,13 +123,14 @@ export function withHostsInTurn(node: FakeNode): void {
 }
 
 /** It finds no more than the package. The comparison is the real one. */
-function playInspector({ versions, users, outputs }: FakeHost): InspectorQuestions {
+function playInspector({ versions, users, outputs, directories }: FakeHost): InspectorQuestions {
   const view: HostView = {
     ...BARE_HOST,
     findVersion: (name) => versions[name] ?? null,
     findAccount(type, wanted) {
       const [name, id = ""] = Object.entries(users).find((each) => each.includes(wanted)) ?? [];
-      return type === "user" && name ? { kind: "account", type, name, id, groups: "" } : null;
+      const details = { groups: "", group: "www", home: "/var/www", shell: "/bin/false" };
+      return type === "user" && name ? { kind: "account", type, name, id, ...details } : null;
     },
   };
   return {
@@ -138,6 +139,11 @@ function playInspector({ versions, users, outputs }: FakeHost): InspectorQuestio
       return { requirements, observed, candidates: [], isolable: units, disk: null };
     },
     check: (requirements, source) => listShortfalls(requirements, view, source),
+    packItems: (items) => JSON.stringify(items.map((path) => [path, directories[path]])),
+    installItems(archive) {
+      Object.assign(directories, Object.fromEntries(JSON.parse(archive)));
+      return null;
+    },
     listCompanions: () => [],
     readTraffic: () => ({ ...NO_TRAFFIC, sockets: parseSockets(outputs.sockets ?? "") }),
     reviewJobs: (_owner, added) => ({

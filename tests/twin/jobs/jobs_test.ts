@@ -104,7 +104,7 @@ async function failAndMend(bed: Bed): Promise<void> {
   await bed.expectWarning("nodeB", /dump.timer of postgresql has failed on nodeA.*"dumps"/);
   assert.match(
     await bed.expectWarning("nodeA", /nodeB is not ready/),
-    /rsync -saRL nodeA:.usr.local.bin.dump/,
+    /pentad service fetch nodeA .usr.local.bin.dump/,
   );
   // What a package's update does.
   await rack.must(

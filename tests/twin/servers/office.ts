@@ -10,7 +10,7 @@ export const PROTECT = "pentad protect server:office --source root@plain --size 
 export const UNPROTECT = "pentad unprotect office --yes";
 
 /** Makes a machine small, so that it is copied sooner. */
-const SHRINK = `
+export const SHRINK = `
 rm -rf /var/cache/apt/* /var/lib/apt/lists /var/lib/mysql /var/lib/postgresql /usr/lib/postgresql \\
   /usr/*bin/*aria* /usr/bin/my* /usr/lib/*/libLLVM* /usr/lib/*/libz3* /usr/lib/python3* \\
   /usr/share/doc /usr/share/man /usr/share/locale /usr/share/i18n /usr/share/perl`;

@@ -12,8 +12,6 @@ import {
 import { PACKAGES, PROGRAMS } from "../services/programs.ts";
 import { testStory } from "./story.ts";
 
-/** The hosts have no SSH, so rsync reads the first node's files from a copy. */
-const RSYNC = 'rsync() { command rsync "$1" "/given/nodeA/.${2#nodeA:}" "$3"; }';
 const APT = "apt-get install -y -qq --no-download --no-install-recommends";
 
 /** Each is done on the first node alone, and must then be named in a warning. */
@@ -28,9 +26,8 @@ const ADDITIONS: readonly (readonly [script: string, subject: RegExp])[] = [
   ],
   ["useradd --uid 1501 --no-user-group bob", /NOT protected: on nodeB, the user bob/],
   [
-    `mkdir /etc/systemd/system/notes.service.d /given/nodeA; cd /etc/systemd/system/notes.service.d
-    printf '[Service]\\nNice=1\\n' > nice.conf; systemctl daemon-reload
-    cp --parents $PWD/nice.conf /given/nodeA`,
+    `mkdir /etc/systemd/system/notes.service.d; cd /etc/systemd/system/notes.service.d
+    printf '[Service]\\nNice=1\\n' > nice.conf; systemctl daemon-reload`,
     /notes is NOT protected: .*nice\.conf/,
   ],
   [
@@ -57,7 +54,7 @@ async function addLater({ bed }: Scene): Promise<void> {
     const [, node = "nodeA", command = ""] = /^(?:on (\w+), )?run ([^;]+)/.exec(fix) ??
       assert.fail(fix);
     const agreed = /^(pentad|apt-get) /.test(command) ? `${command} --yes` : command;
-    await rack.must(node, `${RSYNC}\n${agreed}`);
+    await rack.must(node, agreed);
     await bed.expectQuiet("nodeA");
   }
 }

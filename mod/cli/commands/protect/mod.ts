@@ -120,6 +120,21 @@ function unprotectCommand(cli: Cli): CommandUnknownOpts {
     });
 }
 
+/** `pentad service fetch`, which asks for consent as `protect` does. */
+export function fetchCommand(cli: Cli): CommandUnknownOpts {
+  return new Command("fetch")
+    .description("give this host files or passwords that a service needs, from another node")
+    .argument("<node>", "the node that has them")
+    .argument("<items...>", "the path of a file, or password:USER")
+    .option("--yes", YES_HELP)
+    .option("--dry-run", DRY_RUN_HELP)
+    .action(async (source, items, consent) => {
+      const call = callOf("/v1/services/fetch", { source, items });
+      const planning = { ...call, dryRun: true };
+      printJson(cli, await agreeAndRun(cli, { call, planning }, consent));
+    });
+}
+
 function addPath(path: string, earlier: readonly string[] = []): string[] {
   if (path === "") throw new ProblemError("cli.usage", "the name of a directory is empty");
   return [...earlier, resolve(path)];

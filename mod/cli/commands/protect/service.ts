@@ -6,6 +6,7 @@ import { infoAt } from "../../../host/linux/fs/files.ts";
 import type { ServiceStatus, StatusDocument } from "../../../node/view.ts";
 import type { Cli } from "../../cli.ts";
 import { type OperationCall, runUnlessInterrupted } from "../../client/operation.ts";
+import { fetchCommand } from "./mod.ts";
 import { tellVerdict } from "./proof.ts";
 
 const NAME_HELP = "a protected service, as pentad status names it";
@@ -44,7 +45,7 @@ export function serviceCommand(cli: Cli): CommandUnknownOpts {
       if (cli.print.format === "json") cli.print.json({ paths });
       else for (const path of paths) cli.print.line(path);
     });
-  return service;
+  return service.addCommand(fetchCommand(cli));
 }
 
 /** `service manage` shares its checks, and so its codes, with `protect`. */

@@ -20,6 +20,8 @@ import { hashPath } from "./values/digests.ts";
 import { readDistribution } from "./distribution.ts";
 import { attempt, readLink, statFile } from "./files.ts";
 import { needHostNames, readFirewall, readSetting } from "./values/host_settings.ts";
+import { readOffers } from "./values/offers.ts";
+import { markFetchable } from "./fetch.ts";
 import type { Packages } from "./packages.ts";
 import { isPortTaken, listListeners } from "./sockets.ts";
 import { nameUnit } from "./units.ts";
@@ -58,7 +60,8 @@ export async function describeHere(
   tools: Tools,
 ): Promise<readonly Requirement[]> {
   const needs = unpackRequirements(given);
-  return packRequirements(describeNeeds(needs, await viewHost(needs, units, tools)));
+  const described = describeNeeds(needs, await viewHost(needs, units, tools));
+  return packRequirements(await Array.fromAsync(described, markFetchable));
 }
 
 /** `units` are those that the requirements name. */
@@ -93,6 +96,11 @@ export async function viewHost(
       const hash = passwords.get(user);
       return conceal(hash?.startsWith("$") ? hash : null, key, like);
     },
+    isOffered: await readOffers(
+      needs.flatMap((need) =>
+        need.kind === "package" && !installed?.has(need.name) ? need.name : []
+      ),
+    ),
     findVersion: (name) => installed?.get(name)?.version ?? null,
     findAccount: await indexAccounts(needs.filter((need) => need.kind === "account")),
     listDropIns(name) {

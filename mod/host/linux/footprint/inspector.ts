@@ -14,6 +14,7 @@ import { unpackRequirements } from "./values/bundles.ts";
 import { hasOwnRoot } from "./condition.ts";
 import { Fanotify } from "./fanotify.ts";
 import { describeHere, listUsageNeeds, type Tools, viewHost } from "./host_view.ts";
+import { installItems, packItems } from "./fetch.ts";
 import { Observer } from "./observer.ts";
 import { listCompanions } from "./own_packages.ts";
 import { Packages } from "./packages.ts";
@@ -74,6 +75,8 @@ function bindAnswers(observers: Observers, tools: Tools): Answers {
     describe: (usage) => describeHere(listUsageNeeds(usage), [], tools),
     reviewJobs,
     readTraffic,
+    packItems: (items) => packItems(items, tools.key),
+    installItems: (archive) => installItems(archive, tools.key),
     listCompanions: (units) => listCompanions(units, tools.packages),
     prepareStandby: (settings, host, ledger) =>
       prepareStandby(settings, { ...tools, host, ledger }),

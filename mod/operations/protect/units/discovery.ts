@@ -27,7 +27,13 @@ import {
 import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor } from "../recipe.ts";
 import { preflightUnit } from "./preflight.ts";
-import { mustBeFree, mustCoverVolumes, mustKeepDefinition, unitOf } from "./refusals.ts";
+import {
+  mustBeFree,
+  mustBeMovable,
+  mustCoverVolumes,
+  mustKeepDefinition,
+  unitOf,
+} from "./refusals.ts";
 import { existingDirectories, linkedElsewhere, showUnit } from "./unit_facts.ts";
 
 export interface Details {
@@ -50,6 +56,7 @@ export function* discover(
   const known = before === null ? [] : readUnitLayout(before).members;
   const units = yield* findUnits(request, known, cluster);
   const added = new Map([...units].filter(([unit]) => !known.includes(unit)));
+  for (const unit of added.keys()) mustBeMovable(unit, { request, before }, cluster);
   for (const shown of added.values()) yield* mustBeFree(shown, [...units.keys()]);
   const children = yield* findChildren(units);
   const name = before?.service.name ?? nameFor(request, stripSuffix([...units.keys()][0] ?? ""));

@@ -1,9 +1,12 @@
 /** The units that pentad cannot take over. Pure. @module */
 import { isWithin } from "../../../base/requirements/places.ts";
 import { listed, type Shown } from "../../../base/requirements/unit_properties.ts";
+import { shellWord } from "../../../base/text/shell_word.ts";
 import { readUnitName } from "../../../ha/agents/systemd/unit_name.ts";
 import type { Asking } from "../../calls.ts";
-import { type Directory, isWaived, type ProtectRequest } from "../plan.ts";
+import type { Cluster } from "../../operation.ts";
+import { recommendServer } from "../advice.ts";
+import { type Directory, isWaived, type Plan, type ProtectRequest } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
 import { lookForLines } from "../task.ts";
 import { mustRun } from "./unit_facts.ts";
@@ -45,11 +48,11 @@ export function mustCoverVolumes(
     const isData = !/[:,]ro(,|$)/.test(rest) && !/^\/(dev|proc|sys|(var\/)?run)(\/|$)/.test(key);
     if (isCovered || !isData || isWaived(key, request)) continue;
     const way = isPath
-      ? `add --data ${source}`
+      ? `add --data ${shellWord(source)}`
       : "mount a directory instead, and name it with --data";
     throw cannotProtect(
       `the container of ${shown("Id")[0]} can write to ${key}, which would not move; ` +
-        `${way}, or accept that with --waive ${key}`,
+        `${way}, or accept that with --waive ${shellWord(key)}`,
     );
   }
 }
@@ -66,10 +69,23 @@ export function unitOf(service: string): string {
   );
 }
 
+/** Throws if each host needs this unit. A whole server has one of its own, unless it is pentad's. */
+export function mustBeMovable(
+  unit: string,
+  { request, before }: { readonly request: ProtectRequest; readonly before: Plan | null },
+  cluster: Cluster,
+): void {
+  if (!HOST_OWN.test(unit)) return;
+  const why = `each host needs its own ${unit}`;
+  if (unit.startsWith("pentad")) throw cannotProtect(why);
+
+  const plan = { request, source: cluster.status.node?.name ?? "", ...before && { before } };
+  throw cannotProtect(`${why}; ${recommendServer(plan, cluster)}`);
+}
+
 /** Throws unless the unit runs, and pentad can become the only one to start it and the `own` ones. */
 export function* mustBeFree(shown: Shown, own: readonly string[]): Asking<void> {
   const [unit = ""] = shown("Id");
-  if (HOST_OWN.test(unit)) throw cannotProtect(`each host needs its own ${unit}`);
   mustRun(unit, shown);
   const [state = ""] = shown("UnitFileState");
   const isInitScript = shown("SourcePath").some((path) => isWithin(path, "/etc/init.d"));

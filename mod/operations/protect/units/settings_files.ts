@@ -54,7 +54,7 @@ export function copySettings(plan: Plan): readonly Task[] {
     *run({ files }) {
       const archive = yield* look(PACK, ...args);
       if (archive.length > ARCHIVE_CHARACTERS_MAX) {
-        const why = `${args.join(", ")}: too large; copy that to ${standby} with rsync`;
+        const why = `${args.join(", ")}: too large; copy that to ${standby} yourself`;
         throw new ProblemError("ha.task-failed", why);
       }
       files.write(ARCHIVE_FILE, archive);
