@@ -13,6 +13,7 @@ import { CLONE_MUTANTS } from "./clones.ts";
 import { CLUSTER_OPERATION_MUTANTS } from "./operations/cluster.ts";
 import { CLUSTER_FILE_MUTANTS } from "./operations/cluster_file.ts";
 import { CONSOLE_MUTANTS } from "./console/server.ts";
+import { COMPARISON_MUTANTS } from "./footprint/comparison.ts";
 import { STATUS_MUTANTS } from "./footprint/status.ts";
 import { SOLE_DATA_MUTANTS } from "./ha/sole_data.ts";
 import { COPIES_MUTANTS } from "./copies.ts";
@@ -314,6 +315,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COPIES_MUTANTS,
   ...SOLE_DATA_MUTANTS,
   ...CONSOLE_MUTANTS,
+  ...COMPARISON_MUTANTS,
   ...STATUS_MUTANTS,
   ...SCHEDULED_MUTANTS,
   ...RECORD_MUTANTS,

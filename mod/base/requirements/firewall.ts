@@ -20,6 +20,8 @@ const GENERATED_TABLE = / (docker|f2b|libvirt|proxmox|netavark|lx[cd]|incus)/;
 const VERDICT = /^(.*?) (accept|drop|reject|return|jump|goto|masquerade|[sd]nat|redirect)( .*)?$/;
 const MATCH = / (nfproto|l4proto|dport|ct state|[io]if) (!= )?(\S+)/g;
 const NAT = /\b(masquerade|[sd]nat|redirect)\b/;
+/** A rate limit, or a rule for one address, is aimed at some clients, and not at the service. */
+const BAN = /limit|hitcount|saddr [\da-f.:]+( |$)/;
 const ADDRESS = /(\d+(\.\d+){3}|[\da-f]*(:[\da-f]*){2,})(?![\w/])/g;
 
 /** New connections to a port; or, without one, those that the host forwards. */
@@ -58,8 +60,7 @@ function summarizeChain({ hook, policy }: Chain, steps: Step[], { port }: Traffi
   const counts = ({ condition, verb, namesPort }: Step) => {
     if (verb === "accept") return isClosed;
     if (verb !== "drop") return port ? namesPort : hook === "postrouting";
-    // A ban or a rate limit is aimed at some clients, and not at the service.
-    return (namesPort || hook === "forward") && !/limit|hitcount/.test(condition);
+    return (namesPort || hook === "forward") && !BAN.test(condition);
   };
 
   const lines = steps.filter(counts).map(({ condition, verb, target }) =>

@@ -204,7 +204,7 @@ export function printRequirements(
   const room = { fields: HOST_FIELDS, kib: KIB_MAX.hosts / lists.length, waived };
   const record = {
     version: VERSION,
-    requirements: [...needs, ...needs.some(({ kind }) => kind === "bundle") ? [BUNDLED] : []],
+    requirements: markBundled(needs),
     hosts: Object.fromEntries(lists.map(([node, each]) => [node, limitEntries(each, room)])),
     waived,
     footprint: remembered,
@@ -255,13 +255,18 @@ const FORGOTTEN = {
   remedy: PROTECT_WHOLE_SERVER,
 } as const;
 
-/** Only version 0.3.0 sees this, which ignores bundles and would take the rest for all. */
+/** Version 0.3.0 ignores bundles, and would take the rest for all. */
 const BUNDLED = {
   kind: "unreplicated",
   key: "bundle",
-  what: "it has more requirements than this version of pentad can check",
+  what: "it has more requirements than pentad 0.3.0 can check",
   remedy: "run pentad upgrade",
 } as const;
+
+/** Adds the finding that applies while a node cannot check these needs. */
+export function markBundled<Entry extends { readonly kind: string }>(needs: readonly Entry[]) {
+  return needs.some(({ kind }) => kind === "bundle") ? [...needs, BUNDLED] : needs;
+}
 
 function dropBundled(needs: readonly Requirement[]): readonly Requirement[] {
   const hasBundle = needs.some(({ kind }) => kind === "bundle");

@@ -4,11 +4,12 @@
  *
  * @module
  */
+import { FOURTH_RELEASE } from "../../base/build/build.ts";
 import { deriveKey } from "../../base/codec/seal.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { InspectorQuestion } from "../../base/requirements/inspector_calls.ts";
-import { listFindings, NO_REQUIREMENTS } from "../../base/requirements/record.ts";
+import { listFindings, markBundled, NO_REQUIREMENTS } from "../../base/requirements/record.ts";
 import type { Settings } from "../../base/settings.ts";
 import type { Millis } from "../../base/time.ts";
 import { PROTECTED_FILE, touches } from "../../base/tree_paths.ts";
@@ -108,6 +109,9 @@ export class ProtectedServices {
   }
 
   status(): readonly ServiceStatus[] {
+    const isUpgrading = () =>
+      this.#parts.runtime.node.heartbeat.view().peers
+        .some(({ build }) => build?.version === FOURTH_RELEASE.version);
     return this.#catalogue.list().flatMap((entry) => {
       const { plan: { service }, members, nodes, record } = entry;
       const disk = this.#inspectors.get(service.name)?.disk;
@@ -118,7 +122,7 @@ export class ProtectedServices {
         directories: service.directories.map(({ path }) => path),
         inspected_by: record.footprint?.inspectors ?? [],
         findings: listFindings(
-          record,
+          isUpgrading() ? { ...record, requirements: markBundled(record.requirements) } : record,
           nodes ?? this.#parts.runtime.spec.members.map(({ name }) => name),
         ),
         ...this.#clients.status(entry),

@@ -12,8 +12,11 @@ import {
 import type { Requirement } from "../../../mod/base/requirements/requirement.ts";
 import { needPeople } from "../../../mod/host/linux/footprint/accounts.ts";
 import { unpackRequirements } from "../../../mod/host/linux/footprint/values/bundles.ts";
-import { needHostNames } from "../../../mod/host/linux/footprint/values/host_settings.ts";
-import { describeHere, viewHost } from "../../../mod/host/linux/footprint/host_view.ts";
+import {
+  describeHere,
+  listUsageNeeds,
+  viewHost,
+} from "../../../mod/host/linux/footprint/host_view.ts";
 import { Packages } from "../../../mod/host/linux/footprint/packages.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 
@@ -36,7 +39,7 @@ function become(number: number, script: string): Promise<string> {
 async function compare({ needs, source, standby, configuration = "", hasLogins }: Comparison) {
   await become(1, source);
   const people = hasLogins ? needPeople({ withPasswords: true }) : [];
-  const all = [...needs, ...people, ...needHostNames(configuration, [])];
+  const all = [...people, ...listUsageNeeds({ needs, commands: configuration, shared: "/srv/db" })];
   const requirements = await describeHere(all, [], tools);
   const stored = parseRequirements(printRequirements({ ...NO_REQUIREMENTS, requirements }));
 

@@ -48,8 +48,9 @@ function iptables(...rules: readonly string[]): string {
 const BANS = iptables(
   "-N f2b-web",
   "-I INPUT -p tcp -m multiport --dports 80,443 -j f2b-web",
-  "-A f2b-web -s 198.51.100.7 -j REJECT",
+  "-A f2b-web -s 198.51.100.0/28 -j REJECT",
   "-I INPUT -s 198.51.100.8 -j DROP",
+  "-I INPUT -s 198.51.100.9 -p tcp --dport 80 -j REJECT",
 );
 const FRONT_END = iptables(
   "-P INPUT DROP",
@@ -138,6 +139,16 @@ testCases("accounts, the time zone, names and trees count for what they mean", [
     ["", "", /is not compared/],
   ]),
   ...expand(needContent("/srv/app/large"), [["", "", /is not compared/]]),
+  {
+    needs: ["db/link.pem", "db/db.conf"].map((name) => ({
+      kind: "file",
+      path: `/srv/${name}`,
+      usedBy: "",
+    })),
+    source: "mkdir db; echo 1 | tee db/db.conf > db.pem; ln -s /srv/db.pem db/link.pem",
+    standby: "echo 2 | tee db/db.conf > db.pem",
+    expected: /^\/srv\/db.pem differs from the one on h1$/,
+  },
   {
     needs: [],
     configuration: "proxy_pass http://Till.lan:80; h1 h2 localhost same # idle",

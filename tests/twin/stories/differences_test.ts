@@ -1,5 +1,6 @@
 /** A unit, a database and a job each come to depend on something that only one host has. */
 import assert from "node:assert/strict";
+import { APT } from "../actions/action.ts";
 import { NODES } from "../bed/bed.ts";
 import type { Procedure, Scene } from "../lifecycle/procedure.ts";
 import { PG_CONFIG } from "../services/postgresql.ts";
@@ -8,7 +9,7 @@ import { testStory } from "./story.ts";
 const RENEW = `openssl req -x509 -key /etc/ssl/private/ssl-cert-snakeoil.key -subj /CN=shop \\
   -out /given/shop.pem`;
 const INSTALL = "install -m 644 /given/shop.pem /etc/ssl/shop.pem";
-const WALL = `nft 'table inet wall { chain in { type filter hook input priority 0
+const WALL = `${APT} nftables; nft 'table inet wall { chain in { type filter hook input priority 0
   iif != lo tcp dport 80 drop; }; }'`;
 
 /** Each runs on the first node, is named in a warning, and then runs on the second. */
