@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { CLIENT_MUTANTS } from "./footprint/clients.ts";
 import { type Mutant, PAIR, THREE } from "./mutant.ts";
 import { DISK_MUTANTS } from "./reservations.ts";
 import { ADOPTION_MUTANTS } from "./ha/adoption.ts";
@@ -283,6 +284,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE_MUTANTS,
   ...PACEMAKER_MUTANTS,
   ...JOB_MUTANTS,
+  ...CLIENT_MUTANTS,
   ...PROTECT_MUTANTS,
   ...PLACE_MUTANTS,
   ...PROTECTION_MUTANTS,

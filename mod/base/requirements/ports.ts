@@ -146,8 +146,9 @@ function mayBeRandom(socket: ServerSocket, all: readonly ServerSocket[]): boolea
   if (socket.isEphemeral) return true;
   if (socket.protocol !== "udp" || socket.port <= PRIVILEGED_MAX) return false;
   const isServer = ({ protocol, host, learnsAddress }: ServerSocket) =>
-    protocol === "udp" && (learnsAddress === true || !isWildcard(host));
-  return !isServer(socket) && all.some((each) => each.unit === socket.unit && isServer(each));
+    protocol === "udp" && (learnsAddress === true || !(isWildcard(host) || LOOPBACK.test(host)));
+  return isWildcard(socket.host) && !isServer(socket) &&
+    all.some((each) => each.unit === socket.unit && isServer(each));
 }
 
 function listBindings(
@@ -187,7 +188,9 @@ function judgeBinding(
   const { id, wildcards, hasAddress, hasLoopback, others, isRaw } = binding;
   const key = `port:${id.replace("tcp/", "")}`;
   const port = namePort(id);
-  const remedy = `let it listen ${address === null ? "" : `on ${address}, or `}on all addresses`;
+  const remedy = `let it listen ${
+    address === null ? "" : `on ${address}, or `
+  }on all addresses, instead`;
 
   if (followsInterfaces(binding)) {
     if (isRaw || hasAddress || address === null) return null;
@@ -197,7 +200,7 @@ function judgeBinding(
   }
   if (hasAddress) {
     const what = `it also listens on ${port} of its host's own address, which no other host has`;
-    return others.length > 0 ? { kind: "doubt", key, what, remedy: `${remedy}, instead` } : null;
+    return others.length > 0 ? { kind: "doubt", key, what, remedy } : null;
   }
   if (wildcards.length > 0) {
     return address === null || id.startsWith("tcp") ? null : judgeReplies(binding, address);
@@ -240,7 +243,8 @@ function findClosed(all: readonly ServerSocket[], context: PortContext): Require
   const closed = listAwaited(recorded).filter((id) => !open.includes(id))
     .map((id) => reportClosed(id, kind));
   const usual = listPortNames(recorded).find((name) => !isEphemeral(dropHost(name)));
-  if (all.length > 0) return closed;
+  const isStarting = context.hasRestarted && closed.length > 0;
+  if (all.length > 0 && !isStarting) return closed;
 
   const ports = recorded.filter((need) => need.kind === "port");
   if (closed.length > 0 || usual === undefined) return [...ports, ...closed];

@@ -53,6 +53,12 @@ const CASES: readonly (readonly [string, looks: string, found: string, (string |
   ["a resolver's queries", "udp/*:53+ udp/*:7001 | udp/*:53+ udp/*:7002", ""],
   ["a passive transfer", "tcp/*:21 | tcp/*:21 tcp/10.0.0.1:7001", ""],
   ["a high port that comes back", "udp/*:51413 | udp/*:51413", "unreplicated replies:udp/51413"],
+  [
+    "one that comes back late",
+    "tcp/*:1 tcp/*:2 udp/*:51413 | tcp/*:1 | tcp/*:2 udp/*:51413",
+    "unreplicated replies:udp/51413",
+  ],
+  ["a control port beside it", "| udp/127.0.0.1:323 udp/*:5060", "unreplicated replies:udp/5060"],
   ["one that does not", "udp/*:40001 | udp/*:40002 | udp/*:40002", "note random-ports"],
   ["a slow start", "tcp/*:25 tcp/*:143 | tcp/*:25", "doubt closed:tcp/143"],
   ["a port that stays closed", "tcp/*:25 | |", "unreplicated closed:tcp/25"],

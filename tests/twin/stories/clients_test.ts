@@ -66,7 +66,7 @@ async function protectAll({ bed }: Scene): Promise<void> {
       'ExecStart=/usr/bin/python3 -I /usr/local/bin/serve ${name} ${findPort(name)}' \\
       [Install] WantedBy=multi-user.target > /etc/systemd/system/${name}.service`
   );
-  const install = `echo '${SERVER}' > /usr/local/bin/serve\n${units.join("\n")}`;
+  const install = `printf %s '${SERVER}' > /usr/local/bin/serve\n${units.join("\n")}`;
   await finishAll(NODES.map((node) => bed.shell(node, install)));
   await bed.shell("nodeA", `systemctl enable --now ${NAMES.join(" ")}`);
   for (const name of NAMES) {
