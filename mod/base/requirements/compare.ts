@@ -142,7 +142,12 @@ export function listShortfalls(
   host: HostView,
   source: string,
 ): Shortfall[] {
-  const byKey = new Map(requirements.map((need) => [identifyRequirement(need), need]));
+  const groups = requirements.filter((need) => need.kind === "account")
+    .flatMap(({ group = "", groups }) => [group, ...groups.split(",")]).filter(Boolean)
+    .map((name) => needAccount("group", name, ""));
+  const byKey = new Map(
+    [...groups, ...requirements].map((need) => [identifyRequirement(need), need]),
+  );
   const all = requirements.flatMap((requirement) => {
     const difference = compare(requirement, host, source);
     if (difference === null) return [];

@@ -9,7 +9,7 @@ import { FETCHED_MAX } from "./fetchable.ts";
 import { PROTECT_WHOLE_SERVER, quoteForPasting } from "./remedies.ts";
 
 /** Begins the remedy of a refusal that needs a further option, and no work on a host. */
-export const REPEAT_COMMAND = "run the command again with";
+export const REPEAT_COMMAND = "repeat the command with";
 /** With more steps than this, a whole server is less work. */
 const STEPS_MAX = 2;
 /** One word, as `quoteForPasting` prints it. */
@@ -48,10 +48,13 @@ export function mergeRemedies<Finding extends Remedied>(
     return { finding, head, entry };
   });
 
+  // The same words for two findings still mean two pieces of work.
+  const groups = Map.groupBy(
+    parsed,
+    ({ head, entry }, at) => entry || /\brun /.test(head) ? head : at,
+  );
   const steps: RemedyStep<Finding>[] = [];
-  for (
-    const alike of Map.groupBy(parsed, ({ head }, at) => /\brun /.test(head) ? head : at).values()
-  ) {
+  for (const alike of groups.values()) {
     const size = alike[0]?.head.includes(" service fetch ") ? FETCHED_MAX : alike.length;
     for (let at = 0; at < alike.length; at += size) {
       const part = alike.slice(at, at + size);

@@ -40,7 +40,7 @@ export interface RemedyContext {
   readonly host: Standby;
   /** The node on which the requirements were found. */
   readonly source: string;
-  /** All of them, by their keys. */
+  /** All of them and their users' groups, by key. */
   readonly all: ReadonlyMap<string, Requirement>;
 }
 
@@ -151,16 +151,13 @@ function adviseSetting(need: Of<"setting">, { host, source }: RemedyContext): st
 
 function adviseAccount(need: Account, { host, source, all }: RemedyContext): string {
   const { type, name, group, home, shell } = need;
-  const memberships = need.groups.split(",").filter(Boolean);
-  const groups = type === "group" ? [need] : [...new Set([group ?? [], memberships].flat())]
-    .map((each) =>
-      all.get(`group:${each}`) as Account ?? { ...need, type: "group", name: each, id: "" }
-    );
+  const groups = [...new Set(type === "group" ? [name] : [group, ...need.groups.split(",")])]
+    .map((each) => all.get(`group:${each}`)).filter((each) => each?.kind === "account");
   if ([need, ...groups].some((each) => hasIdClash(each, host))) return ID_CLASH;
 
   // With --force, the remedies of a group and of its users work in any order.
   const additions = groups.filter((each) => host.findAccount("group", each.name) === null)
-    .map((each) => ["groupadd", "--force", ...formatId("--gid", each.id), each.name]);
+    .map((each) => ["groupadd", "--force", ...formatId("gid", each.id), each.name]);
   if (type === "group") return adviseCommands(...additions);
 
   // usermod refuses a new home while the user has a process, and a new group changes files' owners.
@@ -170,14 +167,12 @@ function adviseAccount(need: Account, { host, source, all }: RemedyContext): str
     return `set the account up as on ${source}`;
   }
 
-  const joining = memberships.length === 0
-    ? []
-    : [...own ? ["--append"] : [], "--groups", need.groups];
+  const joining = need.groups === "" ? [] : [...own ? ["--append"] : [], "--groups", need.groups];
   // An empty home would hide that the user's files are missing.
   const command = own === null
     ? [
       "useradd",
-      ...formatId("--uid", need.id),
+      ...formatId("uid", need.id),
       "--gid",
       group,
       "--no-create-home",
@@ -196,9 +191,13 @@ function hasIdClash({ type, name, id }: Account, host: Standby): boolean {
   return own === null ? host.findAccount(type, id) !== null : own.id !== id;
 }
 
-/** An empty ID is any that is free among those of the system. */
-function formatId(option: string, id: string): string[] {
-  return [...Number(id) < 1000 ? ["--system"] : [], ...id === "" ? [] : [option, id]];
+/**
+ * An empty ID is any that is free. Packages take theirs from both ends of the system's range, so one
+ * from its middle stays clear of those that must be equal.
+ */
+function formatId(kind: "uid" | "gid", id: string): string[] {
+  if (id === "") return ["--system", "--key", `SYS_${kind.toUpperCase()}_MAX=600`];
+  return [...Number(id) < 1000 ? ["--system"] : [], `--${kind}`, id];
 }
 
 /** Quotes a word for bash. Control characters are spelled out, because no terminal is sent any. */
