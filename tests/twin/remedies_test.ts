@@ -72,7 +72,11 @@ const CASES: Record<Exclude<Requirement, Finding>["kind"], readonly Case[] | str
     isLater: true,
   }],
   unit: [{
-    provoke: { nodeA: `printf '[Service]\\nExecStart=/bin/sleep 1d\\n' > ${UNITS}/clerk.service` },
+    provoke: {
+      nodeA:
+        `printf '%s\\n' [Service] 'ExecStart=/bin/sleep 1d' [Install] WantedBy=multi-user.target \\
+        > ${UNITS}/clerk.service`,
+    },
     finding: /systemd cannot load clerk.service/,
     changes: /\/clerk.service$/,
   }, {
@@ -184,7 +188,7 @@ testOffice("every printed remedy works word for word", {
     const cases = await provoke(bed, false);
     await bed.shell(
       "nodeA",
-      "systemctl disable --now ssh; systemctl enable --now till; systemctl start clerk",
+      "systemctl disable --now ssh; systemctl enable --now till clerk",
     );
     await bed.expectTrue("nodeA", "ss -lnt | grep :7000");
 
