@@ -1,6 +1,7 @@
 /** What `protect` and `unprotect` refuse, plan and define, on hosts that are played. */
 import assert from "node:assert/strict";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
+import { judgeHostName } from "../../../mod/base/requirements/classify.ts";
 import { openOperations, readOperation } from "../../../mod/operations/journal.ts";
 import { isOperationPath } from "../../../mod/base/tree_paths.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
@@ -206,6 +207,51 @@ for (const [what, code, why, prepare, input] of REFUSALS) {
     assert.deepEqual(pictureOf(pair.node, world), before);
   });
 }
+
+Deno.test("a fetch that is refused leaves no archive in the tree", async () => {
+  const cases = [
+    ["nodeB", "/etc/shadow", "0.4.0", /a file that hosts may share/],
+    ["nodeA", "/etc/nginx", "0.4.0", /on the host that lacks them/],
+    ["nodeB", "/etc/nginx", "0.3.0", /too old/],
+    ["nodeB", "/etc/nginx", "0.4.0", /^nodeA: No room$/],
+  ] as const;
+  for (const [source, item, version, why] of cases) {
+    using pair = new Pair();
+    const world = withHosts(pair.node);
+    for (const name of ["nodeA", "nodeB"]) setNode(pair.node, name, { version });
+    const failure = new ProblemError("ha.task-failed", "inspecting the host: No room");
+    pair.node.askInspector = ({ name }) =>
+      name === "packItems" ? Promise.resolve("archive") : Promise.reject(failure);
+
+    const before = pictureOf(pair.node, world);
+    const refused = await ended(pair, "/v1/services/fetch", { source, items: [item] });
+    assert.equal(refused.code, "ha.cannot-fetch");
+    assert.match(refused.why, why);
+    assert.deepEqual(pictureOf(pair.node, world), before);
+  }
+});
+
+Deno.test("a plan says that a takeover would not find the data, and names the whole server", async () => {
+  using pair = new Pair();
+  withHosts(pair.node);
+  const ask = pair.node.askInspector;
+  pair.node.askInspector = async (question) => {
+    const answer = await ask(question);
+    if (question.name !== "survey") return answer;
+    const requirements = judgeHostName(
+      ["/var/www/queue@nodeA/log"],
+      "nodeA",
+      Object(question.args[0]),
+    );
+    return { ...Object(answer), requirements };
+  };
+
+  const { result } = await ended(pair, "/v1/protect", { ...REQUEST, plan_only: true });
+  assert.match(
+    result.plan.join("\n"),
+    /start without that data\n.* run pentad protect server:main/,
+  );
+});
 
 Deno.test("an empty directory on the standby is not kept, so it is in no later plan's way", async () => {
   using pair = new Pair();
