@@ -518,6 +518,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     return this.#files.definitions.resources.get(id);
   }
 
+  /** Returns the definitions of all resources that are in force. */
+  listDefinitions(): readonly Resource[] {
+    return [...this.#files.definitions.resources.values()];
+  }
+
   /** Returns the members of a group, or the resource itself; none if neither is defined. */
   listMembers(id: string): readonly ResourceId[] {
     if (isResourceId(id) && this.definitionOf(id) !== undefined) return [id];

@@ -16,6 +16,7 @@ import { CLUSTER_FILE_MUTANTS } from "./operations/cluster_file.ts";
 import { CONSOLE_MUTANTS } from "./console/server.ts";
 import { COMPARISON_MUTANTS } from "./footprint/comparison.ts";
 import { REMEDY_MUTANTS } from "./footprint/remedies.ts";
+import { PATH_MUTANTS } from "./footprint/paths.ts";
 import { STATUS_MUTANTS } from "./footprint/status.ts";
 import { SOLE_DATA_MUTANTS } from "./ha/sole_data.ts";
 import { COPIES_MUTANTS } from "./copies.ts";
@@ -320,6 +321,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSOLE_MUTANTS,
   ...COMPARISON_MUTANTS,
   ...REMEDY_MUTANTS,
+  ...PATH_MUTANTS,
   ...STATUS_MUTANTS,
   ...SCHEDULED_MUTANTS,
   ...RECORD_MUTANTS,

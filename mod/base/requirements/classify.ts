@@ -7,13 +7,26 @@
 import { shellWord } from "../text/shell_word.ts";
 import { needContent, needPackage } from "./compare.ts";
 import type { MovingDirectory, Outline } from "./inspector_calls.ts";
-import { findHome, isConfiguration, isGenerated, isHarmless, isWithin } from "./places.ts";
+import {
+  findHome,
+  findPersonalHome,
+  HOST_OWN,
+  isConfiguration,
+  isGenerated,
+  isHarmless,
+  isWithin,
+  stripFileName,
+  UNMOUNTABLE,
+} from "./places.ts";
 import { matchesWaiver } from "./record.ts";
 import { PROTECT_WHOLE_SERVER, quoteForPasting } from "./remedies.ts";
 import type { Requirement } from "./requirement.ts";
 
-/** `owns`: the directory comes with its package or unit. `names`: its configuration or unit has the path. */
-export type Use = "writes" | "owns" | "names" | "reads";
+/**
+ * `owns`: the directory comes with its package or unit. `names`: its configuration or unit has the path.
+ * `may use`: there is only a hint, which never makes anything move.
+ */
+export type Use = "writes" | "owns" | "names" | "reads" | "may use";
 
 export interface UsedPath {
   readonly path: string;
@@ -26,6 +39,8 @@ export interface UsedPath {
   readonly homePackages: readonly string[];
   /** True if the home holds programs that others may use too, such as a Java runtime. */
   readonly isSoftware: boolean;
+  /** True for a directory that it was seen to use, but in which no file lasts at present. */
+  readonly isEmpty?: boolean;
   /** The mount of a file server that has the path. */
   readonly remote: { readonly path: string; readonly source: string } | null;
   /** If only a user's link leads to the path, that link. Such a path moves only if it is named. */
@@ -45,6 +60,9 @@ export interface Disposition {
 
 /** A base package has these, but what they hold belongs to whichever service uses them. */
 const COMMON = ["/var/lib/misc", "/var/mail"];
+/** A program must expect that its directory in these has been deleted. */
+const DISPOSABLE = /^\/var\/(cache|tmp)\/|\/\.cache\//;
+const LEFT_BEHIND_MAX = 100;
 const SHARED_LIBRARY = /^\/(usr\/)?lib\/[^/]+-linux-[^/]+\/[^/]+\.so[^/]*$/;
 
 export function isMoving(path: string, { directories, root }: Outline): boolean {
@@ -56,8 +74,15 @@ export function classifyPath(used: UsedPath, subject: Subject): Disposition {
   const { path, use, type, remote } = used;
   if (isMoving(path, subject) || isHarmless(path)) return {};
   const other = Object.entries(subject.foreign).find(([folder]) => isWithin(path, folder));
-  if (other !== undefined) return { need: reportSharing(other, subject) };
+  if (other !== undefined) return use === "may use" ? {} : { need: reportSharing(other, subject) };
   if (remote !== null) return { need: { kind: "mount", ...remote } };
+  // A file in /etc that comes from no package is no mere example.
+  const isSetting = type === "file" && isConfiguration(path) && used.packages.length === 0 &&
+    !isGenerated(path);
+  if (use === "may use" && (!isSetting || used.untrustedLink !== undefined)) return {};
+  if (used.isEmpty) {
+    return DISPOSABLE.test(path) ? {} : { need: { kind: "file", path, usedBy: subject.name } };
+  }
   return type === "file" && use !== "writes"
     ? classifyFile(used, subject)
     : classifyPlace(used, subject);
@@ -87,17 +112,19 @@ function classifyPlace(used: UsedPath, subject: Subject): Disposition {
   if (use !== "writes" && owner !== undefined && isWithin(home, "/opt")) {
     return { need: needPackage(owner, "") };
   }
-  // If the service really uses it, that will be seen.
-  if (use === "names" && (isOthers || isSoftware)) {
-    return isOthers ? {} : { need: { kind: "file", path, usedBy: subject.name } };
+  // The search for data at rest goes on from here.
+  if (use === "names" && isOthers) return {};
+  const isOnlyRead = use === "reads" || (use === "names" && isSoftware);
+  if (isOnlyRead && used.type === "directory" && untrustedLink === undefined) {
+    return { need: needContent(path, home) };
   }
-  const isTaken = !isOthers && use !== "reads" && untrustedLink === undefined;
-  const option = isConfiguration(home) || use === "reads" ? "--config" : "--data";
+
+  const isTaken = !isOthers && !isOnlyRead && untrustedLink === undefined;
   const how = untrustedLink === undefined
     ? `it ${use === "writes" ? "writes to" : "uses"}`
     : `${untrustedLink}, a link that a user could have placed, leads to`;
   const what = `${how} ${home}, which does not move with it`;
-  const remedy = adviseProtect(subject, isTaken ? [] : [option, home]);
+  const remedy = adviseProtect(subject, isTaken ? [] : [chooseOption(home), home]);
   const need = { kind: "unreplicated", key: home, what, remedy } as const;
   return isTaken ? { need, ...nominate(home, subject) } : { need };
 }
@@ -108,6 +135,14 @@ function classifyHomeless(used: UsedPath, subject: Subject): Disposition {
   if (type === "directory") return only === undefined ? {} : { need: needPackage(only, "") };
   const isParent = findHome(path, subject.directories.map((each) => each.path)) === null;
   if (type === "mount point" && isParent) return {};
+  const home = findPersonalHome(stripFileName(path));
+  if (home !== null && type === "file") {
+    const what = `it writes to ${home}, which does not move with it`;
+    return {
+      need: { kind: "unreplicated", key: home, what, remedy: adviseMoving([home], subject) },
+    };
+  }
+
   const what = type === "file"
     ? `it writes to ${path}, whose directory cannot move`
     : `it uses the mount point ${path}, which cannot move`;
@@ -123,9 +158,52 @@ function isForeign({ home, homePackages }: UsedPath, { ownPackages }: Subject): 
 
 function nominate(path: string, { waived }: Subject): Pick<Disposition, "candidate"> {
   if (waived.some((waiver) => matchesWaiver(path, waiver))) return {};
-  // The standby's other programs expect to find a common directory.
-  const role = isConfiguration(path) || COMMON.includes(path) ? "configuration" : "data";
+  const role = chooseOption(path) === "--config" ? "configuration" : "data";
   return { candidate: { path, role } };
+}
+
+/** The standby's other programs expect to find a common directory, and logrotate one of logs. */
+function chooseOption(path: string): "--config" | "--data" {
+  const isShared = isConfiguration(path) || COMMON.includes(path) || isWithin(path, "/var/log");
+  return isShared ? "--config" : "--data";
+}
+
+/** Accounts for a directory in /var/log in which the service keeps more than logs. */
+export function classifyRecords(path: string, subject: Subject): Disposition {
+  const what = `it keeps files that are not logs in ${path}, which does not move with it`;
+  const need = {
+    kind: "unreplicated",
+    key: path,
+    what,
+    remedy: adviseProtect(subject, []),
+  } as const;
+  return { need, ...nominate(path, subject) };
+}
+
+/** Names something that was not looked at. Unless that is waived, the verdict is unknown. */
+export function reportGap(key: string, what: string, remedy = PROTECT_WHOLE_SERVER): Requirement {
+  return { kind: "doubt", key, what, remedy };
+}
+
+/** False if each host needs the directory, or if something inside it moves already. */
+export function canMove(path: string, { directories, foreign }: Outline): boolean {
+  return ![...directories.map((each) => each.path), ...Object.keys(foreign), ...HOST_OWN]
+    .some((each) => isWithin(each, path) || isWithin(path, each)) && !UNMOUNTABLE.test(path);
+}
+
+/** Returns the remedy that lets these directories move. */
+export function adviseMoving(paths: readonly string[], outline: Outline): string {
+  if (!paths.every((path) => canMove(path, outline))) return PROTECT_WHOLE_SERVER;
+  return adviseProtect(outline, paths.flatMap((path) => [chooseOption(path), path]));
+}
+
+/** Returns what a takeover leaves behind. If that is too much to list, directories stand for it. */
+export function listLeftBehind(written: readonly string[], waived: readonly string[]): string[] {
+  let paths = [...new Set([...written, ...waived.filter((key) => key[0] === "/")])];
+  for (let depth = 4; paths.length > LEFT_BEHIND_MAX; depth--) {
+    paths = [...new Set(paths.map((path) => path.split("/", depth).join("/") || "/"))];
+  }
+  return paths.filter((path) => !paths.some((outer) => path.startsWith(`${outer}/`))).sort();
 }
 
 function reportSharing([path, other]: readonly [string, string], subject: Subject): Requirement {

@@ -114,8 +114,8 @@ export interface InspectorQuestions {
 export interface InspectorCalls extends InspectorQuestions {
   /** Returns the requirements with this host's values, without what it lacks itself. */
   describe(usage: Usage): readonly Requirement[];
-  /** Observes these services from now on, and no others. */
-  observe(outlines: readonly Outline[]): null;
+  /** Observes these services from now on, and no others. Resources unmount the `managed` paths. */
+  observe(outlines: readonly Outline[], managed?: readonly string[]): null;
   /** Makes these settings, because the node `host` runs the service. `ledger` is a file that lists them. */
   prepareStandby(settings: StandbySettings, host: string, ledger: string): readonly HostFinding[];
   /** Takes back whatever else the ledger lists. */

@@ -22,7 +22,7 @@ export const HOST_OWN: readonly string[] = [
 /** Nothing below these is missed on another host. */
 const HARMLESS_TREES = [
   // A reboot empties these too.
-  /^\/(dev|proc|run|sys|tmp|var\/(lock|run|tmp))(\/|$)/,
+  /^\/(dev|proc|run|sys|tmp|var\/(lock|run|tmp\/systemd-private-[^/]+))(\/|$)/,
   /^\/var\/log(\/|$)/,
   // Each host generates these for itself.
   /^\/var\/(cache\/(fontconfig|ldconfig|nscd)|lib\/(dbus|sss|systemd))(\/|$)/,
@@ -33,14 +33,16 @@ const HARMLESS_TREES = [
   /^\/(etc\/pve|(etc|opt|var\/(cache|lib|spool))\/pentad(-\w+)?)(\/|$)/,
 ];
 
+/** The suffix alone would also match the write-ahead logs of databases. */
+const LOG_FILE = /(?<=\/logs?\/)[^/]+\.log(\.\d+)?$/;
+
 const HARMLESS_FILES = [
   // The host's identity. Accounts are compared one by one instead.
   /^\/etc\/(hostid|hostname|hosts|machine-id|fstab|mtab|debian_version|default\/locale)$/,
   /^\/etc\/((resolv|nsswitch|host|gai|locale)\.conf|passwd|group|g?shadow|sub[ug]id)$/,
   /^\/(etc\/ld\.so|usr\/.*)\.cache$/,
   /\.pid$/,
-  // The suffix alone would also match the write-ahead logs of databases.
-  /\/logs?\/[^/]+\.log(\.\d+)?$/,
+  LOG_FILE,
 ];
 
 /** Each host generates these, so they only have to exist. */
@@ -50,7 +52,7 @@ const GENERATED = /^\/(etc\/ssl\/\w+\/ssl-cert-snakeoil\.\w+|usr\/lib\/locale\/l
 const PARENTS = [
   /^\/(etc|etc\/opt|home|home\/[^/]+|media|mnt|opt|root|srv)$/,
   /^\/usr(\/local(\/(etc|lib|share|var))?)?$/,
-  /^\/var(\/(backups|cache|lib|local|opt|spool)(\/private)?)?$/,
+  /^\/var(\/(backups|cache|lib|local|opt|spool|tmp)(\/private)?)?$/,
   /\/\.(cache|config|local|local\/(share|state))$/,
 ];
 
@@ -72,6 +74,27 @@ export function isHarmlessTree(path: string): boolean {
 
 export function isHarmless(path: string): boolean {
   return isHarmlessTree(path) || HARMLESS_FILES.some((rule) => rule.test(path));
+}
+
+/** Returns the place of a log, by a name that no rotation changes; null for any other file. */
+export function findLogPlace(path: string): string | null {
+  const [, top, below] = /^(\/var\/log\/(?:private\/)?[^/]+)(\/)?/.exec(path) ?? [];
+  if (top !== undefined) {
+    return below ? top : top.replace(/\.\d(\.gz)?$/, "").replace(/\d{2}.*/, "*");
+  }
+  return LOG_FILE.test(path) && !isHarmlessTree(path) ? path.replace(LOG_FILE, "*.log") : null;
+}
+
+/** Some programs keep records or state among their logs, and only the name tells these apart. */
+export function hasLogName(path: string): boolean {
+  return /(log(?!in)|(\b|_)(access|debug|err|info|(std)?out\b|stderr|trace|warn))[^/]*$/i.test(
+    path,
+  );
+}
+
+/** Returns the directory in /home that a path lies in; null if there is none. */
+export function findPersonalHome(path: string): string | null {
+  return /^\/home\/[^/]+/.exec(path)?.[0] ?? null;
 }
 
 export function isGenerated(path: string): boolean {

@@ -1,29 +1,37 @@
 /** The files that a service was seen to use, in bounded memory. Pure. @module */
-import { findHome, isHarmless, isHarmlessTree, stripFileName } from "./places.ts";
+import { findHome, findLogPlace, isHarmless, isHarmlessTree, stripFileName } from "./places.ts";
 
 /** With more files read in a home, the service counts as using all of it. */
 export const READS_PER_HOME_MAX = 40;
-export const SIGHTINGS_MAX = 5000;
+/** This leaves room for 1,000 sites, each with as many files as are noted one by one. */
+export const SIGHTINGS_MAX = 50_000;
 
 /** Which further accesses would tell nothing new. */
 export type Silence = "opens" | "opens in the directory" | "file" | "directory";
 
 export class Sightings {
-  /** Files, and homes in which many were read. */
+  /** Files, directories that were opened, and homes in which many were read. */
   readonly read = new Set<string>();
-  /** Homes, because the file may be renamed; and files without a home. */
+  /** Homes, because the file may be renamed; files without a home; and the places of logs. */
   readonly written = new Set<string>();
   barriers: readonly string[] = [];
   isFull = false;
   readonly #readByHome = new Map<string, Set<string>>();
 
   add(path: string, isWrite: boolean): Silence {
-    if (isHarmless(path)) return isHarmlessTree(path) ? "directory" : "file";
-    const home = findHome(stripFileName(path), this.barriers);
+    const directory = stripFileName(path);
+    const log = findLogPlace(path);
+    if (log === null && isHarmless(path)) return isHarmlessTree(directory) ? "directory" : "file";
+    const home = findHome(directory, this.barriers);
     if (home !== null && this.written.has(home)) return "directory";
     if (this.read.size + this.written.size >= SIGHTINGS_MAX) {
       this.isFull = true;
       return "directory";
+    }
+
+    if (log !== null) {
+      if (isWrite) this.written.add(log);
+      return isWrite ? "file" : "opens";
     }
     if (isWrite) {
       this.written.add(home ?? path);
@@ -37,9 +45,9 @@ export class Sightings {
   /** Makes room after a file that was read has been deleted. */
   forget(path: string): void {
     this.read.delete(path);
-    for (const [home, files] of this.#readByHome) {
-      if (files.delete(path) && files.size === 0) this.#readByHome.delete(home);
-    }
+    const home = findHome(stripFileName(path), this.barriers) ?? "";
+    const files = this.#readByHome.get(home);
+    if (files?.delete(path) && files.size === 0) this.#readByHome.delete(home);
   }
 
   #addRead(path: string, home: string): void {

@@ -8,6 +8,7 @@ import { FOURTH_RELEASE } from "../../base/build/build.ts";
 import { deriveKey } from "../../base/codec/seal.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { listLeftBehind } from "../../base/requirements/classify.ts";
 import type { InspectorQuestion } from "../../base/requirements/inspector_calls.ts";
 import { listFindings, markBundled, NO_REQUIREMENTS } from "../../base/requirements/record.ts";
 import type { Settings } from "../../base/settings.ts";
@@ -16,6 +17,7 @@ import { PROTECTED_FILE, touches } from "../../base/tree_paths.ts";
 import type { Sighting } from "../../explain/services/answers.ts";
 import type { ServiceStatus } from "../../node/view.ts";
 import type { Watch } from "../../operations/protect/host_calls.ts";
+import { listManagedPaths } from "../../operations/protect/watch.ts";
 import type { Fact } from "../../streams.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
 import type { Recorder } from "../recorder/event_log.ts";
@@ -126,6 +128,7 @@ export class ProtectedServices {
           nodes ?? this.#parts.runtime.spec.members.map(({ name }) => name),
         ),
         ...this.#clients.status(entry),
+        stays_behind: listLeftBehind(record.footprint?.written ?? [], record.waived),
         used_percent: disk ? measureUse(disk) : record.footprint?.usedPercent,
         ...(disk && { disk }),
       }];
@@ -197,8 +200,9 @@ export class ProtectedServices {
     const expected = this.#expected === null ? [] : [this.#expected];
     const watches = [...this.#listOwn().map((each) => this.#catalogue.describe(each)), ...expected];
     const outlines = watches.map(({ outline }) => outline);
+    const managed = listManagedPaths(this.#parts.runtime.node.ha.listDefinitions());
     const describe = () =>
-      outlines.length === 0 ? "" : JSON.stringify([this.#process.pid, outlines]);
+      outlines.length === 0 ? "" : JSON.stringify([this.#process.pid, outlines, managed]);
     const dropIns = watches.flatMap(({ outline: { name, units, root }, isolated }) => {
       const other = this.#catalogue.listDiskNodes(name).find((node) => node !== this.#self);
       return units.map((unit) =>
@@ -207,7 +211,7 @@ export class ProtectedServices {
     });
     try {
       await convergeDropIns(new Map(dropIns), `${this.#parts.settings.run}/drop-ins`);
-      if (describe() !== this.#watched) await this.#process.call("observe", outlines);
+      if (describe() !== this.#watched) await this.#process.call("observe", outlines, managed);
       this.#watched = describe();
     } catch (error) {
       this.#retryAt = performance.now() + RETRY_MS;

@@ -74,7 +74,9 @@ export function* findRealPaths(paths: readonly string[]): Asking<readonly (strin
 
 export function mustBeFew(directories: readonly Directory[]): void {
   if (directories.length <= DIRECTORIES_MAX) return;
-  throw cannotProtect(`a service can have at most ${DIRECTORIES_MAX} directories`);
+  throw cannotProtect(
+    `a service can have at most ${DIRECTORIES_MAX} directories; name one around them with --data`,
+  );
 }
 
 export function mustBeMountable(path: string): void {

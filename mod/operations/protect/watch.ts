@@ -74,6 +74,20 @@ function listDatabaseNeeds({ name, resource, details }: Plan["service"]): Requir
   ];
 }
 
+/** Returns the paths at which these resources may mount something. */
+export function listManagedPaths(resources: readonly Resource[]): string[] {
+  return resources.flatMap(({ action }) => {
+    if (action?.kind === "ocf") {
+      return Object.values(action.parameters).map((value) => value.replace(/\/+$/, ""));
+    }
+    const name = action?.kind === "systemd" ? /(.*)\.mount$/.exec(action.unit)?.[1] : undefined;
+    // A mount unit is named after its path, as systemd-escape(1) writes that.
+    return name === undefined
+      ? []
+      : unescape(`/${name.replaceAll("-", "/").replaceAll("\\x", "%")}`);
+  }).filter((value) => value.startsWith("/"));
+}
+
 export function describeStandby({ recipe, service, address }: Plan): StandbySettings {
   const { name, units, packages } = service;
   const directories = service.directories.filter(({ role }) => role === "data").map(({ path }) =>

@@ -32,6 +32,7 @@ Deno.test("a home is the outermost directory that could move", () => {
     "/var/www/blog/a": "/var/www/blog",
     "/data/shop/a": "/data/shop",
     "/data": null,
+    "/var/lib/dpkg/info": null,
     "/home/alice": null,
     "/home/alice/.ssh": null,
     "/etc/ssl/private": null,
@@ -67,6 +68,11 @@ Deno.test("paths and local ports are found in any syntax, but not in comments", 
     "maps = hash:/etc/aliases, unix:/run/a.sock": ["/etc/aliases", "/run/a.sock"],
     "url: sqlite:////opt/a/b.db": ["/opt/a/b.db"],
     "include /etc/a/conf.d/*.conf": ["/etc/a/conf.d"],
+    '{"title": "no #1", "dir": "\\/srv\\/a"}': ["/srv/a"],
+    "<dir>/srv/a</dir>": ["/srv/a"],
+    "serve -d/srv/a": ["/srv/a"],
+    "UserDir public_html": ["~/public_html"],
+    [`${"x ".repeat(5000)}/srv/a`]: ["/srv/a"],
     "box %{home}/mail": ["~/mail"],
     "# /a\n; /b\n// /c\nx 1 # /d\n</Directory>\nhttp://example.org/e 10.0.0.0/8 $base/f": [],
   };
@@ -118,13 +124,27 @@ const DISPOSITIONS:
     ["reads", "/etc/mime.types", "content", "", { packages: ["media-types"] }],
     ["reads", "/usr/lib/shop/a.so", "package", "", { packages: ["shop-a"] }],
     ["reads", "/usr/lib/shop/own.so", "content", ""],
-    ["reads", "/opt/jdk", "run pentad protect shop --config /opt/jdk", "", FOLDER],
+    ["reads", "/opt/jdk", "content", "", FOLDER],
+    ["reads", "/srv/linked", "run pentad protect shop --data /srv/linked", "", {
+      ...FOLDER,
+      untrustedLink: "/a",
+    }],
+    ["names", "/srv/linked", "run pentad protect shop --data /srv/linked", "", {
+      ...FOLDER,
+      untrustedLink: "/a",
+    }],
+    ["writes", "/home/ann/a", "run pentad protect shop --data /home/ann", ""],
+    ["writes", "/var/tmp/shop/a", "run pentad protect shop", "/var/tmp/shop"],
+    ["writes", "/var/spool/shop", "file", "", { ...FOLDER, isEmpty: true }],
+    ["writes", "/var/cache/till", "", "", { ...FOLDER, isEmpty: true }],
+    ["may use", "/etc/till/secrets", "content", ""],
+    ["may use", "/srv/office", "", "", FOLDER],
     ["reads", "/mnt/nas/a", "mount", "", { remote: { path: "/mnt/nas", source: "nas:/" } }],
     ["names", "/etc/till/a.conf", "content", "/etc/till"],
     ["names", "/srv/office", "run pentad protect shop", "/srv/office", FOLDER],
     ["names", "/srv", "", "", FOLDER],
     ["names", "/var/lib/other", "", "", { ...FOLDER, ...OTHERS }],
-    ["names", "/opt/jdk", "file", "", { ...FOLDER, isSoftware: true }],
+    ["names", "/opt/jdk", "content", "", { ...FOLDER, isSoftware: true }],
   ];
 
 Deno.test("each path moves, is harmless, must be equal, or is reported", () => {
@@ -154,7 +174,7 @@ Deno.test("sightings take no more memory for more files, and say when they are f
     "/var/spool/shop",
     false,
   ]);
-  for (let at = 0; at < 2 * SIGHTINGS_MAX; at++) sightings.add(`/srv/${at}/a`, true);
+  for (let at = 0; at < SIGHTINGS_MAX; at++) sightings.add(`/srv/${at}/a`, true);
   assert.deepEqual([sightings.read.size + sightings.written.size, sightings.isFull], [
     SIGHTINGS_MAX,
     true,

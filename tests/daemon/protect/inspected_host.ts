@@ -54,15 +54,15 @@ export class InspectedHost implements AsyncDisposable {
     this.#answers = readLines(this.#child.stdout, Infinity);
   }
 
-  /** A host sees only this machine's root file system, so it gets copies. */
-  static async make(): Promise<InspectedHost> {
+  /** A host sees only its root file system, so it gets copies. */
+  static async make(root = "/"): Promise<InspectedHost> {
     const given = await Deno.makeTempDir();
     await must("cp", "-r", `${import.meta.dirname}/../../../mod`, given);
     await Deno.copyFile(Deno.execPath(), `${given}/deno`);
     for (const [name, text] of Object.entries(MAINS)) {
       await Deno.writeTextFile(`${given}/${name}`, text);
     }
-    return new InspectedHost(await SystemdHost.make({ given }), given);
+    return new InspectedHost(await SystemdHost.make({ given, root }), given);
   }
 
   sh(script: string, ...args: readonly string[]): Promise<string> {

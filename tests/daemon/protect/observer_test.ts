@@ -1,14 +1,15 @@
-/** What the inspector sees of a unit, with the real kernel and real systemd. */
+/** What the inspector sees of a unit, with the real kernel and the systemd of Debian 12 and 13. */
 import assert from "node:assert/strict";
 import { identifyRequirement } from "../../../mod/base/requirements/compare.ts";
 import type { Survey } from "../../../mod/base/requirements/inspector_calls.ts";
 import { NOTHING_OBSERVED } from "../../../mod/base/requirements/record.ts";
 import { until } from "../../../scripts/lab/shell.ts";
-import { isSkipped } from "../../support/skip.ts";
+import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { systemdHostMissing } from "../../support/systemd_host.ts";
+import { provideDebianRoot } from "../../twin/bed/debian_root.ts";
+import { provideFormerRoot } from "../../twin/servers/source/former_root.ts";
 import { InspectedHost, INSPECTOR_PID, outlineUnit } from "./inspected_host.ts";
 
-const NAME = "the accesses of a unit are observed, and nobody else's";
 /** The unit runs what it is told, each time in a process that exits at once. */
 const PREPARE = `mkfifo /run/order /run/done; cd /srv; mkdir own other temporary many disk
 for file in own/read own/shared other/read; do echo 1 > $file; done
@@ -19,17 +20,57 @@ const OUTLINE = outlineUnit("shop");
 
 function listPaths({ requirements }: Survey): string[] {
   return requirements.map((need) => `${need.kind} ${identifyRequirement(need)}`)
-    .filter((line) => /\/srv|observation/.test(line));
+    .filter((line) => / (\/(srv|home|var\/(log|tmp|lib\/state))|observation)|^doubt/.test(line))
+    .sort();
 }
 
-Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, async () => {
-  await using host = await InspectedHost.make();
-  const order = (script: string) => host.sh('echo "$1" > /run/order; cat /run/done', script);
+function bindShop(host: InspectedHost) {
   const survey = () => host.call("survey", OUTLINE, NOTHING_OBSERVED);
-  const awaitLine = (line: string) =>
-    until(line, 120, async () => listPaths(await survey()).includes(line));
+  return {
+    survey,
+    order: (script: string) => host.sh('echo "$1" > /run/order; cat /run/done', script),
+    async awaitLine(line: string) {
+      let lines: string[] = [];
+      await until(line, 60, async () => (lines = listPaths(await survey())).includes(line))
+        .catch((error) => assert.fail(`${error}: ${lines.join(", ")}`));
+      return lines;
+    },
+  };
+}
+
+const missing = await systemdHostMissing() ?? programsMissing("debootstrap");
+for (const [version, provideRoot] of [[12, provideFormerRoot], [13, provideDebianRoot]] as const) {
+  const name = `on Debian ${version}, what a unit uses is seen, or named as a gap`;
+  Deno.test({ name, ignore: isSkipped(name, missing) }, async (test) => {
+    await using host = await InspectedHost.make(await provideRoot());
+    for (
+      const step of [
+        expectDoubtUnlessObserved,
+        expectOwnAccesses,
+        expectOnlyCrediblePaths,
+        expectHiddenAccesses,
+        expectDataAtRest,
+        expectLargeConfiguration,
+      ]
+    ) {
+      await test.step(step.name, () => step(host));
+      await host.call("observe", []);
+    }
+  });
+}
+
+/** While the host's mounts are private, as in a container, no unit gets mounts of its own. */
+async function expectDoubtUnlessObserved(host: InspectedHost): Promise<void> {
+  await host.call("observe", [outlineUnit("plain")]);
+  await host.sh(`systemd-run -q -u plain -p Type=exec sleep infinity`);
+  const survey = await host.call("survey", outlineUnit("plain"), NOTHING_OBSERVED);
+  assert.deepEqual([survey.isolable, listPaths(survey)], [[], ["doubt observation"]]);
+}
+
+async function expectOwnAccesses(host: InspectedHost): Promise<void> {
+  const { order, survey, awaitLine } = bindShop(host);
   await host.sh(PREPARE);
-  await host.call("observe", [OUTLINE]);
+  await host.call("observe", [OUTLINE], ["/srv/disk"]);
 
   // While it hangs, nothing waits for it. Afterwards, all these processes are gone.
   await host.sh(`kill -STOP ${INSPECTOR_PID}; systemctl start shop`);
@@ -38,7 +79,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
   await order("echo 1 > temporary/a; rm temporary/a; echo 1 > disk/a; cat own/read");
   await host.sh(`umount /srv/disk; kill -CONT ${INSPECTOR_PID}`);
   await awaitLine("content /srv/own/read");
-  assert.deepEqual(listPaths(await survey()), ["content /srv/own/read"]);
+  assert.deepEqual(listPaths(await survey()), ["content /srv/own/read", "file /srv/temporary"]);
 
   await order("cat own/shared");
   await awaitLine("content /srv/own/shared");
@@ -58,13 +99,17 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
   await host.sh(`kill -STOP ${INSPECTOR_PID}`);
   await order("cd many; seq 17000 | xargs touch");
   await host.sh(`kill -CONT ${INSPECTOR_PID}`);
-  await awaitLine("note observation");
+  await awaitLine("doubt events");
 
   // Another inspector knows it all from the record.
   const { observed } = await survey();
   await host.call("observe", []);
   const again = await host.call("survey", OUTLINE, observed);
-  assert.deepEqual(listPaths(again), ["unreplicated /srv/many", "unreplicated /srv/own"]);
+  assert.deepEqual(listPaths(again), [
+    "file /srv/temporary",
+    "unreplicated /srv/many",
+    "unreplicated /srv/own",
+  ]);
 
   // Its configuration reaches a directory that moves through a link that does not.
   await host.sh(
@@ -83,9 +128,86 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
   await host.sh("mkdir /news; echo 'location /news' >> /etc/shop/a");
   const { candidates } = await host.call("survey", { ...OUTLINE, directories }, NOTHING_OBSERVED);
   assert.deepEqual(candidates.map(({ path }) => path), ["/srv/apps/shop"]);
+}
 
-  await expectOnlyCrediblePaths(host);
-});
+async function expectHiddenAccesses(host: InspectedHost): Promise<void> {
+  const { order, survey, awaitLine } = bindShop(host);
+  await host.call("observe", [OUTLINE]);
+  await host.sh(`systemctl restart shop; cd /srv; mkdir late listed hinted; mount -t tmpfs none late
+    mkdir -p late/orders late/saved /var/log/shop /var/log/till /var/tmp/shop /home/ann
+    touch listed/a hinted/a; echo '<a><b path="/srv/hinted"/></a>' > /etc/store.xml`);
+  await survey();
+
+  await order(`ls listed; cat /etc/store.xml; touch late/orders/a /var/tmp/shop/a /home/ann/a`);
+  await order("touch /var/log/shop/a.log /var/log/shop-2020-02-02.log /var/log/till/receipts");
+  await order("name=$(echo 6Q== | base64 -d); mkdir $name; touch $name/a");
+  await order("touch /var/lib/state.new");
+  await awaitLine("unreplicated /var/lib/state.new");
+  await order("mv /var/lib/state.new /var/lib/state");
+
+  // The unit's mounts are gone before its last write is read.
+  await host.sh(`kill -STOP ${INSPECTOR_PID}`);
+  await order("touch late/saved/a");
+  await host.sh(`systemctl stop shop; kill -CONT ${INSPECTOR_PID}`);
+  assert.deepEqual(
+    await awaitLine("unreplicated /srv/late/saved"),
+    [
+      "unreplicated /home/ann",
+      "doubt /srv/hinted",
+      "unreplicated /srv/late/orders",
+      "unreplicated /srv/late/saved",
+      "content /srv/listed",
+      "doubt /srv/\ufffd",
+      "unreplicated /var/lib/state",
+      "unreplicated /var/log/till",
+      "unreplicated /var/tmp/shop",
+    ].sort(),
+  );
+  const logs = (await survey()).observed.written.filter((path) => path.startsWith("/var/log"));
+  assert.deepEqual(logs, ["/var/log/shop", "/var/log/shop-*", "/var/log/till"]);
+}
+
+/** No client has touched any of these files. */
+async function expectDataAtRest(host: InspectedHost): Promise<void> {
+  const listen = "use IO::Socket; $s = IO::Socket::INET->new(Listen => 1, LocalPort => 21); sleep";
+  await host.sh(
+    `useradd -r -u 700 depot; useradd -m bob; useradd -m eve; touch /home/bob/letter /home/eve/.bash_history
+    cd /srv; install -d -o depot owned owned.before-pentad; mkdir depot synced target
+    touch owned/a owned.before-pentad/a synced/a target/a; ln -s /srv/target depot/link
+    echo '{"folder": "/srv/synced"}' > depot/folders.json; echo "$1" > /run/listen
+    systemd-run -q -u depot -p User=depot -p AmbientCapabilities=CAP_NET_BIND_SERVICE perl /run/listen`,
+    listen,
+  );
+  await until("it listens", 60, async () => await host.sh("ss -Hltn sport = 21") !== "");
+  const survey = (moving: readonly string[], waived: readonly string[] = []) => {
+    const directories = moving.map((path) => ({ path, role: "data" } as const));
+    return host.call("survey", { ...outlineUnit("depot"), directories, waived }, NOTHING_OBSERVED);
+  };
+
+  const first = await survey(["/srv/depot"]);
+  const places = ["/home/bob", "/srv/owned", "/srv/synced", "/srv/target"];
+  assert.deepEqual([listPaths(first), first.candidates], [
+    places.map((path) => `doubt ${path}`),
+    [],
+  ]);
+  assert.deepEqual(listPaths(await survey(["/srv/depot", ...places])), []);
+
+  await host.sh(`cp /etc/passwd /run/passwd; cd /home; seq 2000 6999 | xargs mkdir; touch 6999/a
+    seq 2000 6999 | sed 's,.*,p&:x:&:100::/home/&:/bin/sh,' >> /etc/passwd`);
+  assert.deepEqual(listPaths(await survey([], places)), ["doubt /home/6999"]);
+  await host.sh("seq -f /home/%g/a 2000 2009 | xargs touch; sed -i /^p[3-6]...:/d /etc/passwd");
+  assert.deepEqual(listPaths(await survey([], places)), ["doubt /home"]);
+  await host.sh("cp /run/passwd /etc/passwd");
+}
+
+async function expectLargeConfiguration(host: InspectedHost): Promise<void> {
+  await host.sh(`mkdir /etc/sites /srv/last; cd /etc/sites
+    for site in $(seq 2100); do echo "location /$site" > $site; done
+    { seq -f 'redirect /old/%g' 500; echo root /srv/last; } > last; head -c 9M /dev/zero | tr -c x '#' > huge`);
+  const directories = [{ path: "/etc/sites", role: "configuration" }] as const;
+  const survey = await host.call("survey", { ...OUTLINE, directories }, NOTHING_OBSERVED);
+  assert.deepEqual(listPaths(survey), ["doubt unread:/etc/sites/huge", "unreplicated /srv/last"]);
+}
 
 /** The service's user owns its configuration, so it can name any directory there, or link to it. */
 async function expectOnlyCrediblePaths(host: InspectedHost): Promise<void> {

@@ -1,8 +1,10 @@
 /** What is wrong with a running service or with its observation, although its unit is active. @module */
+import { reportGap } from "../../../base/requirements/classify.ts";
 import type { DiskUsage, Outline } from "../../../base/requirements/inspector_calls.ts";
 import { RUNS_REPLACED_CODE } from "../../../base/requirements/replaced_code.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import type { Shown } from "../../../base/requirements/unit_properties.ts";
+import { shellWord } from "../../../base/text/shell_word.ts";
 import { capacitySync } from "../../ffi/statvfs.ts";
 import { readProcessFile } from "../data/processes.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
@@ -56,44 +58,75 @@ export function isIsolable(unit: Shown, { files }: Sample): boolean {
     !listCommandLines(unit).some((line) => MOUNTING.test(line));
 }
 
-/** `observer` is a text if there is none, which says why. */
+interface Observation {
+  readonly name: string;
+  /** A text says why there is none; null before the service is protected. */
+  readonly observer: Observer | string | null;
+  readonly isolable: readonly string[];
+  /** The instances that a wrapper has got since it was protected. */
+  readonly newer: readonly string[];
+}
+
+/** Names the first unit that is not observed, or that will not be once it is protected. */
 export function judgeObservation(
-  observer: Observer | string,
   units: readonly Shown[],
-  { name, isolable }: { readonly name: string; readonly isolable: readonly string[] },
+  { name, observer, isolable, newer }: Observation,
 ): Requirement[] {
   const key = "observation";
-  const sampled = "only its configuration and its open files are inspected";
-  const accept = `accept that with pentad protect ${name} --waive ${key}`;
-  const note = (what: string, remedy: string) => [{ kind: "note", key, what, remedy } as const];
-  if (typeof observer === "string" || observer.sightings.isFull) {
-    const why = typeof observer === "string" ? observer : "it uses too many that do not move";
-    const what = `its accesses to files cannot be observed: ${why}; ${sampled}`;
-    return [{ kind: "advice", key, what, remedy: accept }];
+  if (typeof observer === "string") {
+    return [reportGap(key, `its accesses to files cannot be observed: ${observer}`)];
   }
-  const hidden = units.find((unit) =>
-    hasOwnRoot(unit) || listPids(locateControlGroup(unit)).slice(0, 1).some(sharesHostMounts)
-  );
-  if (hidden !== undefined) {
-    return note(
-      `the accesses of ${nameUnit(hidden)} to files are not observed; ${sampled}`,
-      isolable.includes(nameUnit(hidden))
-        ? `run pentad protect ${name}${
-          hidden("PartOf").length > 0 ? ` ${nameUnit(hidden)}` : ""
-        }; the observation then begins with its next start`
-        : accept,
-    );
+
+  const hidden = units.find((unit) => {
+    const group = locateControlGroup(unit);
+    const willBeIsolated = !observer?.controlGroups.includes(group) &&
+      isolable.includes(nameUnit(unit));
+    const pids = listPids(group);
+    return hasOwnRoot(unit) || (pids.length > 0 && newer.includes(nameUnit(unit))) ||
+      (!willBeIsolated && pids.slice(0, 1).some(sharesHostMounts));
+  });
+  if (hidden === undefined) return [];
+
+  const unit = nameUnit(hidden);
+  const what = `the accesses of ${unit} to files are not observed`;
+  if (!isolable.includes(unit)) return [reportGap(key, what)];
+  const remedy = newer.includes(unit)
+    ? `run pentad protect ${name} ${shellWord(unit)}`
+    : `run pentad protect ${name}, and then systemctl restart ${shellWord(unit)} on its host`;
+  return [reportGap(key, what, remedy)];
+}
+
+/** Names what an observer has missed of the units that it observes. */
+export function judgeObserver(observer: Observer, units: readonly Shown[]): Requirement[] {
+  const gaps = [
+    ...observer.coverage.gaps.map((path) =>
+      reportGap(`mount:${path}`, `its accesses to the file system at ${path} cannot be observed`)
+    ),
+    ...observer.unplaced.values().map((path) =>
+      reportGap(`mount:${path}`, `it uses files in its ${path} that its host does not have there`)
+    ),
+  ];
+  if (observer.sightings.isFull) {
+    gaps.push(reportGap("files", "it uses too many files that do not move to follow them all"));
   }
-  const wholeMs = performance.now() - Math.max(observer.since, observer.overflowedAt);
-  if (
-    units.filter((unit) => unit("ActiveState")[0] === "active").every((unit) =>
-      measureAgeMs(unit) <= wholeMs + SLACK_MS
-    )
-  ) return [];
-  return note(
-    "its observation has had a gap since it started, so a file that it used only then is unknown",
-    "nothing; its next start or move closes the gap",
-  );
+
+  const listOlder = (time: number) =>
+    units.filter((unit) =>
+      unit("ActiveState")[0] === "active" &&
+      measureAgeMs(unit) > performance.now() - time + SLACK_MS
+    ).map(nameUnit);
+  const missed = listOlder(observer.overflowedAt + 2 * SLACK_MS).map(shellWord).join(" ");
+  if (missed !== "") {
+    const what = "the kernel has dropped reports of its accesses to files";
+    gaps.push(reportGap("events", what, `on its host, run systemctl restart ${missed}`));
+  }
+  return listOlder(observer.since).length === 0 ? gaps : [...gaps, {
+    kind: "note",
+    key: "observation",
+    what:
+      "its observation has had a gap since it started, so a file that it used only then is unknown",
+    remedy: "nothing; its next start or move closes the gap",
+  }];
 }
 
 export function judgeCode({ isStale }: Sample): Requirement[] {

@@ -4,35 +4,71 @@ import { findMentions, type Mentions } from "../../../base/requirements/mentions
 import { isConfiguration } from "../../../base/requirements/places.ts";
 import type { Shown } from "../../../base/requirements/unit_properties.ts";
 import { readProcessFile } from "../data/processes.ts";
-import { cacheByFile, readText, walkTree } from "./files.ts";
+import {
+  cacheByFile,
+  ENTRIES_MAX,
+  type Entry,
+  readHead,
+  TEXT_BYTES_MAX,
+  walkTree,
+} from "./files.ts";
 
-const ENTRIES_PER_DIRECTORY = 1000;
+/** Outside /etc, a program keeps its settings near the top of its directory, in small files. */
+const AMONG_DATA = { entries: 1000, bytes: 256 * 1024 } as const;
+/** A file with a zero among this many bytes is no text. */
+const PROBED_BYTES = 1024;
 /** Copies that no program reads. What is available counts through the link that enables it. */
-const UNUSED = /^\.git$|-available$|~$|\.(bak|old|orig|example|sample|proto|(dpkg|ucf)-\w+)$/;
+const UNUSED =
+  /\/(\.git|node_modules)$|-available$|~$|\.(bak|old|orig|example|sample|proto|(dpkg|ucf)-\w+)$/;
 /** Outside /etc, only the name tells configuration from data. */
 const SETTINGS = /\.(cfg|cnf|conf|env|ini|properties|toml|ya?ml)$/;
-const NAMING_PROPERTIES = ["Environment", "WorkingDirectory", "ReadWritePaths", "BindPaths"];
+/** These hold data as often as settings. */
+const DOCUMENTS = /(\.(json|xml)|rc|\/(config|settings)[^/]*)$/;
+const NAMING_PROPERTIES = [
+  "Environment",
+  "WorkingDirectory",
+  "ReadWritePaths",
+  "BindPaths",
+  "BindReadOnlyPaths",
+];
 const COMMANDS = ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop", "ExecStopPost"];
 
 export interface ScannedFile extends Mentions {
   readonly isScript: boolean;
+  /** True if only its beginning was read. */
+  readonly isCut: boolean;
   /** As dpkg records it. */
   readonly md5: string;
 }
 
 export const scanFile = cacheByFile((path): ScannedFile => {
-  const text = readText(path);
+  const { size } = Deno.statSync(path);
+  const isText = !readHead(path, PROBED_BYTES).includes("\0");
+  const text = isText ? readHead(path, Math.min(size, TEXT_BYTES_MAX)) : "";
+  const isCut = isText && size > TEXT_BYTES_MAX;
   const md5 = createHash("md5").update(text).digest("hex");
-  return { ...findMentions(text), isScript: text.startsWith("#!"), md5 };
+  return { ...findMentions(text), isScript: text.startsWith("#!"), isCut, md5 };
 });
 
 export function isSettingsFile(path: string): boolean {
   return isConfiguration(path) || SETTINGS.test(path);
 }
 
+/** True if a file among a service's data could hold settings. */
+export function mayHoldSettings({ path, info }: Entry): boolean {
+  return info.isFile && info.size <= AMONG_DATA.bytes &&
+    (SETTINGS.test(path) || DOCUMENTS.test(path));
+}
+
+/** Returns the entries of a directory among which configuration may be. */
+export function walkSettings(directory: string): readonly Entry[] {
+  const count = isConfiguration(directory) ? ENTRIES_MAX : AMONG_DATA.entries;
+  return [...walkTree(directory, count, (path) => UNUSED.test(path))];
+}
+
 /** Returns the files of a directory that may hold configuration, and the links among them. */
 export function listSettingsFiles(directory: string): readonly string[] {
-  return [...walkTree(directory, ENTRIES_PER_DIRECTORY, UNUSED)]
+  return walkSettings(directory)
     .filter(({ path, info }) => (info.isFile || info.isSymlink) && isSettingsFile(path))
     .map(({ path }) => path);
 }

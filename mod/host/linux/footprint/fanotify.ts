@@ -6,9 +6,11 @@ export const FAN_OPEN = 0x20;
 export const FAN_WRITES = 0x02 | 0x08;
 export const FAN_ACCESSES = FAN_OPEN | FAN_WRITES;
 const FAN_EVENT_ON_CHILD = 0x0800_0000;
+const FAN_ONDIR = 0x4000_0000;
 const [FAN_CLOEXEC, FAN_NONBLOCK] = [0x01, 0x02];
 const MARK = {
   add: 0x01,
+  remove: 0x02,
   mount: 0x10,
   ignoredMask: 0x20,
   survivesModify: 0x40,
@@ -21,6 +23,9 @@ const IGNORING = MARK.add | MARK.ignoredMask | MARK.survivesModify;
 const EVENT_FILE_FLAGS = 0o4000 | 0o2000000;
 const AT_FDCWD = -100;
 const POLLIN = 1;
+const EAGAIN = 11;
+/** ENOMEM, ENFILE and EMFILE. The kernel drops an event whose file it cannot open. */
+const EXHAUSTED = [12, 23, 24];
 /** `struct fanotify_event_metadata` */
 const EVENT = { bytes: 24, mask: 8, fd: 16, pid: 20 } as const;
 /** Each event takes a descriptor until it has been handled. */
@@ -50,16 +55,15 @@ export class Fanotify {
   readonly #buffer = new Uint8Array(EVENT.bytes * EVENTS_PER_READ);
   readonly #fd: number;
 
-  /** Reports the accesses to the file systems of these paths. Throws if the kernel refuses. */
-  constructor(paths: readonly string[]) {
+  /** Throws if the kernel refuses. */
+  constructor() {
     this.#fd = this.#libc.fanotify_init(FAN_CLOEXEC | FAN_NONBLOCK, EVENT_FILE_FLAGS);
     if (this.#fd < 0) throw new Error(`the kernel refuses fanotify (errno ${errno()})`);
-    for (const path of paths) {
-      if (this.#mark(MARK.add | MARK.fileSystem, FAN_ACCESSES, path)) continue;
-      const code = errno();
-      this.close();
-      throw new Error(`fanotify cannot watch ${path} (errno ${code})`);
-    }
+  }
+
+  /** Begins or ends the reports for the file system of a path. Returns false if the kernel refuses. */
+  watch(path: string, change: "add" | "remove"): boolean {
+    return this.#mark(MARK[change] | MARK.fileSystem, FAN_ACCESSES | FAN_ONDIR, path);
   }
 
   /** Resolves when one of the groups has an event, or after `limitMs`. */
@@ -70,11 +74,12 @@ export class Fanotify {
     waits.fill(0);
   }
 
-  /** Passes on some of the waiting events. Returns true if there may be more. */
+  /** Passes on some of the waiting events. Returns false if there were none. */
   read(handle: (events: readonly FileEvent[]) => void): boolean {
     const length = this.#libc.read(this.#fd, this.#buffer, BigInt(this.#buffer.length));
+    const failure = length < 0 ? errno() : 0;
     const view = new DataView(this.#buffer.buffer);
-    const events: FileEvent[] = [];
+    const events: FileEvent[] = EXHAUSTED.includes(failure) ? [{ mask: 0, fd: -1, pid: 0 }] : [];
     for (let at = 0; at < length; at += EVENT.bytes) {
       const field = (offset: number) => view.getInt32(at + offset, true);
       events.push({ mask: field(EVENT.mask), fd: field(EVENT.fd), pid: field(EVENT.pid) });
@@ -84,7 +89,7 @@ export class Fanotify {
     } finally {
       for (const { fd } of events) if (fd >= 0) this.#libc.close(fd);
     }
-    return events.length === EVENTS_PER_READ;
+    return failure !== EAGAIN;
   }
 
   ignoreMount(place: string | number): void {
@@ -95,10 +100,10 @@ export class Fanotify {
     this.#mark(IGNORING, mask, fd);
   }
 
-  /** Ignores the files directly in it. Linux has the first form since 6.0. */
+  /** Ignores what is directly in it. Linux has the first form since 6.0. */
   ignoreDirectory(path: string, mask: number): boolean {
     return [MARK.add | MARK.ignore | MARK.survivesModify, IGNORING]
-      .some((flags) => this.#mark(flags, mask | FAN_EVENT_ON_CHILD, path));
+      .some((flags) => this.#mark(flags, mask | FAN_EVENT_ON_CHILD | FAN_ONDIR, path));
   }
 
   /** Ends the ignoring of all files and directories, but not that of mounts. */

@@ -1,10 +1,24 @@
 /** Bounded looks at files that may change or vanish at any moment. @module */
+import { cString, openLibc } from "../../ffi/libc.ts";
 import { smallText } from "../fs/files.ts";
 
-const TEXT_BYTES_MAX = 512 * 1024;
-/** The runtime lists a directory at once, and a larger one has tens of thousands of entries. */
-const DIRECTORY_BYTES_MAX = 256 * 1024;
-const CACHED_MAX = 5000;
+export const TEXT_BYTES_MAX = 8 * 1024 ** 2;
+/** A search of a whole tree ends after this many entries. */
+export const ENTRIES_MAX = 20_000;
+/** Stands for the bytes of a name that are not UTF-8. No file can be opened by such a name. */
+export const UNDECODABLE = "\ufffd";
+/** The runtime lists a directory at once, so one is skipped if it is far larger than the search. */
+const DIRECTORY_BYTES = { min: 256 * 1024, perEntry: 200 } as const;
+const CACHED_MAX = 50_000;
+const LINK_BUFFER = new Uint8Array(4096);
+const DECODER = new TextDecoder();
+
+const SYMBOLS = {
+  // ssize_t readlink(const char *path, char *buffer, size_t size);
+  readlink: { parameters: ["buffer", "buffer", "usize"], result: "i32" },
+} as const satisfies Deno.ForeignLibraryInterface;
+
+let library: Deno.DynamicLibrary<typeof SYMBOLS>["symbols"] | null = null;
 
 /** Returns null if the call fails. */
 export function attempt<Result>(call: () => Result): Result | null {
@@ -19,8 +33,24 @@ export function statFile(path: string): Deno.FileInfo | null {
   return attempt(() => Deno.statSync(path));
 }
 
+/** Returns an empty text for no link. The runtime's own call fails if the target is not UTF-8. */
 export function readLink(path: string): string {
-  return attempt(() => Deno.readLinkSync(path)) ?? "";
+  library ??= openLibc(SYMBOLS);
+  const length = library.readlink(cString(path), LINK_BUFFER, BigInt(LINK_BUFFER.length));
+  return DECODER.decode(LINK_BUFFER.subarray(0, Math.max(0, length)));
+}
+
+/** Returns the paths in a directory, in order; null if it cannot be read. */
+export function listDirectory(path: string): string[] | null {
+  const prefix = path === "/" ? "" : path;
+  return attempt(() => [...Deno.readDirSync(path)].map(({ name }) => `${prefix}/${name}`).sort());
+}
+
+/** Returns the beginning of a regular file. Throws if it cannot be read. */
+export function readHead(path: string, bytes: number): string {
+  using file = Deno.openSync(path);
+  const buffer = new Uint8Array(bytes);
+  return DECODER.decode(buffer.subarray(0, file.readSync(buffer) ?? 0));
 }
 
 /** Returns an empty text for anything but a small text file. */
@@ -32,33 +62,38 @@ export function readText(path: string): string {
 export interface Entry {
   readonly path: string;
   readonly info: Deno.FileInfo;
+  /** True for a directory of which some entries are left out, although they are wanted. */
+  readonly isCut: boolean;
 }
 
+type Skip = (path: string) => boolean;
+
 /** Yields up to `count` entries of a tree, the top ones first. Follows neither links nor mounts. */
-export function* walkTree(top: string, count: number, skip?: RegExp): Generator<Entry> {
+export function* walkTree(top: string, count: number, skip?: Skip): Generator<Entry> {
   const paths = [top];
   const device = statFile(top)?.dev;
+  const bytesMax = Math.max(DIRECTORY_BYTES.min, count * DIRECTORY_BYTES.perEntry);
   for (const path of paths) {
     const info = attempt(() => Deno.lstatSync(path));
     if (info === null) continue;
-    yield { path, info };
-    if (!info.isDirectory || info.dev !== device || isHuge(info) || paths.length >= count) continue;
-    const names = attempt(() => [...Deno.readDirSync(path)].map(({ name }) => name)) ?? [];
-    const wanted = names.filter((name) => !skip?.test(name)).sort().slice(0, count - paths.length);
-    paths.push(...wanted.map((name) => `${path}/${name}`));
+
+    const room = count - paths.length;
+    const isEntered = info.isDirectory && info.dev === device && info.size <= bytesMax && room > 0;
+    const wanted = isEntered ? listDirectory(path)?.filter((each) => !skip?.(each)) : undefined;
+    const taken = wanted?.filter((each) => !each.includes(UNDECODABLE)).slice(0, room) ?? [];
+    yield { path, info, isCut: info.isDirectory && taken.length !== wanted?.length };
+    for (const each of taken) paths.push(each);
   }
 }
 
-/** False only if the directory certainly holds nothing but directories and links. */
-export function holdsFiles(directory: string): boolean {
-  const count = 2000;
-  return walkTree(directory, count).some(({ info }, at) =>
-    info.isFile || isHuge(info) || at === count - 1
-  );
+/** Yields the files of a tree, and the directories that may hold further ones. */
+export function findFiles(top: string, skip?: Skip): IteratorObject<Entry> {
+  return walkTree(top, ENTRIES_MAX, skip).filter(({ info, isCut }) => info.isFile || isCut);
 }
 
-function isHuge({ isDirectory, size }: Deno.FileInfo): boolean {
-  return isDirectory && size > DIRECTORY_BYTES_MAX;
+/** False only if the directory certainly holds nothing but directories and links. */
+export function holdsFiles(directory: string, skip?: Skip): boolean {
+  return !findFiles(directory, skip).next().done;
 }
 
 /** Returns a text that changes with a file. The runtime has whole seconds, so a fresh one never repeats. */

@@ -63,7 +63,7 @@ export async function runInspector(): Promise<never> {
 
 function bindAnswers(observers: Observers, tools: Tools): Answers {
   return {
-    observe: (outlines) => observe(observers, outlines),
+    observe: (outlines, managed = []) => observe(observers, outlines, managed),
     survey: (outline, earlier) =>
       surveyService({ ...tools, outline, earlier, observer: observers.get(outline.name) ?? null }),
     async check(packed, source) {
@@ -84,7 +84,11 @@ function bindAnswers(observers: Observers, tools: Tools): Answers {
   };
 }
 
-async function observe(observers: Observers, outlines: readonly Outline[]): Promise<null> {
+async function observe(
+  observers: Observers,
+  outlines: readonly Outline[],
+  managed: readonly string[],
+): Promise<null> {
   for (const [name, observer] of observers) {
     if (outlines.some((each) => each.name === name)) continue;
     if (typeof observer !== "string") observer.group.close();
@@ -97,6 +101,8 @@ async function observe(observers: Observers, outlines: readonly Outline[]): Prom
     if (typeof observer === "string") continue;
     observer.controlGroups = units.filter((unit) => !hasOwnRoot(unit)).map(locateControlGroup);
     observer.setBarriers(listBarriers(outline, units));
+    observer.managed = managed;
+    observer.refresh();
   }
   return null;
 }

@@ -1,13 +1,22 @@
 /** The packages that a service's units come from, and what they tell about it. @module */
 import { findHome } from "../../../base/requirements/places.ts";
 import { filesOf, type Shown } from "../../../base/requirements/unit_properties.ts";
-import { holdsFiles, statFile } from "./files.ts";
+import { cacheByFile, holdsFiles, readHead, statFile } from "./files.ts";
 import type { Package, Packages } from "./packages.ts";
+import type { Sample } from "./sample.ts";
 import { nameUnit, showUnits } from "./units.ts";
 
 const STATE_PARENTS = ["/var/lib", "/var/spool", "/var/cache"];
 /** A shorter word would match too many directories. */
 const WORD_MIN = 3;
+const SET_USER_ID = 0o4000;
+/** A program names the functions that it imports within this many bytes. */
+const IMPORTS_BYTES = 512 * 1024;
+
+/** True if a program checks passwords against the host's accounts. */
+export const checksPasswords = cacheByFile((path) =>
+  /\0(pam_authenticate|getspnam(_r)?)\0/.test(readHead(path, IMPORTS_BYTES))
+);
 
 export interface OwnPackages {
   /** Null on a host without dpkg. */
@@ -17,8 +26,11 @@ export interface OwnPackages {
   readonly conffiles: ReadonlyMap<string, string>;
   /** Where they keep their configuration and state. */
   readonly directories: readonly string[];
-  /** True if it has PAM check passwords. */
-  readonly hasLogins: boolean;
+  /** The words in their names, and in those of the units. */
+  readonly words: readonly string[];
+  /** The directories in /var/log with their names, which need not exist. */
+  readonly logs: readonly string[];
+  readonly files: readonly string[];
   /** True if it is the host's mail transport agent, as Debian's policy defines that. */
   readonly deliversMail: boolean;
 }
@@ -61,9 +73,37 @@ export async function findOwnPackages(
     programs,
     conffiles: new Map([...own].flatMap(({ conffiles }) => [...conffiles])),
     directories: isInstance ? [] : findDirectories(files, words, [...own]),
-    hasLogins: files.some((path) => path.startsWith("/etc/pam.d/")),
+    words,
+    logs: isInstance ? [] : [...own].map(({ source }) => `/var/log/${source}`),
+    files,
     deliversMail: files.includes("/usr/sbin/sendmail"),
   };
+}
+
+/**
+ * True if people may log in to it with the host's accounts. A package's file for PAM is unused unless
+ * the service has loaded PAM, or can act as any person.
+ */
+export function takesLogins(
+  { files }: OwnPackages,
+  { privileged, users, files: open }: Sample,
+): boolean {
+  const programs = files.filter((path) => /^\/(usr\/)?(s?bin|lib)/.test(path));
+  if (programs.some((path) => privileged.has(path) && checksPasswords(path))) return true;
+  if (!files.some((path) => path.startsWith("/etc/pam.d/"))) return false;
+
+  return privileged.size > 0 || users.size === 0 ||
+    open.keys().some((path) => path.includes("/libpam.so")) ||
+    programs.some((path) => ((statFile(path)?.mode ?? 0) & SET_USER_ID) !== 0);
+}
+
+/** Returns where the packages of these programs keep their state. */
+export async function listStateDirectories(
+  programs: readonly string[],
+  packages: Packages,
+): Promise<readonly string[]> {
+  const names = programs.flatMap(await packages.findOwners(programs));
+  return findDirectories(await packages.listFiles(names), [], []);
 }
 
 function findDirectories(

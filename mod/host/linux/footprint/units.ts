@@ -5,8 +5,6 @@ import { attempt, readLink, statFile } from "./files.ts";
 
 const BOUNDS = { limitMs: 60_000, bytesMax: 4 * 1024 ** 2, env: { LC_ALL: "C" } } as const;
 const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"];
-/** A server's workers are alike, so its oldest and its newest processes stand for all. */
-const PROCESSES_MAX = 32;
 
 /** Returns the lines that a program prints, whatever its exit status is. */
 export async function runForLines(...command: readonly string[]): Promise<string[]> {
@@ -33,10 +31,15 @@ export function locateControlGroup(unit: Shown): string {
   return [top, ...slices, nameUnit(unit)].join("/");
 }
 
+/** Returns the processes of a control group, and of those inside it. */
 export function listPids(group: string): readonly number[] {
   const text = attempt(() => Deno.readTextFileSync(`${group}/cgroup.procs`)) ?? "";
-  const pids = text.split("\n").map(Number).filter((pid) => pid > 0);
-  return pids.toSpliced(PROCESSES_MAX / 2, pids.length - PROCESSES_MAX);
+  const inner = attempt(() => [...Deno.readDirSync(group)].filter((each) => each.isDirectory)) ??
+    [];
+  return [
+    ...text.split("\n").map(Number).filter((pid) => pid > 0),
+    ...inner.flatMap(({ name }) => listPids(`${group}/${name}`)),
+  ];
 }
 
 /** True if a process has this host's own mounts, where its accesses cannot be told from others. */

@@ -1,7 +1,12 @@
 /** Collects the paths of a service's footprint, with what `classifyPath` must know about each. @module */
-import { isMoving, type Use, type UsedPath } from "../../../base/requirements/classify.ts";
-import type { Outline } from "../../../base/requirements/inspector_calls.ts";
-import type { Mentions } from "../../../base/requirements/mentions.ts";
+import {
+  isMoving,
+  reportGap,
+  type Use,
+  type UsedPath,
+} from "../../../base/requirements/classify.ts";
+import type { MovingDirectory, Outline } from "../../../base/requirements/inspector_calls.ts";
+import { findMentions, type Mentions } from "../../../base/requirements/mentions.ts";
 import {
   findHome,
   isConfiguration,
@@ -17,18 +22,34 @@ import {
   listUnitDirectories,
   type Shown,
 } from "../../../base/requirements/unit_properties.ts";
+import { readProcessFile } from "../data/processes.ts";
 import { mountAt, mountBelow, readMounts } from "../fuse/mountinfo.ts";
-import { isSettingsFile, listSettingsFiles, scanFile, scanUnit } from "./configuration.ts";
-import { attempt, holdsFiles, readLink, statFile, walkTree } from "./files.ts";
-import { isRemote } from "./observer.ts";
+import {
+  isSettingsFile,
+  mayHoldSettings,
+  scanFile,
+  scanUnit,
+  walkSettings,
+} from "./configuration.ts";
+import { isRemote } from "./coverage.ts";
+import {
+  attempt,
+  holdsFiles,
+  listDirectory,
+  readLink,
+  statFile,
+  UNDECODABLE,
+  walkTree,
+} from "./files.ts";
 import type { Packages } from "./packages.ts";
 import { keepCredible, type Route } from "./provenance.ts";
-import { nameUnit } from "./units.ts";
+import { listPids, locateControlGroup, nameUnit } from "./units.ts";
 
-const SCANNED_MAX = 2000;
 const SIBLINGS_MAX = 100;
 /** By convention, a home in these belongs to one program. */
 const ONE_PROGRAM = /^\/(etc|var\/(cache|lib|spool))\//;
+/** Servers are installed in these. */
+const SERVER_PROGRAM = /^\/usr\/(local\/)?(sbin|libexec)\//;
 /** The system keeps these links itself. */
 const SYSTEM_LINK = /^\/(s?bin|lib\w*|usr|etc\/(alternatives|systemd))(\/|$)/;
 
@@ -61,8 +82,16 @@ export class UsedPaths {
   readonly endpoints = new Set<string>();
   /** The links to directories that move, but for those that systemd makes for a dynamic user. */
   readonly links: Requirement[] = [];
+  /** What could not be looked at. */
+  readonly gaps: Requirement[] = [];
+  /** The servers that its configuration names, and that it may start for a client. */
+  readonly helpers = new Set<string>();
   /** What `~` may stand for. */
   homeDirectories: readonly string[] = [];
+  /** True if `~` certainly stands for those. */
+  servesPeople = false;
+  /** Most words that look like paths are URLs, which begin with none of these. */
+  readonly #tops = new Set(listDirectory("/"));
   readonly #outline: Outline;
   readonly barriers: readonly string[];
   readonly #conffiles: ReadonlyMap<string, string>;
@@ -87,12 +116,13 @@ export class UsedPaths {
 
   /** Returns false if nothing is at that path. */
   add(path: string, use: Use, namedBy: Route = []): boolean {
+    if (path.includes(UNDECODABLE) && this.mayTouch(path)) return this.#addUndecodable(path);
     const place = this.#locate(path, use);
     // The kernel reports real paths, so a link has been put in the place of that one since.
     if (place === null || (use === "writes" && place.path !== path)) return false;
     const route = place.path === path ? namedBy : [...namedBy, path];
     this.#record(`${place.path}\n${use}`, place, route);
-    if (place.path !== path) this.#addLink(path, place, route);
+    if (place.path !== path && use !== "may use") this.#addLink(path, place, route);
     return true;
   }
 
@@ -107,6 +137,11 @@ export class UsedPaths {
     const mentions = scanUnit(unit);
     for (const path of filesOf(unit)) this.add(path, "names");
     this.#addMentions(mentions, true, []);
+    // An init script may have put together the arguments of the first process.
+    const [pid = 0] = listPids(locateControlGroup(unit));
+    const words = readProcessFile(pid, "cmdline").split("\0").slice(1);
+    this.#addHints(findMentions(words.join("\n")), `/proc/${pid}/cmdline`);
+
     const definitions = [...unit("FragmentPath"), ...listed(unit, "DropInPaths")];
     // The administrator's own script is configuration too.
     for (const path of [...filesOf(unit), ...mentions.paths]) {
@@ -115,29 +150,49 @@ export class UsedPaths {
     }
   }
 
-  scanDirectory(directory: string): void {
+  /** Among data, any client may have stored a file, so what that names is only a hint. */
+  scanDirectory(directory: string, role: MovingDirectory["role"]): void {
     if (this.#scanned.has(directory) || !this.mayTouch(directory)) return;
     this.#scanned.add(directory);
-    for (const path of listSettingsFiles(directory)) {
-      const real = attempt(() => Deno.realPathSync(path)) ?? path;
+    for (const entry of walkSettings(directory)) {
+      const { path, info, isCut } = entry;
+      if (isCut && isConfiguration(path)) this.#reportUnread(directory);
+      if (info.isDirectory) continue;
+
+      const real = info.isSymlink ? attempt(() => Deno.realPathSync(path)) ?? path : path;
       const route = isWithin(real, directory) ? [] : [path];
-      if (route.length > 0) this.add(real, "names", route);
-      this.scan(real, route);
+      const isSettings = isConfiguration(path) ||
+        (role === "configuration" && isSettingsFile(path));
+      if (route.length > 0) this.add(real, isSettings ? "names" : "may use", route);
+      if (isSettings) this.scan(real, route);
+      else if (mayHoldSettings(entry)) this.scanForHints(path);
     }
   }
 
   /** Adds what a file names, and what the files that it includes name. */
   scan(path: string, namedBy: Route = []): void {
-    if (this.#scanned.has(path) || this.#scanned.size >= SCANNED_MAX) return;
-    const file = this.mayTouch(path) ? scanFile(path) : null;
+    if (this.#scanned.has(path) || !this.mayTouch(path)) return;
+    const file = scanFile(path);
+    if (file?.isCut ?? statFile(path)?.isFile) this.#reportUnread(path);
     if (file === null || (file.isScript && isConfiguration(path))) return;
     this.#scanned.add(path);
     this.#addMentions(file, this.#conffiles.get(path) !== file.md5, [...namedBy, path]);
   }
 
+  /** Adds what a file names that may or may not be the service's configuration. */
+  scanForHints(path: string): void {
+    if (!this.#scanned.has(path) && this.mayTouch(path)) this.#addHints(scanFile(path), path);
+  }
+
+  #addHints(mentions: Mentions | null, path: string): void {
+    for (const each of mentions?.paths.flatMap((word) => this.#expand(word)) ?? []) {
+      if (!isConfiguration(each)) this.add(each, "may use", [path]);
+    }
+  }
+
   /** Returns barriers for the homes that hold several things, of which the service names only some. */
   listSharedHomes(): readonly string[] {
-    const places = [...this.#places.values()];
+    const places = [...this.#places.values()].filter(({ use }) => use !== "may use");
     const homes = places.flatMap(({ type, home }) => type === "directory" ? home ?? [] : [])
       .filter((home) => !ONE_PROGRAM.test(home) && !places.some(({ path }) => path === home));
     return [...new Set(homes)].filter((home) => {
@@ -169,19 +224,27 @@ export class UsedPaths {
     this.#places.set(key, { ...place, routes });
   }
 
-  /** A package's untouched file also names files as examples, so only its directories count. */
+  /** A package's untouched file also names files as examples, so those are only hints. */
   #addMentions({ paths, ports }: Mentions, isDeliberate: boolean, route: Route): void {
     if (isDeliberate) ports.forEach((port) => this.endpoints.add(port));
-    const expand = (path: string) =>
-      path[0] === "~" ? this.homeDirectories.map((home) => home + path.slice(1)) : [path];
-    for (const path of paths.flatMap(expand)) {
-      if (isDeliberate) this.endpoints.add(path);
-      if (isHarmless(path)) continue;
+    if (isDeliberate) paths.forEach((path) => this.endpoints.add(path));
+    const { certain = [], possible = [] } = Object.groupBy(
+      paths,
+      (word) => word[0] !== "~" || this.servesPeople ? "certain" : "possible",
+    );
+    for (const path of possible.flatMap((word) => this.#expand(word))) {
+      this.add(path, "may use", route);
+    }
+
+    for (const path of certain.flatMap((word) => this.#expand(word))) {
+      if (path.includes(UNDECODABLE)) this.add(path, "names");
       // The service may create the file later, or only when it stops.
       const isAbsent = !isConfiguration(path) && this.mayTouch(path) && statFile(path) === null;
       const present = isAbsent ? stripFileName(path) : path;
       const place = this.#locate(present, "names");
+      if (place?.type === "file" && !isDeliberate) this.add(present, "may use", route);
       if (place === null || (place.type === "file" && !isDeliberate)) continue;
+      if (isAbsent && place.home === null && place.path === present) continue;
       // Such a word is more often the path of a URL. If the service writes there, that will be seen.
       if (stripFileName(present) === "/" && place.home !== null && !holdsFiles(place.path)) {
         continue;
@@ -190,10 +253,36 @@ export class UsedPaths {
       // A program opens the compiled form of the table that it names.
       if (place.type === "file" && isConfiguration(path)) this.add(`${path}.db`, "names", route);
       const isOwn = place.home !== null || isMoving(place.path, this.#outline);
-      if (isOwn && place.type === "file" && isSettingsFile(place.path)) {
+      if (place.type !== "file") continue;
+      if (route.length > 0 && SERVER_PROGRAM.test(place.path)) this.helpers.add(place.path);
+      if (isOwn && isSettingsFile(place.path)) {
         this.scan(place.path, place.path === present ? route : [...route, present]);
       }
     }
+  }
+
+  /** Returns the paths that a word could stand for, but for harmless ones. */
+  #expand(word: string): string[] {
+    const paths = word[0] === "~"
+      ? this.homeDirectories.map((home) => home + word.slice(1))
+      : [word];
+    return paths.filter((path) =>
+      this.#tops.has(path.split("/", 2).join("/")) && !isHarmless(path)
+    );
+  }
+
+  #reportUnread(path: string): void {
+    this.gaps.push(
+      reportGap(`unread:${path}`, `not all of its configuration in ${path} could be read`),
+    );
+  }
+
+  #addUndecodable(given: string): boolean {
+    const path = given.slice(0, `${given}/`.indexOf("/", given.indexOf(UNDECODABLE)));
+    const directory = stripFileName(path);
+    if (isMoving(path, this.#outline) || !listDirectory(directory)?.includes(path)) return false;
+    this.gaps.push(reportGap(path, `it uses ${path}, whose name is not UTF-8`, "rename that"));
+    return true;
   }
 
   /** Without the same link, the service would find the standby's own files at that path. */
@@ -222,7 +311,7 @@ export class UsedPaths {
     const folder = info.isFile ? stripFileName(path) : path;
     // Of a volume, only the directories in use move, unless the service has its very top.
     const hasVolume = mount?.target === folder &&
-      (use === "writes" || (use !== "reads" && !info.isFile));
+      (use === "writes" || ((use === "owns" || use === "names") && !info.isFile));
     const barriers = hasVolume
       ? this.barriers.filter((each) => each !== `${folder}/`)
       : this.barriers;

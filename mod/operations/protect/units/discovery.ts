@@ -1,6 +1,7 @@
 /** Finds the units and the directories that make up a service. Pure. @module */
 import { predates } from "../../../base/build/build.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
+import { listLeftBehind } from "../../../base/requirements/classify.ts";
 import { isWithin } from "../../../base/requirements/places.ts";
 import { NO_FOOTPRINT } from "../../../base/requirements/record.ts";
 import {
@@ -44,7 +45,7 @@ export interface Details {
 
 type Units = ReadonlyMap<string, Shown>;
 
-/** A directory of configuration that is found may name further ones. */
+/** A directory of configuration that is found may name further ones. What is left becomes a finding. */
 const ROUNDS_MAX = 3;
 
 /** With `before`, the result has only the units and directories that are not in that plan yet. */
@@ -188,6 +189,7 @@ function* addFootprint(
 ): Asking<Service<Details>> {
   const earlier = readRequirements(files, declared.resource).footprint ?? NO_FOOTPRINT;
   let service = declared;
+  let left: readonly string[] = [];
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const plan = { recipe: "unit", service, address: null };
     const survey = yield* askInspector("survey", planWatch(plan, files, waive).outline, earlier);
@@ -199,12 +201,16 @@ function* addFootprint(
       directories: [...service.directories, ...survey.candidates],
       layout: { ...readUnitLayout(plan), isolated: survey.isolable },
     };
+    left = listLeftBehind(survey.observed.written, waive)
+      .filter((path) => !service.directories.some((each) => isWithin(path, each.path)));
     if (survey.candidates.length === 0) break;
   }
   const found = service.directories.slice(declared.directories.length).map(({ path }) => path);
-  if (found.length === 0) return service;
-  const notes = [`the inspection has found ${found.join(", ")}; --waive PATH leaves one behind`];
-  mustBeFew(service.directories);
+  const notes = left.length === 0 ? [] : [`a takeover leaves behind ${left.join(", ")}`];
+  if (found.length > 0) {
+    notes.unshift(`the inspection has found ${found.join(", ")}; --waive PATH leaves one behind`);
+    mustBeFew(service.directories);
+  }
   return { ...service, notes };
 }
 

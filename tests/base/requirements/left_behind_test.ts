@@ -1,0 +1,101 @@
+/** What a service leaves behind is named, and no bound or mount hides it. */
+import assert from "node:assert/strict";
+import { listLeftBehind } from "../../../mod/base/requirements/classify.ts";
+import { findMentions } from "../../../mod/base/requirements/mentions.ts";
+import { hasLogName } from "../../../mod/base/requirements/places.ts";
+import { Sightings } from "../../../mod/base/requirements/sightings.ts";
+import { readResources } from "../../../mod/ha/mod.ts";
+import { Coverage } from "../../../mod/host/linux/footprint/coverage.ts";
+import { holdsFiles, walkTree } from "../../../mod/host/linux/footprint/files.ts";
+import { listManagedPaths } from "../../../mod/operations/protect/watch.ts";
+
+Deno.test("a path is found after any number of others", () => {
+  const redirects = Array.from({ length: 5000 }, (_, at) => `rewrite /old/${at} /new/${at};\n`);
+  assert.ok(findMentions(`${redirects.join("")}alias /srv/a;`).paths.includes("/srv/a"));
+});
+
+Deno.test("the places of logs stay the same when the logs are rotated", () => {
+  const cases = {
+    "/var/log/shop": ["/var/log/shop/a.log", "/var/log/shop/2020/b.log.1"],
+    "/var/log/shop.log": ["/var/log/shop.log", "/var/log/shop.log.2.gz"],
+    "/var/log/shop-*": ["/var/log/shop-2020-01-31.log", "/var/log/shop-2020-02-01.log"],
+    "/opt/shop/logs/*.log": ["/opt/shop/logs/a.log", "/opt/shop/logs/b.log.1"],
+  };
+  for (const [place, files] of Object.entries(cases)) {
+    const sightings = new Sightings();
+    assert.equal(sightings.add("/var/log/other/a.log", false), "opens");
+    for (const file of files) assert.equal(sightings.add(file, true), "file");
+    assert.deepEqual([...sightings.written, ...sightings.read], [place]);
+  }
+});
+
+Deno.test("a harmless directory that is listed does not silence the one around it", () => {
+  assert.equal(new Sightings().add("/var/lib/dpkg", false), "file");
+});
+
+Deno.test("records are told from logs by their names", () => {
+  const logs = ["a.log.2.gz", "log.smbd", "mainlog", "page_log", "a.err", "catalina.out"];
+  const records = ["detail-20200202", "ipp.txt", "mysql-bin.000001", "logins.db"];
+  assert.deepEqual([...logs, ...records].filter((name) => hasLogName(`/var/log/a/${name}`)), logs);
+});
+
+Deno.test("what stays behind includes the waived paths, and is abridged without losing any", () => {
+  assert.deepEqual(listLeftBehind(["/var/log/a", "/srv/a/b"], ["/srv/a", "user:*"]), [
+    "/srv/a",
+    "/var/log/a",
+  ]);
+  const many = Array.from({ length: 1000 }, (_, at) => `/var/log/${at}`);
+  assert.deepEqual(listLeftBehind([...many, "/srv/a"], []), ["/srv/a", "/var/log"]);
+});
+
+Deno.test("a search of a tree says where it has stopped", () => {
+  const top = Deno.makeTempDirSync();
+  try {
+    for (const name of ["a", "b"]) Deno.mkdirSync(`${top}/${name}`);
+    assert.deepEqual([2, 9].map((count) => walkTree(top, count).next().value.isCut), [true, false]);
+    assert.equal(holdsFiles(top), false);
+    Deno.mkdirSync(`${top}/a/\ufffd`);
+    assert.equal(holdsFiles(top), true);
+  } finally {
+    Deno.removeSync(top, { recursive: true });
+  }
+});
+
+Deno.test("each local file system is watched, moves with a resource, or is a gap", () => {
+  const mounts = [
+    "/ 8:1 ext4",
+    "/tank 0:50 zfs",
+    "/var/log 8:2 ext4",
+    "/refused 8:3 ext4",
+    "/pool 0:51 fuse.mergerfs",
+    "/nas 0:52 nfs4",
+    "/var/lib/pentad-services/shop 7:0 ext4",
+    "/srv/shop/covered 8:4 ext4",
+    "/srv/shop 7:0 ext4",
+    "/replicated 147:0 ext4",
+    "/san 8:16 xfs",
+    "/srv/a-b 8:32 xfs",
+  ].map((line, id) => {
+    const [target = "", device = "", type = ""] = line.split(" ");
+    return { id, parent: id === 0 ? -1 : 0, target, device, type, source: "none" };
+  });
+  const watched = new Set<string>();
+  const coverage = new Coverage({
+    ignoreMount() {},
+    watch: (path, change) =>
+      change === "remove"
+        ? watched.delete(path)
+        : path !== "/refused" && watched.add(path).has(path),
+  });
+  const { resources } = readResources(
+    "ocf: san\n\tagent heartbeat:Filesystem\n\tparams device=/dev/sdb directory=/san/\n\n" +
+      "systemd: other\n\tunit srv-a\\x2db.mount\n",
+  );
+
+  coverage.update(mounts, []);
+  coverage.update(mounts, listManagedPaths([...resources.values()]));
+  assert.deepEqual([[...watched], coverage.gaps], [["/", "/tank", "/var/log"], [
+    "/refused",
+    "/pool",
+  ]]);
+});
