@@ -15,10 +15,10 @@ const STEPS_MAX = 2;
 /** One word, as `quoteForPasting` prints it. */
 const WORD = String.raw`(?:[\w@%+=:,./-]|\$?'[^']*'|\\')+`;
 const RUN = String.raw`^((?:on [\w. -]+, )?run`;
-/** Each matches a command that takes a list, and then one entry of that list. */
+/** Each matches a command that takes a list, and then what one finding adds to it. */
 const LIST_COMMANDS = [
   String.raw`${RUN} (?:apt-get install|dnf install|pentad service fetch \S+))( ${WORD})$`,
-  String.raw`${RUN} pentad (?:un)?protect [^';,]+?)( --(?:data|config) ${WORD})$`,
+  String.raw`${RUN} pentad (?:un)?protect [^';,]+?)((?: --(?:data|config) ${WORD})+)$`,
   `^(${REPEAT_COMMAND})( --config ${WORD})$`,
 ].map((pattern) => new RegExp(pattern));
 
@@ -31,7 +31,7 @@ export interface RemedyStep<Finding> extends Remedied {
   readonly findings: readonly Finding[];
 }
 
-/** Joins the commands that differ only in their last argument. The order of the findings stays. */
+/** Joins the commands that differ only in their last arguments. The order of the findings stays. */
 export function mergeRemedies<Finding extends Remedied>(
   findings: readonly Finding[],
 ): RemedyStep<Finding>[] {

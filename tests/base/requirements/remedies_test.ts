@@ -12,6 +12,7 @@ import {
   adviseCourse,
   adviseWholeServer,
   mergeRemedies,
+  REPEAT_COMMAND,
 } from "../../../mod/base/requirements/course.ts";
 import { FETCHED_MAX, isFetchablePath } from "../../../mod/base/requirements/fetchable.ts";
 import { PROTECT_WHOLE_SERVER, quoteForPasting } from "../../../mod/base/requirements/remedies.ts";
@@ -102,6 +103,17 @@ Deno.test("merged commands keep each name as one word, whatever it contains", ()
     }),
     { seed: testSeed() },
   );
+});
+
+Deno.test("one repeated protect takes all directories, because a second would drop the first's", () => {
+  for (const head of [REPEAT_COMMAND, "on its host, run pentad unprotect a && pentad protect a"]) {
+    const findings = ["/a", "/b"].map((path) => ({ remedy: `${head} --config ${path}` }));
+    assert.equal(adviseCourse(findings, null), `${head} --config /a --config /b`);
+  }
+  const findings = ["/a --data /b", "/c"].map((rest) => ({
+    remedy: `run pentad protect a --data ${rest}`,
+  }));
+  assert.equal(adviseCourse(findings, null), "run pentad protect a --data /a --data /b --data /c");
 });
 
 Deno.test("no merged command names more files than it takes", () => {
