@@ -62,7 +62,7 @@ async function compare(
   for (let round = 0; round < ROUNDS; round++) {
     const rates = { observed: 0, plain: 0 };
     for (const isObserved of [round % 2 === 0, round % 2 === 1]) {
-      await host.call("observe", isObserved ? [outlineUnit(unit)] : [], ["/srv/disk"]);
+      await host.call("observe", isObserved ? [outlineUnit(unit)] : [], ["/srv/disk", "/given"]);
       rates[isObserved ? "observed" : "plain"] = await measure();
     }
     ratios.push(rates.observed / rates.plain);

@@ -17,6 +17,8 @@ echo 'while read -r order < /run/order; do (cd /srv; eval "$order"); echo > /run
 printf '%s\\n' [Service] Type=exec PrivateMounts=yes 'ExecStart=/bin/sh /run/obey' > /etc/systemd/system/shop.service
 mount --make-rshared /; mount -t tmpfs none disk`;
 const OUTLINE = outlineUnit("shop");
+/** /given is on this machine's own file system, where other tests would fill the queue of events. */
+const MANAGED = ["/srv/disk", "/given"];
 
 function listPaths({ requirements }: Survey): string[] {
   return requirements.map((need) => `${need.kind} ${identifyRequirement(need)}`)
@@ -50,6 +52,7 @@ for (const [version, provideRoot] of [[12, provideFormerRoot], [13, provideDebia
         expectOnlyCrediblePaths,
         expectHiddenAccesses,
         expectDataAtRest,
+        expectHomesForHelpers,
         expectLargeConfiguration,
       ]
     ) {
@@ -61,7 +64,7 @@ for (const [version, provideRoot] of [[12, provideFormerRoot], [13, provideDebia
 
 /** While the host's mounts are private, as in a container, no unit gets mounts of its own. */
 async function expectDoubtUnlessObserved(host: InspectedHost): Promise<void> {
-  await host.call("observe", [outlineUnit("plain")]);
+  await host.call("observe", [outlineUnit("plain")], MANAGED);
   await host.sh(`systemd-run -q -u plain -p Type=exec sleep infinity`);
   const survey = await host.call("survey", outlineUnit("plain"), NOTHING_OBSERVED);
   assert.deepEqual([survey.isolable, listPaths(survey)], [[], ["doubt observation"]]);
@@ -70,7 +73,7 @@ async function expectDoubtUnlessObserved(host: InspectedHost): Promise<void> {
 async function expectOwnAccesses(host: InspectedHost): Promise<void> {
   const { order, survey, awaitLine } = bindShop(host);
   await host.sh(PREPARE);
-  await host.call("observe", [OUTLINE], ["/srv/disk"]);
+  await host.call("observe", [OUTLINE], MANAGED);
 
   // While it hangs, nothing waits for it. Afterwards, all these processes are gone.
   await host.sh(`kill -STOP ${INSPECTOR_PID}; systemctl start shop`);
@@ -132,15 +135,19 @@ async function expectOwnAccesses(host: InspectedHost): Promise<void> {
 
 async function expectHiddenAccesses(host: InspectedHost): Promise<void> {
   const { order, survey, awaitLine } = bindShop(host);
-  await host.call("observe", [OUTLINE]);
-  await host.sh(`systemctl restart shop; cd /srv; mkdir late listed hinted; mount -t tmpfs none late
+  await host.call("observe", [OUTLINE], MANAGED);
+  await host.sh(
+    `systemctl restart shop; cd /srv; mkdir late listed hinted working; mount -t tmpfs none late
     mkdir -p late/orders late/saved /var/log/shop /var/log/till /var/tmp/shop /home/ann
-    touch listed/a hinted/a; echo '<a><b path="/srv/hinted"/></a>' > /etc/store.xml`);
+    touch working/a listed/a hinted/a; echo '<a><b path="/srv/hinted"/></a>' > /etc/store.xml`,
+  );
   await survey();
 
   await order(`ls listed; cat /etc/store.xml; touch late/orders/a /var/tmp/shop/a /home/ann/a`);
   await order("touch /var/log/shop/a.log /var/log/shop-2020-02-02.log /var/log/till/receipts");
   await order("name=$(echo 6Q== | base64 -d); mkdir $name; touch $name/a");
+  await order("cd working; sleep infinity &");
+  await awaitLine("content /srv/working");
   await order("touch /var/lib/state.new");
   await awaitLine("unreplicated /var/lib/state.new");
   await order("mv /var/lib/state.new /var/lib/state");
@@ -157,6 +164,7 @@ async function expectHiddenAccesses(host: InspectedHost): Promise<void> {
       "unreplicated /srv/late/orders",
       "unreplicated /srv/late/saved",
       "content /srv/listed",
+      "content /srv/working",
       "doubt /srv/\ufffd",
       "unreplicated /var/lib/state",
       "unreplicated /var/log/till",
@@ -198,6 +206,17 @@ async function expectDataAtRest(host: InspectedHost): Promise<void> {
   await host.sh("seq -f /home/%g/a 2000 2009 | xargs touch; sed -i /^p[3-6]...:/d /etc/passwd");
   assert.deepEqual(listPaths(await survey([], places)), ["doubt /home"]);
   await host.sh("cp /run/passwd /etc/passwd");
+}
+
+/** Root starts a program for each client, and none has come yet. */
+async function expectHomesForHelpers(host: InspectedHost): Promise<void> {
+  await host.sh("systemd-run -q -u super -p Type=exec sleep infinity");
+  const survey = async () =>
+    listPaths(await host.call("survey", outlineUnit("super"), NOTHING_OBSERVED));
+  assert.ok(!(await survey()).includes("doubt /home/bob"));
+
+  await host.sh("echo 7979 stream tcp nowait root /usr/sbin/nologin > /etc/super.conf");
+  assert.ok((await survey()).includes("doubt /home/bob"));
 }
 
 async function expectLargeConfiguration(host: InspectedHost): Promise<void> {
