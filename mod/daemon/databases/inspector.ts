@@ -30,7 +30,7 @@ import type { Instance } from "./server.ts";
 import { findDropIns, runsOutsideUnit } from "./unit/server_unit.ts";
 
 const INSPECT_MS: Millis = 10_000;
-/** After a slow inspection, the next one waits this many times as long, up to the maximum. */
+/** After slow queries, the next inspection waits this many times as long, up to the maximum. */
 const REST = { factor: 5, msMax: 300_000 } as const;
 /** After this time without a result, the last one no longer vouches for the database. */
 const OVERDUE_MS: Millis = 180_000;
@@ -60,6 +60,7 @@ export class DatabaseInspector {
   #overdueAt = Infinity;
   #inspected = "";
   #failures = 0;
+  #queryMs = 0;
 
   constructor(parts: InspectorParts) {
     this.#parts = parts;
@@ -91,8 +92,8 @@ export class DatabaseInspector {
       );
       if (result !== null && state === this.#describeState()) await this.#store(result);
     } finally {
-      const now = performance.now();
-      this.#dueAt = now + Math.max(INSPECT_MS, Math.min(REST.msMax, REST.factor * (now - began)));
+      const restMs = state === null ? 0 : Math.min(REST.msMax, REST.factor * this.#queryMs);
+      this.#dueAt = performance.now() + Math.max(INSPECT_MS, restMs);
       this.#isBusy = false;
     }
   }
@@ -112,7 +113,9 @@ export class DatabaseInspector {
   }
 
   async #inspect(local: LocalDatabase, isWriter: boolean): Promise<Inspection> {
-    const seen = await local.server.inspect?.(isWriter ? "writer" : "follower") ?? [];
+    const began = performance.now();
+    const seen = await local.server.inspect?.(isWriter ? "writer" : "follower")
+      .finally(() => this.#queryMs = performance.now() - began) ?? [];
     const program = await this.#inspectProgram(local);
     // A follower searches too, because that notes the checksums of the versions that it has had.
     const skipped = await local.config?.reportSkippedUpdates?.(isWriter) ?? [];

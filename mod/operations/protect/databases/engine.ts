@@ -47,7 +47,7 @@ export interface DatabaseEngine {
    *
    * These are optional:
    *
-   * - `check_host` and `check_standby` call `lack WHAT REMEDY` or `lack_package WHAT PACKAGE`.
+   * - `check_host` and `check_standby` call `lack WHAT REMEDY` or `need_file PATH PACKAGE`.
    * - `hand_over` adapts a plain server to an administrator who restores a backup.
    * - `replace_former` gives the standby a server that takes the place of `$former_unit`.
    */

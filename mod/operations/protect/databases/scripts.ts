@@ -58,8 +58,7 @@ clear_data() { data_worker clear-data "$data" "$user" "$1"; }
 drop_draft() { [ ! -e "$config/${DRAFT}" ] || in_config 'rm -f ${DRAFT}'; }
 fail() { printf '%s\\n' "$1" >&2; exit 1; }
 lack() { printf '%s\\t%s\\n' "$1" "$2"; }
-lack_package() { printf '%s\\t\\t%s\\n' "$1" "$2"; }
-need_file() { [ -e "$1" ] || lack_package "$1 is missing" "$2"; }
+need_file() { [ -e "$1" ] || printf '%s is missing\\t\\t%s\\n' "$1" "$2"; }
 each() { printf '%s\\n' "$1" | grep . | while IFS= read -r item; do "$2" "$item"; done; }
 check_host() { :; }
 check_standby() { :; }

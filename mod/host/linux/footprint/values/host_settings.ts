@@ -52,10 +52,10 @@ export function needHostNames(text: string, files: Iterable<string>): Requiremen
 
 /** The lines for this host itself are its identity, and their names are never searched for. */
 const readHosts = cacheByFile((path) => {
-  const self = Deno.hostname().toLowerCase().split(".")[0];
+  const self = Deno.hostname().toLowerCase().replace(/\..*/, "");
   const isSelf = (name: string) => name.split(".")[0] === self;
   const addresses = new Map<string, readonly string[]>();
-  const own = new Set<string>();
+  const own = new Set([self]);
   for (const line of readWhole(path).toLowerCase().split("\n")) {
     const [address = "", ...names] = line.replace(/#.*/, "").trim().split(/\s+/);
     const isIdentity = names.some(isSelf) && !names.includes("localhost");
