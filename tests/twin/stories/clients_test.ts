@@ -141,6 +141,7 @@ async function unprotect({ bed }: Scene): Promise<void> {
 
 testStory("a service is judged by what its clients get", {
   services: [],
+  bed: { differences: [] },
   procedures: {
     "protect-all": { run: protectAll },
     "prove": { run: prove },
