@@ -45,6 +45,8 @@ export interface PortContext {
   /** The ports at the previous look, such as `tcp/80`. */
   readonly previous: readonly string[];
   readonly hasRestarted: boolean;
+  /** True if its configuration or its command line names this address. */
+  readonly isConfigured: (address: string) => boolean;
 }
 
 /** The addresses on which one port is open. */
@@ -109,7 +111,7 @@ export function judgePorts(all: readonly ServerSocket[], context: PortContext): 
     known.includes(identifyPort(each)) || !mayBeRandom(each, all)
   );
   const bindings = listBindings(fixed, all, address);
-  const findings = bindings.flatMap((each) => judgeBinding(each, address, recorded === null) ?? []);
+  const findings = bindings.flatMap((each) => judgeBinding(each, { ...context, address }) ?? []);
 
   if (recorded === null) {
     const awaited = listBindings(fixed.filter(({ host }) => !LOOPBACK.test(host)), all, address);
@@ -180,11 +182,8 @@ function followsInterfaces({ wildcards, hasLoopback, others, isRaw }: Binding): 
   return isRaw || (others.length > 0 && (hasLoopback || wildcards.length > 0));
 }
 
-function judgeBinding(
-  binding: Binding,
-  address: string | null,
-  isPlan: boolean,
-): Requirement | null {
+function judgeBinding(binding: Binding, context: PortContext): Requirement | null {
+  const { address, recorded, isConfigured } = context;
   const { id, wildcards, hasAddress, hasLoopback, others, isRaw } = binding;
   const key = `port:${id.replace("tcp/", "")}`;
   const port = namePort(id);
@@ -192,11 +191,13 @@ function judgeBinding(
     address === null ? "" : `on ${address}, or `
   }on all addresses, instead`;
 
-  if (followsInterfaces(binding)) {
-    if (isRaw || hasAddress || address === null) return null;
+  if (isRaw) return null;
+  const isListed = others.some(isConfigured) && (address === null || isConfigured(address));
+  if (followsInterfaces(binding) && !isListed) {
+    if (hasAddress || address === null) return null;
     const what = `it listens on ${port} of single addresses, which must include ${address} ` +
       "after its restart";
-    if (isPlan) return { kind: "note", key, what, remedy };
+    if (recorded === null) return { kind: "note", key, what, remedy };
   }
   if (hasAddress) {
     const what = `it also listens on ${port} of its host's own address, which no other host has`;

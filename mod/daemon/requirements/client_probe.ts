@@ -1,5 +1,6 @@
 /** Asks a service from this host as a client does: at its TCP ports, and with its owner's command. @module */
 import { encodeText } from "../../base/codec/bytes.ts";
+import { maskSecrets } from "../../base/text/secrets.ts";
 import { ACCEPTS, REFUSES, type Reply } from "../../explain/services/answers.ts";
 import { CommandProbes } from "../../host/linux/checks/command.ts";
 import { probePort } from "../../host/linux/net/port_probe.ts";
@@ -24,7 +25,9 @@ export async function askAsClient(request: ClientRequest, node: string): Promise
   const began = performance.now();
   const { answer, why } = await commands.run({ check: name, node, probe, timeoutMs: COMMAND_MS });
   const hasWaited = answer === "no" && performance.now() - began >= ANSWER_MS;
-  return { answers, check: { answer: hasWaited ? "silent" : answer, why } };
+  // Each client takes its password in another way, so any of its arguments may be one.
+  const said = answer === "no" ? maskSecrets(why, command.split(/[\s'"%:=@]+/).slice(1)) : why;
+  return { answers, check: { answer: hasWaited ? "silent" : answer, why: said } };
 }
 
 /** Leaves the handshake unfinished, so the server sees nothing. */

@@ -32,6 +32,7 @@ const CLIENT_KEPT_MS: Millis = 3_600_000;
 const HANG_KEY = "hang";
 
 export interface ClientParts {
+  readonly name: string;
   readonly node: string;
   readonly now: () => Millis;
   readonly isActive: () => boolean;
@@ -170,7 +171,8 @@ export class ClientWatch {
   }
 
   async #end(hang: Hang | null): Promise<void> {
-    const { now, restart } = this.#parts;
+    const { now, restart, read } = this.#parts;
+    if (read().waived.includes(HANG_KEY)) return;
     if (hang === null || now() < this.#restart.at + RESTART_PAUSE_MS) return;
     if (!await restart(hang)) return;
     const inodes = this.#traffic?.sockets.map(({ inode }) => inode) ?? [];
@@ -185,12 +187,7 @@ export class ClientWatch {
     this.#series = null;
     this.#firstAnswerAt = null;
     this.#lookAt = -Infinity;
-    if (last !== null) {
-      await update(({ clients = NO_CLIENTS, ...record }) => ({
-        ...record,
-        clients: { ...clients, answeredAt: { ...clients.answeredAt, [node]: last } },
-      }));
-    }
+    if (last !== null) await update((record) => addAnswer(record, node, last));
 
     const { at, inodes } = this.#restart;
     if (now() < at + KILL_MS || now() > at + 2 * KILL_MS) return;
@@ -201,28 +198,30 @@ export class ClientWatch {
 
   #record(findings: Series["findings"]): Promise<void> {
     const { node, update } = this.#parts;
-    const first = this.#firstAnswerAt;
-    return update(({ clients = NO_CLIENTS, ...record }) => ({
-      ...record,
-      clients: {
-        answeredAt: { ...clients.answeredAt, ...first !== null && { [node]: first } },
-        direct: [...this.#clients.keys()].sort(),
-        findings: [
-          ...findings ?? clients.findings.filter(({ key }) => key !== HANG_KEY),
-          ...this.#reportHang(),
-        ],
-      },
-    }));
+    return update((record) => {
+      const { clients } = addAnswer(record, node, this.#firstAnswerAt);
+      const asked = findings ?? clients.findings.filter(({ key }) => key !== HANG_KEY);
+      const direct = [...this.#clients.keys()].sort();
+      const all = [...asked, ...this.#reportHang()];
+      return { ...record, clients: { ...clients, direct, findings: all } };
+    });
   }
 
   #reportHang(): HostFinding[] {
-    const { now, node } = this.#parts;
-    const common = { key: HANG_KEY, remedy: `see its log on ${node}` };
+    const { now, node, name } = this.#parts;
+    const remedy = `see its log on ${node}; pentad protect ${name} --waive hang ends such restarts`;
+    const common = { key: HANG_KEY, remedy };
     if (this.#hang !== null) return [{ ...common, kind: "doubt", what: this.#hang.why }];
     const { at, why } = this.#restart;
     const what = `it was restarted, because ${why}`;
     return now() < at + RESTART_PAUSE_MS ? [{ ...common, kind: "note", what }] : [];
   }
+}
+
+function addAnswer(record: RequirementsRecord, node: string, at: string | null) {
+  const { clients = NO_CLIENTS } = record;
+  const answeredAt = { ...clients.answeredAt, ...at !== null && { [node]: at } };
+  return { ...record, clients: { ...clients, answeredAt } };
 }
 
 /** A firewall may admit only the real clients, so closed ports alone are no warning. */

@@ -79,9 +79,11 @@ export class ServiceClients {
 
   #createWatch(find: () => Entry): ClientWatch {
     const { runtime, callMember } = this.#parts;
-    const own = this.#bind(find().plan.service.name);
+    const { name } = find().plan.service;
+    const own = this.#bind(name);
     return new ClientWatch({
       ...own,
+      name,
       now: () => performance.now(),
       isActive: () => own.findRole() === "active" && !find().plan.unmanaged,
       describe: () => this.#describe(find()),

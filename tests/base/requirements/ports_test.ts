@@ -17,10 +17,17 @@ const KEA = "packet/*:0 udp/10.0.0.1:67";
 
 /** The first look is the plan's, and the second follows the restart. Returns the last result. */
 function inspect(looks: string, address: string | null = ADDRESS): readonly Requirement[] {
+  const isConfigured = (host: string) => looks.includes(`listen=${host}`);
   let recorded: readonly Requirement[] | null = null;
   let previous: readonly string[] = [];
   for (const [at, sockets] of looks.split("|").map(parseSockets).entries()) {
-    recorded = judgePorts(sockets, { address, recorded, previous, hasRestarted: at === 1 });
+    recorded = judgePorts(sockets, {
+      address,
+      recorded,
+      previous,
+      hasRestarted: at === 1,
+      isConfigured,
+    });
     previous = sockets.map(identifyPort);
   }
   return recorded ?? [];
@@ -47,6 +54,13 @@ const CASES: readonly (readonly [string, looks: string, found: string, (string |
   ["BIND, in the plan", BIND, "note port:udp/53, note closed:udp/53"],
   ["BIND", `${BIND} | ${BIND} udp/10.0.0.9:53`, ""],
   ["BIND with a list of addresses", `${BIND} | ${BIND}`, "unreplicated port:udp/53"],
+  [
+    "a list with both",
+    `| ${BIND} udp/10.0.0.9:53 listen=10.0.0.1 listen=10.0.0.9`,
+    "doubt port:udp/53",
+  ],
+  ["a list, and no address", `| ${BIND} listen=10.0.0.1`, "unreplicated port:udp/53", null],
+  ["one of two sockets replies well", "| udp/*:88 udp/0.0.0.0:88+", "unreplicated replies:udp/88"],
   ["nmbd", `${NMBD} | ${NMBD} udp/10.0.0.9:137`, ""],
   ["Kea", `${KEA} | ${KEA}`, ""],
   ["multicast", "| udp/239.255.255.250:1900", ""],

@@ -1,5 +1,6 @@
 /** When a service is restarted for its clients' sake, and what is recorded, in simulated time. */
 import assert from "node:assert/strict";
+import { readerFault } from "../../../mod/api/http/readers.ts";
 import { equalBytes } from "../../../mod/base/codec/bytes.ts";
 import type { Traffic } from "../../../mod/base/requirements/inspector_calls.ts";
 import {
@@ -7,6 +8,7 @@ import {
   NO_REQUIREMENTS,
   printRequirements,
 } from "../../../mod/base/requirements/record.ts";
+import { askAsClient } from "../../../mod/daemon/requirements/client_probe.ts";
 import { ClientWatch } from "../../../mod/daemon/requirements/client_watch.ts";
 import {
   ACCEPTS,
@@ -27,6 +29,7 @@ class Scene {
   readonly counts = { restarts: 0, commits: 0, asks: 0, kills: 0 };
   #now = 0;
   readonly #watch = new ClientWatch({
+    name: "shop",
     node: "a",
     now: () => this.#now,
     isActive: () => this.isActive,
@@ -122,6 +125,21 @@ Deno.test("a server that hangs is killed only if it ignores its stop", async () 
     await scene.pass(2);
     assert.equal(scene.counts.kills > 0, down.length > 0);
   }
+});
+
+Deno.test("with a waiver, no hang restarts it", async () => {
+  const scene = new Scene();
+  scene.traffic = () => queue("tcp/*:80");
+  scene.record = { ...scene.record, waived: ["hang"] };
+  await scene.pass(5);
+  assert.equal(scene.counts.restarts, 0);
+});
+
+Deno.test("a reader can neither run the check nor see its password", async () => {
+  assert.notEqual(readerFault("POST", "/v1/services/shop/ask"), null);
+  const command = "echo ann%s3cr3t $PENTAD_ADDRESS; false";
+  const request = { name: "shop", address: "127.0.0.1", ports: [], command, greets: false };
+  assert.match((await askAsClient(request, "b")).check?.why ?? "", /: ann%\(removed\) 127.0.0.1$/);
 });
 
 Deno.test("a wrong password is tried less than five times in ten minutes", async () => {

@@ -11,7 +11,7 @@ const missing = await systemdHostMissing() ?? programsMissing("python3");
 const ADDRESS = "192.0.2.9/24";
 
 /** It closes the socket that systemd passes to it. 8 is IP_PKTINFO. */
-const SERVER = `import os, signal
+const SERVER = `import os, signal, sys
 from socket import *
 os.close(3)
 def bind(family, place, option=None):
@@ -22,9 +22,10 @@ def bind(family, place, option=None):
 kept = [bind(AF_INET, ("", 1)), bind(AF_INET, ("", 2), (IPPROTO_IP, 8)), bind(AF_INET6, ("", 3)),
     bind(AF_INET6, ("", 4), (IPPROTO_IPV6, IPV6_RECVPKTINFO)), bind(AF_INET6, ("::ffff:192.0.2.1", 5)),
     create_server(("", 64738), family=AF_INET6, dualstack_ipv6=True)]
+kept += [bind(AF_INET, (host, 7)) for host in ["127.0.0.1", *sys.argv[1:]]]
 signal.pause()`;
 const PREPARE = `cd /etc/systemd/system; echo "$1" > /run/shop.py
-printf '%s\\n' [Service] 'ExecStart=/usr/bin/python3 /run/shop.py' > shop.service
+printf '%s\\n' [Service] 'ExecStart=/usr/bin/python3 /run/shop.py 192.0.2.1 192.0.2.9' > shop.service
 printf '%s\\n' [Socket] ListenDatagram=6 > shop.socket
 for last in 7 8 9; do ip address add 192.0.2.$last/24 dev eth0; done
 systemctl start shop.socket; systemctl start shop`;
@@ -36,7 +37,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
   await using machine = await InspectedHost.make();
   const look = () => machine.call("readTraffic", ["shop.service"], ADDRESS);
   await machine.sh(PREPARE, SERVER);
-  await until("it listens", 120, async () => (await look()).sockets.length === 7);
+  await until("it listens", 120, async () => (await look()).sockets.length === 10);
 
   const outline = { ...outlineUnit("shop"), address: ADDRESS };
   const { requirements } = await machine.call("survey", outline, NOTHING_OBSERVED);
@@ -46,6 +47,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, missing) }, async () => {
     [
       "note closed:tcp/64738",
       "unreplicated port:udp/5",
+      "doubt port:udp/7",
       "unreplicated replies:udp/1",
       "unreplicated replies:udp/3",
       "doubt replies:udp/6",

@@ -13,7 +13,7 @@ import { HERE } from "../../ffi/abi.ts";
 import { readSocketOptions } from "../../ffi/pidfd.ts";
 import { readProcessFile } from "../data/processes.ts";
 import { listDescriptors } from "../data/references.ts";
-import { attempt, readLink } from "./files.ts";
+import { attempt, cacheByFile, readLink, readText } from "./files.ts";
 import { type Listener, listListeners, splitEndpoint } from "./sockets.ts";
 import { listPids, locateControlGroup, nameUnit, runForLines, showUnits } from "./units.ts";
 
@@ -22,6 +22,7 @@ const DESCRIPTORS_MAX = 512;
 /** A host may lend lower ports to its clients, but hardly any program listens on a random one. */
 const RANDOM_TCP_PORT_MIN = 32_768;
 const CLIENTS_MAX = 64;
+const ADDRESS = /\b\d{1,3}(\.\d{1,3}){3}\b|\b[\da-f]{4}(:[\da-f]{0,4}){2,7}/gi;
 /** With any of these, the kernel tells a server to which address a datagram was sent. */
 const DESTINATION_OPTIONS = [
   [HERE.IPPROTO_IP, HERE.IP_PKTINFO],
@@ -38,17 +39,30 @@ interface Holder {
 
 /** The ports that each service had at its last survey, by its name. */
 const previousPorts = new Map<string, readonly string[]>();
+const readAddresses = cacheByFile((path) => findAddresses(readText(path)));
 
+/** Reads a service's sockets, and returns a function that judges them, given its configuration files. */
 export async function surveyPorts(
   units: readonly Shown[],
   { name, address, recorded }: Outline,
   { isPlan, hasRestarted }: { readonly isPlan: boolean; readonly hasRestarted: boolean },
-): Promise<readonly Requirement[]> {
+): Promise<(files: Iterable<string>) => readonly Requirement[]> {
   const sockets = await listServerSockets(units);
   const previous = previousPorts.get(name) ?? [];
   previousPorts.set(name, sockets.map(identifyPort));
+
   const context = { address, previous, hasRestarted, recorded: recorded ?? (isPlan ? null : []) };
-  return judgePorts(sockets, context);
+  const lines = units.map((unit) => readProcessFile(Number(unit("MainPID")[0]), "cmdline"));
+  return ([...files]) => {
+    const isConfigured = (wanted: string) =>
+      findAddresses(lines.join("\n")).has(wanted) ||
+      files.some((path) => readAddresses(path)?.has(wanted));
+    return judgePorts(sockets, { ...context, isConfigured });
+  };
+}
+
+function findAddresses(text: string): ReadonlySet<string | null> {
+  return new Set(text.replace(/^[ \t]*(#|;|\/\/).*/gm, "").match(ADDRESS)?.map(stripPrefix));
 }
 
 export async function readTraffic(

@@ -96,8 +96,8 @@ async function takeFootprint(
   const sample = sampleProcesses(pids);
   const own = await findOwnPackages(units, packages);
   const hasRestarted = units.some((unit) => measureAgeMs(unit) < YOUNG_MS);
-  const ports = await surveyPorts(units, outline, { isPlan: observer === null, hasRestarted });
-  const hasPersonalPort = ports.some((need) =>
+  const judgePorts = await surveyPorts(units, outline, { isPlan: observer === null, hasRestarted });
+  const hasPersonalPort = judgePorts([]).some((need) =>
     need.kind === "port" && PERSONAL_PORT.test(need.name)
   );
 
@@ -126,7 +126,7 @@ async function takeFootprint(
       ...units.map((unit) => ({ kind: "unit", name: nameUnit(unit), dropIns: "" } as const)),
       ...files.needs,
       ...sockets.needs,
-      ...ports,
+      ...judgePorts(paths.scanned),
       ...needHostSettings(units, paths.scanned, sample),
       ...judgeReloads(units),
       ...observer === null ? [] : judgeCode(sample),
