@@ -4,6 +4,9 @@ import { FILES_FOLDER } from "../cluster/disk_place.ts";
 /** Each service's disk is mounted at its name in this directory. */
 export const MOUNTS_FOLDER = "/var/lib/pentad-services";
 
+/** Among the paths that resources mount, this stands for those of a script, which nobody knows. */
+export const ANY_DISK = "/*";
+
 /** dpkg has this file for as long as it changes packages. */
 export const DPKG_AT_WORK = "/var/lib/dpkg/updates/tmp.i";
 
@@ -95,6 +98,11 @@ export function hasLogName(path: string): boolean {
 /** Returns the directory in /home that a path lies in; null if there is none. */
 export function findPersonalHome(path: string): string | null {
   return /^\/home\/[^/]+/.exec(path)?.[0] ?? null;
+}
+
+/** True for a person's whole home, and for the directory of all homes. */
+export function holdsLogins(path: string): boolean {
+  return path === "/home" || findPersonalHome(path) === path;
 }
 
 export function isGenerated(path: string): boolean {

@@ -200,7 +200,12 @@ export class ProtectedServices {
     const expected = this.#expected === null ? [] : [this.#expected];
     const watches = [...this.#listOwn().map((each) => this.#catalogue.describe(each)), ...expected];
     const outlines = watches.map(({ outline }) => outline);
-    const managed = listManagedPaths(this.#parts.runtime.node.ha.listDefinitions());
+    // A unit with a mount namespace of its own mounts nothing on the host.
+    const isolated = watches.flatMap((each) => each.isolated);
+    const managed = listManagedPaths(
+      this.#parts.runtime.node.ha.listDefinitions()
+        .filter(({ action }) => action?.kind !== "systemd" || !isolated.includes(action.unit)),
+    );
     const describe = () =>
       outlines.length === 0 ? "" : JSON.stringify([this.#process.pid, outlines, managed]);
     const dropIns = watches.flatMap(({ outline: { name, units, root }, isolated }) => {

@@ -6,9 +6,9 @@
  */
 import { needAccount, needContent, needPackage } from "../../base/requirements/compare.ts";
 import type { Outline, StandbySettings } from "../../base/requirements/inspector_calls.ts";
-import { MOUNTS_FOLDER } from "../../base/requirements/places.ts";
+import { ANY_DISK, MOUNTS_FOLDER } from "../../base/requirements/places.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
-import type { Resource } from "../../ha/mod.ts";
+import { engineOf, type Resource } from "../../ha/mod.ts";
 import type { Watch } from "./host_calls.ts";
 import { DROP_IN, formatNameDropIn } from "./nfs/server_name.ts";
 import { listFiles, type Plan, readUnitLayout } from "./plan.ts";
@@ -77,8 +77,14 @@ function listDatabaseNeeds({ name, resource, details }: Plan["service"]): Requir
 /** Returns the paths at which these resources may mount something. */
 export function listManagedPaths(resources: readonly Resource[]): string[] {
   return resources.flatMap(({ action }) => {
+    const isScript = action?.kind === "exec" ||
+      (action?.kind === "systemd" && !action.unit.endsWith(".mount"));
+    if (isScript) return ANY_DISK;
     if (action?.kind === "ocf") {
-      return Object.values(action.parameters).map((value) => value.replace(/\/+$/, ""));
+      const paths = Object.values(action.parameters).map((value) => value.replace(/\/+$/, ""));
+      return action.type === "Filesystem" || engineOf(action) !== null
+        ? paths
+        : [...paths, ANY_DISK];
     }
     const name = action?.kind === "systemd" ? /(.*)\.mount$/.exec(action.unit)?.[1] : undefined;
     // A mount unit is named after its path, as systemd-escape(1) writes that.

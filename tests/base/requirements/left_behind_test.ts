@@ -98,4 +98,9 @@ Deno.test("each local file system is watched, moves with a resource, or is a gap
     "/refused",
     "/pool",
   ]]);
+
+  // A script may import a pool from shared disks, which no observer must keep open.
+  const script = readResources("systemd: import\n\tunit import.service\n").resources.values();
+  coverage.update(mounts, listManagedPaths([...resources.values(), ...script]));
+  assert.ok(watched.has("/") && !watched.has("/tank") && coverage.gaps.includes("/tank"));
 });

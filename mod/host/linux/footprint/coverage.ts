@@ -4,10 +4,17 @@
  *
  * @module
  */
-import { isHarmless, isWithin, MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
+import {
+  ANY_DISK,
+  isHarmless,
+  isWithin,
+  MOUNTS_FOLDER,
+} from "../../../base/requirements/places.ts";
 import { type Mount, mountAt, mountBelow } from "../fuse/mountinfo.ts";
 import type { Fanotify } from "./fanotify.ts";
+import { readText } from "./files.ts";
 
+const SYSTEM = ["/", "/var/lib"];
 const DRBD_DEVICE = /^147:/;
 /** Nobody can keep a file on these. A chroot has them in unusual places. */
 const UNWRITABLE =
@@ -40,7 +47,7 @@ export class Coverage {
       ).map(({ device }) => device),
     );
     // A resource may be a mere bind mount of the system's own file system.
-    for (const path of ["/", "/var/lib"]) moving.delete(mountBelow(mounts, path)?.device ?? "");
+    for (const path of SYSTEM) moving.delete(mountBelow(mounts, path)?.device ?? "");
 
     const watched = new Set<string>();
     const gaps = [];
@@ -48,6 +55,9 @@ export class Coverage {
       const { target, device, type, source } = mount;
       if (moving.has(device)) {
         if (this.#watched.has(device)) this.#group.watch(target, "remove");
+      } else if (managed.includes(ANY_DISK) && mayBeShared(mount, mounts)) {
+        if (this.#watched.has(device)) this.#group.watch(target, "remove");
+        gaps.push(target);
       } else if (!isRemote(mount)) {
         this.#group.ignoreMount(target);
         if (this.#group.watch(target, "add")) watched.add(device);
@@ -57,6 +67,15 @@ export class Coverage {
     this.#watched = watched;
     this.gaps = gaps;
   }
+}
+
+/** False for a file system that no other host can mount, or that this one mounts at boot. */
+function mayBeShared({ source, type, device }: Mount, mounts: readonly Mount[]): boolean {
+  if (!source.startsWith("/dev/") && type !== "zfs") return false;
+  const atBoot = readText("/etc/fstab").split("\n").filter((line) => !/^\s*#|noauto/.test(line))
+    .map((line) => mountAt(mounts, line.trim().split(/\s+/)[1] ?? ""));
+  return ![...atBoot, ...SYSTEM.map((path) => mountBelow(mounts, path))]
+    .some((each) => each?.device === device);
 }
 
 function mayHoldData(mount: Mount, mounts: readonly Mount[]): boolean {
