@@ -103,7 +103,12 @@ function judgeFindings(
   if (first.key === "inspection") {
     return { cause: "uninspected", reason: first.what, remedy: first.remedy, isUnknown: true };
   }
-  const waive = `accept that with ${waiving} ${shellWord(first.key)}`;
+  // One hint may point to several places, such as each person's home.
+  const isHint = first.kind === "doubt" && first.key[0] === "/" && waiving.endsWith("--waive");
+  const alike = isHint ? open.filter(({ key }) => key[0] === "/").slice(0, NAMED_MAX) : [first];
+  const waive = `accept that with ${waiving} ${
+    alike.map(({ key }) => shellWord(key)).join(" --waive ")
+  }`;
   return {
     ...first.kind === "doubt"
       ? { cause: "uninspected", isUnknown: true }

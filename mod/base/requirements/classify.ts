@@ -10,6 +10,7 @@ import type { MovingDirectory, Outline } from "./inspector_calls.ts";
 import {
   findHome,
   findPersonalHome,
+  holdsLogins,
   HOST_OWN,
   isConfiguration,
   isGenerated,
@@ -162,9 +163,10 @@ function nominate(path: string, { waived }: Subject): Pick<Disposition, "candida
   return { candidate: { path, role } };
 }
 
-/** The standby's other programs expect to find a common directory, and logrotate one of logs. */
+/** The standby keeps its own common directories and logs, and the homes with its people's SSH keys. */
 function chooseOption(path: string): "--config" | "--data" {
-  const isShared = isConfiguration(path) || COMMON.includes(path) || isWithin(path, "/var/log");
+  const isShared = isConfiguration(path) || COMMON.includes(path) || isWithin(path, "/var/log") ||
+    holdsLogins(path);
   return isShared ? "--config" : "--data";
 }
 

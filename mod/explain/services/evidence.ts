@@ -23,7 +23,11 @@ function describeLastAnswer(service: ServiceStatus, { at, resources }: Surroundi
   const { name, members, inspected_by: nodes, answered_at: times } = service;
   const { node: host, protection } = resources.find(({ id }) => members.includes(id)) ?? {};
   const standby = protection?.takeover_node ?? nodes.find((node) => node !== host);
-  if (times === undefined || !host || standby === undefined) return "";
+  if (!host || standby === undefined) return "";
+  if (times === undefined) {
+    const way = `; give it a client command with pentad protect ${name} --check`;
+    return `never asked on ${standby}${members.includes(`ip:${name}`) ? way : ""}`;
+  }
 
   const ageMs = Date.parse(at) - Date.parse(times[standby] ?? "");
   return Number.isNaN(ageMs)

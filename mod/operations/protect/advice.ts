@@ -37,6 +37,10 @@ export function describeOutlook(
     gaps.map(({ what }) => `it will not count as protected yet: ${what}`),
     "and",
   );
+  const options = gaps.flatMap(({ remedy }) => / --(data|config) .*/.exec(remedy)?.[0] ?? []);
+  if (options.length > 0) {
+    lines.push(`if it needs that, add${[...new Set(options)].join("")}; if not, add --waive PATH`);
+  }
   const steps = [...lacks.filter(({ choices }) => choices), ...mergeRemedies(gaps)];
 
   // A container cannot run the kernel's NFS server.

@@ -2,6 +2,7 @@
 import * as z from "zod";
 import { encodeText, toHex } from "../../base/codec/bytes.ts";
 import { sha256 } from "../../base/codec/seal.ts";
+import { holdsLogins } from "../../base/requirements/places.ts";
 import { formatBytes } from "../../base/size.ts";
 import { counted } from "../../base/text/counted.ts";
 import { listLinkLines } from "./link.ts";
@@ -17,6 +18,7 @@ const SERVER_PAUSE_S = 10;
 const FILES_PER_S = 15_000;
 /** A changed file is copied whole, at about half of what a gigabit link carries. */
 export const BYTES_PER_S = 50e6;
+const NO_LOGIN = "; its SSH keys then work only on the active host, unlike with --config";
 
 export function outcomeSchema() {
   return z.strictObject({
@@ -128,7 +130,7 @@ function diskLines(plan: Plan): string[] {
       const having = [source, standby].filter((node) => hosts[node]?.directories.includes(path));
       return role === "data"
         ? `${path} comes from that disk; the present one is kept as ${originalOf(path)} on ` +
-          having.join(" and ")
+          having.join(" and ") + (holdsLogins(path) ? NO_LOGIN : "")
         : `${path} comes from that disk, which covers each host's own while the service runs there`;
     }),
   ];

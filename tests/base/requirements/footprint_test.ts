@@ -133,7 +133,7 @@ const DISPOSITIONS:
       ...FOLDER,
       untrustedLink: "/a",
     }],
-    ["writes", "/home/ann/a", "run pentad protect shop --data /home/ann", ""],
+    ["writes", "/home/ann/a", "run pentad protect shop --config /home/ann", ""],
     ["writes", "/var/tmp/shop/a", "run pentad protect shop", "/var/tmp/shop"],
     ["writes", "/var/spool/shop", "file", "", { ...FOLDER, isEmpty: true }],
     ["writes", "/var/cache/till", "", "", { ...FOLDER, isEmpty: true }],

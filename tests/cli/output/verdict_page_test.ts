@@ -40,10 +40,17 @@ Deno.test("a terminal gets the services first; a pipe and --full get every detai
     const listParts = (page: string) => page.split("\n\n").map((part) => part.split(/\s/)[0]);
 
     const brief = done(await cli(["status"], TERMINAL)).out;
-    assert.deepEqual(listParts(brief), ["exec:web", "SERVICE", "NODE", "STREAM", "prod-a"]);
+    assert.deepEqual(listParts(brief), [
+      "exec:web",
+      "SERVICE",
+      "SERVICE",
+      "NODE",
+      "STREAM",
+      "prod-a",
+    ]);
     assert.match(brief, /\nconfig +ok ✓ +leader\n/);
     for (const { out } of [await cli(["status"]), await cli(["status", "--full"], TERMINAL)]) {
-      assert.deepEqual(listParts(out), ["exec:web", "NODE", "STREAM", "RESOURCE"]);
+      assert.deepEqual(listParts(out), ["exec:web", "NODE", "STREAM", "RESOURCE", "SERVICE"]);
       assert.ok(out.includes(now), out);
     }
   });
@@ -79,6 +86,7 @@ Deno.test("the evidence is shown, and is no warning", async () => {
         { answered_at: { nodeA: at } },
         "never answered on nodeB; try it with pentad protect web --prove",
       ],
+      [{}, "never asked on nodeB"],
       [{ answered_at: { nodeB: at } }, "last answered on nodeB 2 h 04 m ago"],
       [{ stays_behind: ["/a", "/b", "/c", "/d", "/e"] }, "stays behind: /a, /b, /c and 2 more"],
       [{ direct_clients: ["192.0.2.7"] }, "clients of the host's own address: 192.0.2.7"],

@@ -12,6 +12,7 @@ import type { Outline } from "../../../base/requirements/inspector_calls.ts";
 import {
   findHome,
   hasLogName,
+  holdsLogins,
   isConfiguration,
   isHarmless,
   isWithin,
@@ -92,6 +93,7 @@ function collectDeclared(
     paths.homeDirectories = listHomeDirectories();
     addDeclared(paths, own, outline);
     paths.addUnitDirectories(units);
+    addOwnHomes(paths, accounts, outline);
     for (const unit of units) if (!hasOwnRoot(unit)) paths.addUnit(unit);
     return paths;
   };
@@ -103,6 +105,16 @@ function collectDeclared(
   for (const home of shared) paths.add(home.slice(0, -1), "may use");
   addOwned(paths, accounts, sample);
   return paths;
+}
+
+/** Adds its account's home if that is /var/lib/UNIT, which no other program shares. */
+function addOwnHomes(paths: UsedPaths, accounts: readonly string[][], { units }: Outline): void {
+  for (const [, , id, , , home = ""] of accounts) {
+    const isNamesake = units.includes(`${home.replace("/var/lib/", "")}.service`);
+    if (isNamesake && paths.mayTouch(home) && `${statFile(home)?.uid}` === id) {
+      paths.add(home, "owns");
+    }
+  }
 }
 
 /** Adds what its packages and its configuration say, and so what it may not have used yet. */
@@ -119,7 +131,9 @@ function addDeclared(paths: UsedPaths, own: OwnPackages, { directories, units }:
     paths.add(path, "names");
     paths.scan(path);
   }
-  for (const { path, role } of directories) paths.scanDirectory(path, role);
+  for (const { path, role } of directories) {
+    paths.scanDirectory(path, holdsLogins(path) ? "data" : role);
+  }
   for (const path of own.directories.filter(isConfiguration)) {
     paths.scanDirectory(path, "configuration");
   }

@@ -129,5 +129,7 @@ async function listRules(...command: readonly string[]): Promise<string | null> 
     throw error;
   });
   if (result?.out.endsWith(" bytes in total)\n")) throw new Error("The firewall is too large");
+  const isFailure = result?.code && !/not (supported|permitted)|Invalid argument/.test(result.err);
+  if (isFailure && command[0] === "nft") throw new Error(`${command[0]}: ${result.err.trim()}`);
   return result?.out ?? null;
 }
