@@ -149,7 +149,9 @@ export class ClientWatch {
     const { node, now, askFrom } = this.#parts;
     const reply = request === null ? { answers: {} } : await this.ask(request);
     const { answer } = reply.check ?? {};
-    const finding = request && judgeReply(reply, request);
+    // A host cannot even reach the ports of a whole server that it runs.
+    const isTelling = request !== null && (reply.client !== node || answer !== undefined);
+    const finding = isTelling ? judgeReply(reply, request) : null;
     series.failures = finding === null ? 0 : series.failures + 1;
     series.hasPassed ||= answer === "yes";
     const isFrequent = answer === "yes" || answer === "broken";

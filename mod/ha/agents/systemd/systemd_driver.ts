@@ -4,6 +4,7 @@
  * @module
  */
 import type { ResourceId } from "../../../base/id.ts";
+import { CRASHING } from "../../../base/problem/running_faults.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { Held, OperationResult, ProcessHealth, ProcessPort } from "../../../host/ports.ts";
 import type { SystemdAction } from "../action.ts";
@@ -153,7 +154,9 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
         tell(status === 0 ? output : null);
       });
     unit.judge(states, { look, mayBeSilent: spec.service?.mayBeSilent === true }, (health) => {
-      if ("held" in health || (health.state === "running" && health.why)) {
+      // The reason for a failure outlasts the restart, and this one would remain a warning.
+      const isCrashing = health.state === "failed" && health.why === CRASHING;
+      if (isCrashing || "held" in health || (health.state === "running" && health.why)) {
         this.#remarked.add(spec.id);
       }
       done(health);

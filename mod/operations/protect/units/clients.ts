@@ -12,6 +12,7 @@ import {
   stripPrefix,
 } from "../../../base/requirements/ports.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
+import { isEphemeral } from "../../../base/server/source/workload.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { ASKS_SINCE, type Reply } from "../../../explain/services/answers.ts";
 import { isThere } from "../../../node/votes.ts";
@@ -54,7 +55,8 @@ export function expectAnswers(plan: Plan, cluster: Cluster): Plan {
   if (nodes.some(({ version }) => predates(version, ASKS_SINCE))) return plan;
   const { ports = [] } = services?.find(({ name }) => name === plan.service.name) ?? {};
   const request = { ...plan.request, check: readCheck(plan, cluster) };
-  return { ...plan, request, expectedPorts: listPublicPorts(ports) };
+  const expectedPorts = listPublicPorts(ports).filter((id) => !isEphemeral(id));
+  return { ...plan, request, expectedPorts };
 }
 
 /** Returns the last task of `unprotect`, which fails if that has left a dead server. */
