@@ -17,6 +17,7 @@ import { CONSOLE_MUTANTS } from "./console/server.ts";
 import { COMPARISON_MUTANTS } from "./footprint/comparison.ts";
 import { REMEDY_MUTANTS } from "./footprint/remedies.ts";
 import { PATH_MUTANTS } from "./footprint/paths.ts";
+import { GAP_MUTANTS } from "./footprint/records.ts";
 import { STATUS_MUTANTS } from "./footprint/status.ts";
 import { SOLE_DATA_MUTANTS } from "./ha/sole_data.ts";
 import { COPIES_MUTANTS } from "./copies.ts";
@@ -322,6 +323,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COMPARISON_MUTANTS,
   ...REMEDY_MUTANTS,
   ...PATH_MUTANTS,
+  ...GAP_MUTANTS,
   ...STATUS_MUTANTS,
   ...SCHEDULED_MUTANTS,
   ...RECORD_MUTANTS,
