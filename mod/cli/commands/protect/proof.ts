@@ -78,7 +78,7 @@ async function hasLastingDoubt(client: Cli["client"], id: string): Promise<boole
   const { services } = await client.get<StatusDocument>("/v1/status");
   return services?.find(({ resource }) => resource === id)?.findings.some((each) =>
     each.kind === "doubt" && !each.waived && !awaitsPort(each) &&
-    !["inspection", CHECK_PENDING.key].includes(each.key)
+    each.key !== "inspection" && each.what !== CHECK_PENDING.what
   ) ?? false;
 }
 
