@@ -25,6 +25,7 @@ const NOTHING = /^$/;
 const SECRET = "the combination of the safe";
 const KEY = `"/etc/ssl/till/it's \\$(a) *.key"`;
 const MODULE = "/usr/lib/nginx/modules/ngx_http_echo_module.so";
+const NAMED = "/srv/till bank.lan /run/till/lock /var/log/receipts/a.log";
 const UNITS = "/etc/systemd/system";
 
 /** A text says why a kind has no case here. */
@@ -64,6 +65,12 @@ const CASES: Record<Exclude<Requirement, Finding>["kind"], readonly Case[] | str
     finding: /\*\.key differs/,
     changes: /\*\.key$/,
     isLater: true,
+  }, {
+    provoke: {
+      nodeA: "echo d /run/till > /etc/tmpfiles.d/own.conf; systemd-tmpfiles --create own.conf",
+    },
+    finding: /own.conf is missing/,
+    changes: /^\/etc\/tmpfiles.d\/own.conf$/,
   }],
   file: [{
     provoke: { nodeA: "echo '0 0 2 1 * root true' >> /etc/cron.d/till" },
@@ -102,6 +109,20 @@ const CASES: Record<Exclude<Requirement, Finding>["kind"], readonly Case[] | str
     provoke: { nodeA: "echo 192.0.2.7 bank.lan >> /etc/hosts" },
     finding: /bank.lan/,
     changes: /^\/etc\/hosts$/,
+  }, {
+    provoke: { nodeA: "install -d -o till -g adm -m 750 /var/log/receipts" },
+    finding: /\/var\/log\/receipts, where it logs, is missing/,
+    changes: NOTHING,
+  }, {
+    provoke: { nodeA: `chmod +x ${UNITS}/clerk.service` },
+    finding: /clerk.service lacks the mode 755/,
+    changes: /\/clerk.service$/,
+    isLater: true,
+  }, {
+    provoke: { nodeA: "setcap cap_net_raw+p /usr/bin/sleep" },
+    finding: /sleep lacks the capabilities/,
+    changes: NOTHING,
+    byHand: "setcap cap_net_raw+p /usr/bin/sleep",
   }],
   port: [{
     provoke: { nodeB: "systemd-run -u squatter perl /usr/lib/till.pl" },
@@ -122,7 +143,7 @@ printf '%s\n' 'Package: till' 'Version: 1' 'Architecture: all' > DEBIAN/control
 echo 'use IO::Socket; open($held{$_}, "<", $_) for glob("/etc/ssl/till/* ${MODULE}");
   $server = IO::Socket::INET->new(LocalPort => 7000, Listen => 9, ReuseAddr => 1);
   $SIG{PIPE} = "IGNORE"; while ($client = $server->accept) { print $client "open\n"; close $client }' > usr/lib/till.pl
-printf '%s\n' [Service] 'ExecStart=/usr/bin/perl /usr/lib/till.pl /srv/till bank.lan' \
+printf '%s\n' [Service] 'ExecStart=/usr/bin/perl /usr/lib/till.pl ${NAMED}' \
   [Install] WantedBy=multi-user.target > usr/lib/systemd/system/till.service
 dpkg-deb -b . ../till.deb; dpkg -i ../till.deb; echo '0 0 1 1 * root true' > /etc/cron.d/till`;
 
@@ -197,7 +218,8 @@ testOffice("every printed remedy works word for word", {
     assert.equal(refusal.match(/whole server/g)?.length, 1, refusal);
     await follow(bed, refusal.replace(/.*whole server.*/, ""), cases);
 
-    const show = `getent passwd till ann; id -Gn till; stat -c '%U %G %a' /etc/ssl/till ${KEY}`;
+    const show =
+      `getent passwd till ann; id -Gn till; stat -c '%U %G %a' /run/till /var/log/receipts /etc/ssl/till ${KEY}`;
     assert.equal(await bed.shell("nodeB", show), await bed.shell("nodeA", show));
     await command(bed, "nodeA", formatProtect(bed));
     await bed.expectQuiet("nodeA");

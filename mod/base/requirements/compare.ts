@@ -2,6 +2,7 @@
 import type { Distribution } from "../platform/distribution.ts";
 import { listAccountDifferences } from "./accounts.ts";
 import { compareFirewalls } from "./firewall.ts";
+import { findWithheld, parsePermissions } from "./permissions.ts";
 import { adviseRemedy, PROTECT_WHOLE_SERVER } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
@@ -160,7 +161,8 @@ export function listShortfalls(
     need.kind === "package" && need.version !== "" && host.findVersion(need.name) === null
   );
   return all.filter(({ requirement: need }) =>
-    !lacksOwnPackage || need.kind === "package" || need.kind === "setting" ||
+    !lacksOwnPackage || need.kind === "package" ||
+    (need.kind === "setting" && need.type !== "log") ||
     (need.kind === "account" && need.id !== "")
   );
 }
@@ -215,6 +217,12 @@ function compareSetting(need: Setting, host: HostView, source: string): Differen
   const own = host.readSetting(need);
   if (own === value) return null;
 
+  if (type === "log") return own === "" ? { what: `${name}, where it logs, is missing` } : null;
+  if (type === "mode") {
+    // A missing file has a finding of its own.
+    const withheld = own && findWithheld(parsePermissions(value), parsePermissions(own));
+    return withheld ? { what: `${name} lacks ${withheld} that it has on ${source}` } : null;
+  }
   if (type === "zone") return { what: `the time zone differs from ${name}, which ${source} has` };
   if (type === "hosts") return { what: `/etc/hosts does not give ${name} the address ${value}` };
   if (type !== "firewall") return { what: `${name} is not ${value}, unlike on ${source}` };

@@ -13,6 +13,7 @@ import { shellWord } from "../text/shell_word.ts";
 import { listAccountDifferences } from "./accounts.ts";
 import { PASSWORD_PREFIX } from "./fetchable.ts";
 import { isPackagePath, stripFileName } from "./places.ts";
+import { grantsPrivileges, isRootsDirectory, parsePermissions } from "./permissions.ts";
 import type { Requirement } from "./requirement.ts";
 
 type Of<Kind> = Extract<Requirement, { readonly kind: Kind }>;
@@ -67,7 +68,7 @@ export function adviseRemedy(need: Requirement, context: RemedyContext): string 
         ? adviseCommands(["ln", "-sT", "--", need.target, need.path])
         : "put such a link in its place";
     case "setting":
-      return adviseSetting(need, context);
+      return advisePermissions(need, context) ?? adviseSetting(need, context);
     case "port":
       return "stop that program; ss -lntup names it";
     default:
@@ -134,6 +135,27 @@ function adviseUnit({ name, dropIns }: Of<"unit">, context: RemedyContext): stri
   }
   const moves = extra.map((path) => ["mv", "-b", path, `${path}.disabled`]);
   return `${adviseCommands(...moves, ["systemctl", "daemon-reload"])}; or give ${source} the same`;
+}
+
+/** Returns null for another setting, and if no command would do. */
+function advisePermissions(need: Of<"setting">, context: RemedyContext): string | null {
+  const { host, all } = context;
+  const wanted = parsePermissions(need.value);
+  const file = all.get(need.name);
+  if (need.type === "mode") {
+    return file?.kind === "content" && !grantsPrivileges(wanted) ? adviseFile(file, context) : null;
+  }
+  if (need.type !== "log") return null;
+
+  const { isDirectory, user, group, mode } = wanted;
+  const isKnown = (type: string, name: string) =>
+    all.has(`${type}:${name}`) || host.findAccount(type, name)?.name === name;
+  if (!isKnown("user", user) || !isKnown("group", group)) return null;
+  for (let name = stripFileName(need.name); name !== "/"; name = stripFileName(name)) {
+    if (!isRootsDirectory(parsePermissions(host.readSetting({ ...need, name })))) return null;
+  }
+  const options = ["-o", user, "-g", group, "-m", (mode & 0o3777).toString(8)];
+  return adviseCommands(["install", ...options, isDirectory ? "-d" : "/dev/null", need.name]);
 }
 
 /** Forwarding gets no command, because without its firewall the host would route for anybody. */

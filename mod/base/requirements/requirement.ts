@@ -48,7 +48,7 @@ export type Requirement =
   | { readonly kind: "mount"; readonly path: string; readonly source: string }
   /** Must be free on the standby. The name is such as `tcp/*:80`. */
   | { readonly kind: "port"; readonly name: string }
-  /** A value of the host's. `type` is `zone`, `hosts`, `sysctl` or `firewall`. */
+  /** A value of the host's. `type` is `zone`, `hosts`, `sysctl`, `firewall`, `mode` or `log`. */
   | { readonly kind: "setting" } & Readonly<Record<"type" | "name" | "value", string>>
   /** Many requirements of the kind `name`, which the inspector has compressed. */
   | { readonly kind: "bundle"; readonly name: string; readonly data: string }

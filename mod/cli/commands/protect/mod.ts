@@ -94,7 +94,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
         await prove(cli, resource);
       } else if (isProtected) {
         cli.print.note("to test a move there and back, repeat the command with --prove");
-      }
+      } else if (mustProve) cli.print.note("no move is tested until it is protected");
       printJson(cli, ended);
     });
   return [protect, unprotectCommand(cli)];

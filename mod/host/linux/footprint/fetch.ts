@@ -93,6 +93,9 @@ export async function installItems(text: string, key: Uint8Array): Promise<null>
   for (const file of files) await installFile(file);
   if (passwords.length > 0) await setPasswords(passwords);
   if (files.some(({ path }) => path.includes("/systemd/"))) await run("systemctl", "daemon-reload");
+  for (const { path } of files.filter((each) => each.path.startsWith("/etc/tmpfiles.d/"))) {
+    await run("systemd-tmpfiles", "--create", path);
+  }
   return null;
 }
 

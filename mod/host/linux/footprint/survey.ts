@@ -18,6 +18,7 @@ import {
   judgeReloads,
   measureDisk,
 } from "./condition.ts";
+import { needPreparations } from "./values/permissions.ts";
 import { needHostSettings } from "./values/host_settings.ts";
 import { describeHere, type Tools } from "./host_view.ts";
 import type { Observer } from "./observer.ts";
@@ -128,6 +129,7 @@ async function takeFootprint(
       ...sockets.needs,
       ...judgePorts(paths.scanned),
       ...needHostSettings(units, paths.scanned, sample),
+      ...needPreparations({ ...evidence, ...files, paths }),
       ...judgeReloads(units),
       ...observer === null ? [] : judgeCode(sample),
       ...judgeHostName(sample.files.keys(), Deno.hostname().replace(/\..*/, ""), outline),

@@ -25,7 +25,7 @@ export function packRequirements(all: readonly Requirement[]): readonly Requirem
 
 /** The service's own accounts stay loose, so that they are checked even if a bundle is too large. */
 function isBulky(need: Requirement): boolean {
-  if (need.kind === "setting") return need.type === "hosts";
+  if (need.kind === "setting") return ["hosts", "mode", "log"].includes(need.type);
   return BULKY_KINDS.includes(need.kind) && !("id" in need && Number(need.id) < 1000);
 }
 

@@ -8,9 +8,12 @@ import { resultOf } from "../../system/command.ts";
 import { listCommandLines } from "../configuration.ts";
 import { attempt, cacheByFile, readLink, readText } from "../files.ts";
 import type { Sample } from "../sample.ts";
+import { readPermissions } from "./permissions.ts";
 
 const BOUNDS = { limitMs: 60_000, bytesMax: 64 * 1024 ** 2 } as const;
 const FORWARDING = { forward: "net.ipv4.ip_forward", forward6: "net.ipv6.conf.all.forwarding" };
+/** Below 1024, this lets any user open privileged ports. */
+const LOWEST_PORT = "net.ipv4.ip_unprivileged_port_start";
 const TUNNEL = /^\/dev\/(net\/tun|ppp)\b/;
 /** A line of /proc/net/netlink for the protocol with which IPsec is set up. It ends with the inode. */
 const XFRM_SOCKET = /^\w+ +6 .* (\d+) *$/gm;
@@ -26,7 +29,9 @@ export function needHostSettings(
   const zone = /zoneinfo\/(.+)/.exec(readLink("/etc/localtime"))?.[1] ?? readZoneRule();
   const forwarding = Object.entries(isRouter(units, sample) ? FORWARDING : {})
     .filter(([, name]) => readSysctl(name) === "1");
+  const needsLowPorts = sample.privileged.size === 0 && parseInt(readSysctl(LOWEST_PORT)) < 1024;
   return [
+    ...needsLowPorts ? [needSetting("sysctl", LOWEST_PORT)] : [],
     ...hasOwnZone ? [] : [needSetting("zone", zone)],
     ...needHostNames(lines.join("\n"), files),
     ...forwarding.map(([, name]) => needSetting("sysctl", name)),
@@ -80,8 +85,11 @@ export function readSetting({ type, name, value }: Setting, firewall: HostFirewa
       const hosts = readHosts("/etc/hosts");
       return hosts?.own.has(name) ? value : hosts?.addresses.get(name)?.join(" ") ?? "";
     }
+    case "mode":
+    case "log":
+      return readPermissions(name);
     case "sysctl":
-      return Object.values(FORWARDING).includes(name) ? readSysctl(name) : "";
+      return [...Object.values(FORWARDING), LOWEST_PORT].includes(name) ? readSysctl(name) : "";
     default:
       return summarizeFirewall(firewall, name);
   }
