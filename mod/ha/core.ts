@@ -62,6 +62,7 @@ import { SoleOwner } from "./sole_owner/sole_owner.ts";
 import { TenureNote } from "./sole_owner/tenure_note.ts";
 import { type HaView, viewOf } from "./view.ts";
 import { encodeFailure, type Report } from "./wire.ts";
+import { blamed } from "./manager/plan_state.ts";
 
 /**
  * With up to this many resources, every resource's actual state is compared with its wanted state
@@ -555,6 +556,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const isManaged = this.#isFresh && this.#files.mode !== "disarmed" &&
       this.definitionOf(id)?.wanted === "started";
     return isManaged && entry?.state === "started" ? entry.node : null;
+  }
+
+  /** True while the manager avoids a node, because the resource has failed there. */
+  hasFailedOn(id: ResourceId, node: NodeId): boolean {
+    return blamed(this.#files.status.services.get(id)).includes(node);
   }
 
   /** True if the manager's decisions leave a resource running on this node. */

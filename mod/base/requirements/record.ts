@@ -16,6 +16,8 @@ export const REQUIREMENTS_FOLDER = "ha/requirements";
 const VERSION = 1;
 /** Of the finding that a failed test move leaves for its node. */
 export const PROOF_KEY = "proof";
+/** Of the finding about a node on which the service has failed, and has never answered. */
+export const START_KEY = "start";
 /** Maximum length of each list in the record. */
 export const ENTRIES_MAX = 250;
 const TEXT_MAX = 400;

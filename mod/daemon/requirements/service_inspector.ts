@@ -15,6 +15,7 @@ import {
   NO_FOOTPRINT,
   PROOF_KEY,
   type RequirementsRecord,
+  START_KEY,
 } from "../../base/requirements/record.ts";
 import { isConfiguration } from "../../base/requirements/places.ts";
 import type { Millis } from "../../base/time.ts";
@@ -43,6 +44,8 @@ export interface ServiceParts {
   readonly node: string;
   readonly process: Pick<InspectorProcess, "call">;
   readonly findRole: () => Role;
+  /** True while one of its units counts as failed on this node, which it has moved to. */
+  readonly hasFailedHere?: () => boolean;
   readonly read: () => RequirementsRecord;
   readonly update: (edit: RecordEdit) => Promise<void>;
 }
@@ -70,7 +73,8 @@ export class ServiceInspector {
     const state = JSON.stringify([
       role,
       outline,
-      role === "standby" && [source, record.requirements, prepare === undefined],
+      role === "standby" &&
+      [source, record.requirements, prepare === undefined, this.#parts.hasFailedHere?.()],
     ]);
     if (state === this.#inspected && began < this.#dueAt) return;
     this.#inspected = state;
@@ -148,6 +152,7 @@ export class ServiceInspector {
         what: `on ${node}, ${each.what}`,
         remedy: `on ${node}, ${each.remedy}`,
       })),
+      ...this.#recallFailure(outline, known),
     ];
     this.#failures = 0;
     return (record) => {
@@ -160,6 +165,17 @@ export class ServiceInspector {
         footprint: { ...footprint, inspectors },
       };
     };
+  }
+
+  /** The manager forgets a failure when this daemon restarts, but its cause is probably still there. */
+  #recallFailure({ name }: Outline, { hosts, clients }: RequirementsRecord): HostFinding[] {
+    const { node, hasFailedHere } = this.#parts;
+    const hasFailed = hasFailedHere?.() || hosts[node]?.some(({ key }) => key === START_KEY);
+    if (!hasFailed || clients?.answeredAt[node] !== undefined) return [];
+
+    const what = `it has failed on ${node}, and has not run there since`;
+    const remedy = `correct that, and run pentad protect ${name} --prove`;
+    return [{ kind: "lack", key: START_KEY, what, remedy }];
   }
 
   #doubt(trouble: string): RecordEdit {

@@ -229,6 +229,12 @@ export class ProtectedServices {
       node: this.#self,
       process: this.#process,
       findRole: () => this.#findRole(name),
+      hasFailedHere: () => {
+        const { node: { ha }, self } = this.#parts.runtime;
+        const { plan, members = [] } = this.#catalogue.find(name) ?? {};
+        return plan?.source !== this.#self &&
+          members.some((id) => id.startsWith("systemd:") && ha.hasFailedOn(id, self));
+      },
       read: () => this.#catalogue.find(name)?.record ?? NO_REQUIREMENTS,
       update: (edit) =>
         updateRequirements(this.#parts, this.#catalogue.find(name)?.plan.service.resource ?? name, {

@@ -10,7 +10,7 @@ import type { Millis } from "../../base/time.ts";
 import { formatShortage } from "../load/room.ts";
 import { type Closed, closedTo, readinessOf, unfit } from "../manager/eligibility.ts";
 import { isOutstanding, NOT_CHECKED, NOT_REPORTED } from "../readiness/obstacle.ts";
-import type { Draft } from "../manager/plan_state.ts";
+import { blamed, type Draft } from "../manager/plan_state.ts";
 import { failureGap, hasFailedOn, hasInstances } from "./failures.ts";
 import { leaderGap, type Leaders, leadersOf } from "./followers.ts";
 import type { Gap, Grounds, Service } from "./gap.ts";
@@ -81,7 +81,10 @@ export class Survivors {
       const failed = service.members.find((id) => hasFailedOn(grounds, id, member.id));
       const isAvoided = draft.wasTried(service.id, member.id);
       if (failed !== undefined || isAvoided) {
-        const id = failed ?? service.id;
+        const { services } = grounds.situation.status;
+        const id = failed ?? service.members.find((each) =>
+          blamed(services.get(each)).includes(member.id)
+        ) ?? service.id;
         const mayBeChosen = !isAvoided && !hasInstances(grounds, id);
         return { member, gap: failureGap(grounds, id, member), mayBeChosen };
       }

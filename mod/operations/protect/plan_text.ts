@@ -93,7 +93,7 @@ export function protectLines(plan: Plan, own: readonly string[]): string[] {
     ...own,
     ...listLinkLines(plan),
     ...(hosts[standby]?.settings ?? []).map((path) =>
-      `${standby} gets a copy of ${path}, and keeps its own as ${originalOf(path)}`
+      `${standby} gets a copy of ${path}, and keeps its own, if any, as ${originalOf(path)}`
     ),
     ...(withUnits ? [`systemd no longer starts ${service.units.join(", ")} on ${withUnits}`] : []),
     ...(running ? [`it also runs on ${running} now, and is stopped there`] : []),

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import {
   listFindings,
+  NO_FOOTPRINT,
   NO_REQUIREMENTS,
   NOTHING_OBSERVED,
+  type RequirementsRecord,
 } from "../../../mod/base/requirements/record.ts";
 import { ServiceInspector } from "../../../mod/daemon/requirements/service_inspector.ts";
 import { outlineUnit } from "./inspected_host.ts";
@@ -62,4 +64,29 @@ Deno.test("an overdue inspection is a gap until it ends", async () => {
   );
   await inspection;
   assert.deepEqual(listFindings(stored, ["a"]), []);
+});
+
+Deno.test("a failure on the standby outlasts its daemon, until the service has run there", async () => {
+  let stored: RequirementsRecord = {
+    ...NO_REQUIREMENTS,
+    footprint: { ...NO_FOOTPRINT, inspectors: ["a"] },
+  };
+  const survey = { requirements: [], observed: NOTHING_OBSERVED, candidates: [], isolable: [] };
+  const table = [
+    ["standby", false, []],
+    ["standby", true, ["start"]],
+    ["standby", false, ["start"]],
+    ["active", false, []],
+  ] as const;
+  for (const [role, hasFailed, keys] of table) {
+    await new ServiceInspector({
+      node: "b",
+      process: { call: () => Promise.resolve(Object(role === "active" ? survey : [])) },
+      findRole: () => role,
+      hasFailedHere: () => hasFailed,
+      read: () => stored,
+      update: (edit) => Promise.resolve(void (stored = edit(stored))),
+    }).tend(outlineUnit("shop"));
+    assert.deepEqual(listFindings(stored, ["b"]).map(({ key }) => key), keys);
+  }
 });

@@ -3,7 +3,7 @@ import { messageOf } from "../../../base/problem/message_of.ts";
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
 import { GUEST_ID } from "../../../base/proxmox/drives.ts";
 import { awaitsPort, listPublicPorts } from "../../../base/requirements/ports.ts";
-import { CHECK_PENDING, PROOF_KEY } from "../../../base/requirements/record.ts";
+import { CHECK_PENDING, PROOF_KEY, START_KEY } from "../../../base/requirements/record.ts";
 import { protectionSummary } from "../../../explain/protection.ts";
 import { awaitsInspection } from "../../../node/findings.ts";
 import type { ResourceStatus, ServiceStatus, StatusDocument } from "../../../node/view.ts";
@@ -82,12 +82,12 @@ async function hasLastingDoubt(client: Cli["client"], id: string): Promise<boole
   ) ?? false;
 }
 
-/** True if nothing has been found against the service but the failure of an earlier proof. */
+/** True if nothing has been found against the service but the failure of an earlier proof or start. */
 export async function awaitsProof({ client }: Cli, id: string): Promise<boolean> {
   const { services } = await client.get<StatusDocument>("/v1/status");
   const open = services?.find(({ resource }) => resource === id)?.findings
     .filter(({ kind, waived }) => !waived && kind !== "note" && kind !== "advice") ?? [];
-  return open.length > 0 && open.every(({ key }) => key === PROOF_KEY);
+  return open.length > 0 && open.every(({ key }) => key === PROOF_KEY || key === START_KEY);
 }
 
 export async function prove(cli: Cli, id: string): Promise<void> {
@@ -108,7 +108,9 @@ export async function prove(cli: Cli, id: string): Promise<void> {
       .catch((error) => cli.print.note(`the result was not recorded: ${messageOf(error)}`));
   };
   await move(cli, id, standby).catch(async (error) => {
-    if (isProblem(error, "ha.not-reached")) await record([`it has not started on ${standby}`]);
+    if (!isProblem(error, "ha.not-reached")) throw error;
+    cli.print.note(`it has not started on ${standby}; the journal there has the cause`);
+    await record([`it has not started on ${standby}`]);
     throw error;
   });
   const differences = usual === null ? [] : await compareOn(cli, standby, usual);
@@ -138,10 +140,13 @@ async function compareOn(cli: Cli, node: string, usual: Sighting): Promise<reado
   const { nodes } = await cli.client.get<StatusDocument>("/v1/status");
   if (!awaitsInspection({ nodes })) return [];
   for (const end = performance.now() + Math.max(VERDICT_MS, cli.waits ? cli.waitMs : 0);;) {
+    const { node: host } = await cli.client.get<ResourceStatus>(addressOf(usual.service.resource));
+    if (host !== null && host !== node) return [`on ${node}, it has failed; see the journal there`];
+
     const now = await lookAtService(cli, usual.service.resource);
     const lines = now?.service.inspected_by[0] === node
       ? listDifferences(usual, now)
-      : ["it has not been inspected"];
+      : ["it has not run long enough to be inspected; see the journal there"];
     if (now !== null && lines.length === 0) cli.print.note(`on ${node}, ${describeProof(now)}`);
     if (lines.length === 0 || performance.now() > end || cli.io.signal.aborted) {
       return lines.map((line) => `on ${node}, ${line}`);

@@ -67,7 +67,7 @@ export function needPreparations(service: RunningService): Requirement[] {
   ];
 }
 
-/** Returns the files whose permissions count. Root can read any file, but not run any. */
+/** Returns the paths whose permissions count. Root can read any file, but not run any. */
 function listRestricted({ outline, pids, sample, needs, paths }: RunningService): string[] {
   const isAllRoot = [...sample.users].every((id) => id === "0");
   const programs = [...new Set(pids.map((pid) => readLink(`/proc/${pid}/exe`)))]
@@ -76,7 +76,11 @@ function listRestricted({ outline, pids, sample, needs, paths }: RunningService)
     const info = statFile(path);
     return info?.isFile && (!isAllRoot || ((info.mode ?? 0) & 0o111) !== 0);
   });
-  return [...programs, ...files];
+
+  // A server that keeps a process of root's opens its keys with that one.
+  const parents = new Set(sample.privileged.size === 0 ? files.map(stripFileName) : []);
+  for (const path of parents) parents.add(stripFileName(path));
+  return [...programs, ...files, ...[...parents].filter((path) => stripFileName(path) !== "/")];
 }
 
 /** Returns the directories of its logs, and each file in /var/log that it could not create itself. */
