@@ -76,6 +76,7 @@ export function testVerdicts(
       new Trial(bed, { ...service, name, address: bed.rack.spareAddress(at) })
     );
     for (const trial of trials) await trial.install();
+    await finishAll(trials.map((trial) => trial.fill()));
     for (const trial of trials) await trial.protect();
     await finishAll(trials.map((trial) => trial.use()));
     console.log((await bed.run("nodeB", "pentad status -o table")).out);
@@ -89,7 +90,7 @@ export function testVerdicts(
 }
 
 /** With the same order on both hosts, accounts get the same IDs, so few services are refused. */
-export async function installPackages(bed: Bed, services: readonly UnitService[]): Promise<void> {
+async function installPackages(bed: Bed, services: readonly UnitService[]): Promise<void> {
   const list = (field: "packages" | "clients") => services.map((each) => each[field]).join(" ");
   await bed.shell(
     "client",
@@ -104,7 +105,7 @@ export async function installPackages(bed: Bed, services: readonly UnitService[]
   ]);
 }
 
-export class Trial {
+class Trial {
   /** True if pentad has ever said that the service survives. */
   isPromised = false;
   readonly #bed: Bed;
@@ -120,14 +121,18 @@ export class Trial {
     this.#service = service;
   }
 
-  /** The service has data and a working client before pentad hears of it. */
   async install(): Promise<void> {
-    const { name, unit, install } = this.#service;
+    const { unit, install } = this.#service;
     const host = this.#bed.rack.address("nodeA");
-    const script = `systemctl stop ${unit} || :\n${install}\nsystemctl -q enable --now ${unit}`;
+    const script =
+      `systemctl stop ${unit} || :; systemctl reset-failed\n${install}\nsystemctl -q enable --now ${unit}`;
     await this.#bed.shell("nodeA", withVariables(host, script));
-    this.#answer = await this.#visit(host, "early");
-    assert.notEqual(this.#answer, null, `${name} does not work on one server`);
+  }
+
+  /** The service has data and a working client before pentad hears of it. */
+  async fill(): Promise<void> {
+    this.#answer = await this.#visit(this.#bed.rack.address("nodeA"), "early");
+    assert.notEqual(this.#answer, null, `${this.#service.name} does not work on one server`);
   }
 
   async protect(): Promise<void> {

@@ -38,7 +38,7 @@ export const TWELVE: Readonly<Record<string, UnitService>> = {
       nodeB: `sysctl net.ipv4.ip_forward=1; nft 'table ip vpn { chain out {
         type nat hook postrouting priority 100; ip saddr 10.8.0.0/24 masquerade; }; }'`,
       nodeA:
-        "echo multihome >> /etc/openvpn/server/office.conf; systemctl restart openvpn-server@office",
+        "sed -i 1imultihome /etc/openvpn/server/office.conf; systemctl restart openvpn-server@office",
     },
   }),
   "syncthing": adapt("Syncthing", { unit: "syncthing@bob" }),
