@@ -11,8 +11,11 @@ export interface Permissions {
 }
 
 const SET_IDS = 0o6000;
-const READ_AND_EXECUTE = 0o555;
-const OTHERS_READ = 0o004;
+/** The bits that count, and the one that admits everybody. A directory only has to be searched. */
+const BITS = {
+  file: { counted: SET_IDS | 0o555, open: 0o004 },
+  directory: { counted: 0o111, open: 0o001 },
+} as const;
 const OTHERS_WRITE = 0o022;
 
 export function printPermissions(given: Permissions): string {
@@ -28,12 +31,13 @@ export function parsePermissions(value: string): Permissions {
 /** Returns what `own` withholds of that which `wanted` permits; null if nothing. */
 export function findWithheld(wanted: Permissions, own: Permissions): string | null {
   const { user, group, mode, capabilities } = wanted;
+  const { counted, open } = wanted.isDirectory ? BITS.directory : BITS.file;
   if (capabilities !== "" && capabilities !== own.capabilities) return "the capabilities";
-  if ((mode & ~own.mode & (SET_IDS | READ_AND_EXECUTE)) !== 0) {
+  if ((mode & ~own.mode & counted) !== 0) {
     return `the mode ${mode.toString(8)}`;
   }
 
-  const isOpenToAll = (own.mode & (OTHERS_READ | SET_IDS)) === OTHERS_READ;
+  const isOpenToAll = (own.mode & counted & (open | SET_IDS)) === open;
   return isOpenToAll || (user === own.user && group === own.group)
     ? null
     : `the owner ${user}:${group}`;

@@ -15,6 +15,8 @@ Deno.test("a standby may permit more than the service's host, but not less", () 
     ["f:root:root:755:", "f:root:root:644:", "the mode 755"],
     ["f:root:shop:640:", "f:root:root:640:", "the owner root:shop"],
     ["f:root:root:755:01", "f:root:root:755:", "the capabilities"],
+    ["d:bob:bob:755:", "d:bob:bob:700:", "the mode 755"],
+    ["d:bob:bob:2755:", "d:root:root:711:", undefined],
   ] as const;
   for (const [value, own, lack] of table) {
     const need = { ...needSetting("mode", "/etc/key"), value };

@@ -19,12 +19,13 @@ export const DRAWN: Readonly<Record<string, UnitService>> = {
         > /etc/gdnsd/zones/shop.test`,
     write:
       `echo "marks TXT $MARK" | ssh plain 'cat >> /etc/gdnsd/zones/shop.test; gdnsdctl reload-zones'`,
-    read: "dig +short @$SERVER marks.shop.test txt > records; sort records",
+    read: "dig +short +tries=1 @$SERVER marks.shop.test txt > records; sort records",
   },
   "snmpd": {
     packages: "snmpd",
     clients: "snmp",
     unit: "snmpd",
+    isEffortless: true,
     install: `sed -i '/^sysLocation/d; s/^agentaddress.*/agentaddress udp:161/' /etc/snmp/snmpd.conf
       echo rwcommunity secret >> /etc/snmp/snmpd.conf`,
     write: `place=$(snmpget ${SNMP}); snmpset ${SNMP} s "$(echo $place | tr -d '"')-$MARK"`,
@@ -55,6 +56,10 @@ export const DRAWN: Readonly<Record<string, UnitService>> = {
     packages: "mpd",
     clients: "mpc",
     unit: "mpd",
+    byHand: {
+      nodeA: "pentad protect mpd --data /home/bob/Music",
+      nodeB: "chmod 755 /home/bob",
+    },
     install:
       `systemctl disable --now mpd.socket; chmod 755 /home/bob; install -do bob /home/bob/Music
       ln -s /home/bob/Music /var/lib/mpd/music/bob

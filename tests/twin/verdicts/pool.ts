@@ -7,12 +7,13 @@ const PEOPLES_FILES = "proftpd-core pure-ftpd rsync lighttpd minidlna transmissi
 const OTHERS = "beanstalkd ngircd inspircd etcd-server squid haproxy varnish tinyproxy influxdb " +
   "nats-server dictd icecast2 nbd-server caddy gearman-job-server prometheus-alertmanager";
 
-/** Returns the names of ten packages: three on UDP, three with people's files, and four others. */
-export function drawServices(seed: number): string[] {
+/** Returns ten packages that are not `known`: three on UDP, three with people's files, and four others. */
+export function drawServices(seed: number, known: readonly string[] = []): string[] {
   const random = new Prng(seed);
   const draw = (pool: string, count: number) => {
+    const names = pool.split(" ").filter((name) => !known.includes(name));
     const drawn = new Set<string>();
-    while (drawn.size < count) drawn.add(random.pick(pool.split(" ")) ?? "");
+    while (drawn.size < count) drawn.add(random.pick(names) ?? "");
     return [...drawn];
   };
   return [...draw(UDP, 3), ...draw(PEOPLES_FILES, 3), ...draw(OTHERS, 4)];

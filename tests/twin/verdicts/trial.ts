@@ -137,7 +137,7 @@ class Trial {
 
   async protect(): Promise<void> {
     const { name, unit, address, isEffortless, byHand = {} } = this.#service;
-    const command = `pentad protect ${unit} --name ${name} --address ${address}`;
+    let command = `pentad protect ${unit} --name ${name} --address ${address}`;
     let said = await this.#type("nodeA", command);
     if (isEffortless) assert.match(said, SURVIVES);
 
@@ -149,7 +149,9 @@ class Trial {
 
     for (let round = 0; round < ROUNDS_MAX && !this.isPromised; round++) {
       const remedies = [...said.replace(ALTERNATIVE, "").matchAll(REMEDY)];
-      if (remedies.length === 0) break;
+      const options = /repeat the command with( [^;\n]+)/.exec(said)?.[1] ?? "";
+      if (remedies.length === 0 && options === "") break;
+      command += options;
       for (const [, node = "nodeA", remedy = ""] of remedies) await this.#type(node, remedy);
       if (!this.isPromised) said = await this.#type("nodeA", command);
     }

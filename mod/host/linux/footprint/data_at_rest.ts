@@ -49,13 +49,14 @@ const LEFTOVER = /\.((before|from)-pentad|pentad-\w+|set-aside)\b/;
 export function listOwnAccounts(
   units: readonly Shown[],
   words: readonly string[],
-  { users }: Sample,
+  { users, privileged }: Sample,
 ): readonly string[][] {
   const declared = units.flatMap((unit) => unit("User"));
   return readTable("passwd").filter(([name = "", , id = ""]) => {
     if (isPerson(id)) return declared.includes(name) || declared.includes(id);
     // A server that runs as root may take its account only for a client, as ftpd takes ftp.
-    return OWN_ID.test(id) && (users.has(id) || words.some((word) => word.includes(name)));
+    const isNamed = (word: string) => privileged.size > 0 ? word.includes(name) : word === name;
+    return OWN_ID.test(id) && (users.has(id) || words.some(isNamed));
   });
 }
 

@@ -9,7 +9,12 @@ import { isMoving } from "../../../../base/requirements/classify.ts";
 import { needContent, needSetting } from "../../../../base/requirements/compare.ts";
 import type { Outline } from "../../../../base/requirements/inspector_calls.ts";
 import { printPermissions } from "../../../../base/requirements/permissions.ts";
-import { findLogPlace, isWithin, stripFileName } from "../../../../base/requirements/places.ts";
+import {
+  findLogPlace,
+  isConfiguration,
+  isWithin,
+  stripFileName,
+} from "../../../../base/requirements/places.ts";
 import type { Requirement } from "../../../../base/requirements/requirement.ts";
 import { listed, type Shown } from "../../../../base/requirements/unit_properties.ts";
 import { cString, openLibc } from "../../../ffi/libc.ts";
@@ -72,15 +77,19 @@ function listRestricted({ outline, pids, sample, needs, paths }: RunningService)
   const isAllRoot = [...sample.users].every((id) => id === "0");
   const programs = [...new Set(pids.map((pid) => readLink(`/proc/${pid}/exe`)))]
     .filter((path) => paths.mayTouch(path) && !isMoving(path, outline) && readCapabilities(path));
-  const files = needs.flatMap((need) => need.kind === "content" ? need.path : []).filter((path) => {
-    const info = statFile(path);
-    return info?.isFile && (!isAllRoot || ((info.mode ?? 0) & 0o111) !== 0);
-  });
+  const compared = needs.flatMap((need) => need.kind === "content" ? need.path : []);
+  const files = compared.filter((path) =>
+    !isAllRoot || ((statFile(path)?.mode ?? 0) & 0o111) !== 0
+  );
 
-  // A server that keeps a process of root's opens its keys with that one.
-  const parents = new Set(sample.privileged.size === 0 ? files.map(stripFileName) : []);
+  // A server that keeps a process of root's opens its keys with that one, but its data with any.
+  const reached = [
+    ...files.filter((path) => sample.privileged.size === 0 || !isConfiguration(path)),
+    ...outline.directories.map(({ path }) => path),
+  ];
+  const parents = new Set(reached.map(stripFileName));
   for (const path of parents) parents.add(stripFileName(path));
-  return [...programs, ...files, ...[...parents].filter((path) => stripFileName(path) !== "/")];
+  return [...programs, ...files, ...parents];
 }
 
 /** Returns the directories of its logs, and each file in /var/log that it could not create itself. */
