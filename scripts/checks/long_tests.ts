@@ -26,7 +26,7 @@ export const SERIES_ONLY: readonly string[] = [
     "services/drawn",
   ),
   ...nameTests("twin/stories", "updates", "update_troubles", "differences", "clients"),
-  ...nameTests("twin/verdicts", "twelve", "drawn"),
+  ...nameTests("twin/verdicts", "twelve", "drawn", "redrawn"),
   ...nameTests("twin/servers/source", "variants"),
   ...nameTests("daemon", "systemd", "files/mount", "operations/killed"),
   ...nameTests(

@@ -44,6 +44,14 @@ const ALTERNATIVE = /(; or |protect the whole server).*/g;
 const ROUNDS_MAX = 3;
 const CLIENT_LIMIT_S = 30;
 
+/** Turns a service of the whole server's tests into one that is protected as a unit. */
+export function adaptService(
+  service: OfficeService | undefined,
+  own: Partial<UnitService> & Pick<UnitService, "unit">,
+): UnitService {
+  return { ...service ?? assert.fail(`${own.unit} has no such service`), ...own };
+}
+
 /** Returns a root that has the services and their clients only in apt's cache. */
 export function provideRoot(name: string, services: Services): Promise<string> {
   const cached = Object.values(services).flatMap(({ packages, clients }) => [packages, clients]);

@@ -1,15 +1,9 @@
 /** The services of the whole server's test, each protected as a unit. @module */
 import { SERVICES } from "../servers/services/services.ts";
-import type { UnitService } from "./trial.ts";
-
-function adapt(title: string, own: Partial<UnitService> & Pick<UnitService, "unit">): UnitService {
-  const service = SERVICES[title];
-  if (service === undefined) throw new Error(`no service is called ${title}`);
-  return { ...service, ...own };
-}
+import { adaptService, type UnitService } from "./trial.ts";
 
 export const TWELVE: Readonly<Record<string, UnitService>> = {
-  "kea": adapt("Kea", {
+  "kea": adaptService(SERVICES["Kea"], {
     unit: "kea-dhcp4-server",
     clients: "busybox",
     isEffortless: true,
@@ -17,21 +11,21 @@ export const TWELVE: Readonly<Record<string, UnitService>> = {
     read: `for mark in $(ls -t lease.* | cut -d. -f2); do echo $mark
       busybox udhcpc -fnq -i eth0 -s /bin/true -x "0x3d:\\"$mark\\"" 2>&1 | grep -o 'lease of [0-9.]*'; done`,
   }),
-  "slapd": adapt("slapd", { unit: "slapd", clients: "ldap-utils" }),
-  "cups": adapt("CUPS", {
+  "slapd": adaptService(SERVICES["slapd"], { unit: "slapd", clients: "ldap-utils" }),
+  "cups": adaptService(SERVICES["CUPS"], {
     unit: "cups",
     clients: "cups-client",
     byHand: { nodeB: "useradd git", nodeA: "pentad protect cups --waive /home" },
   }),
-  "prosody": adapt("Prosody", { unit: "prosody", clients: "go-sendxmpp" }),
-  "radicale": adapt("Radicale, bound to the address", {
+  "prosody": adaptService(SERVICES["Prosody"], { unit: "prosody", clients: "go-sendxmpp" }),
+  "radicale": adaptService(SERVICES["Radicale, bound to the address"], {
     unit: "radicale",
     byHand: {
       nodeA:
         `sed -i "s/^hosts.*/hosts = $SERVER:5232/" /etc/radicale/config; systemctl restart radicale`,
     },
   }),
-  "openvpn": adapt("OpenVPN, with forwarding and NAT", {
+  "openvpn": adaptService(SERVICES["OpenVPN, with forwarding and NAT"], {
     unit: "openvpn-server@office",
     clients: "openvpn",
     byHand: {
@@ -41,18 +35,24 @@ export const TWELVE: Readonly<Record<string, UnitService>> = {
         "sed -i 1imultihome /etc/openvpn/server/office.conf; systemctl restart openvpn-server@office",
     },
   }),
-  "syncthing": adapt("Syncthing", { unit: "syncthing@bob" }),
-  "vsftpd": adapt("vsftpd", {
+  "syncthing": adaptService(SERVICES["Syncthing"], { unit: "syncthing@bob" }),
+  "vsftpd": adaptService(SERVICES["vsftpd"], {
     unit: "vsftpd",
     everywhere: "useradd -ms /bin/bash ann; echo ann:secret | chpasswd",
     write: "echo text | curl -sST - ftp://ann:secret@$SERVER/$MARK",
     read: "curl -sSl ftp://ann:secret@$SERVER/",
   }),
-  "node-red": adapt("Node-RED, in /opt", {
+  "node-red": adaptService(SERVICES["Node-RED, in /opt"], {
     unit: "node-red",
     everywhere: "cp -r /given/node-red /opt/",
   }),
-  "freeradius": adapt("FreeRADIUS", { unit: "freeradius", clients: "freeradius-utils" }),
-  "rabbitmq": adapt("RabbitMQ", { unit: "rabbitmq-server", clients: "amqp-tools python3-pika" }),
-  "gitolite": adapt("gitolite", { unit: "ssh" }),
+  "freeradius": adaptService(SERVICES["FreeRADIUS"], {
+    unit: "freeradius",
+    clients: "freeradius-utils",
+  }),
+  "rabbitmq": adaptService(SERVICES["RabbitMQ"], {
+    unit: "rabbitmq-server",
+    clients: "amqp-tools python3-pika",
+  }),
+  "gitolite": adaptService(SERVICES["gitolite"], { unit: "ssh" }),
 };
