@@ -3,6 +3,7 @@ import type { Distribution } from "../platform/distribution.ts";
 import { listAccountDifferences } from "./accounts.ts";
 import { compareFirewalls } from "./firewall.ts";
 import { findWithheld, parsePermissions } from "./permissions.ts";
+import { listPortNames, listPublicPorts } from "./ports.ts";
 import { adviseRemedy, PROTECT_WHOLE_SERVER } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 
@@ -63,9 +64,8 @@ export function needSetting(type: string, name: string): Setting {
 /** Returns the need for the firewall's rules on each port that other hosts can reach at `address`. */
 export function needFirewall(needs: readonly Requirement[], address: string | null): Setting[] {
   const family = address?.includes(":") ? "6" : "";
-  return needs.filter((need) => need.kind === "port")
-    .filter(({ name }) => !/\/((\[::ffff:)?127\.|\[::1\])/.test(name))
-    .map(({ name }) => needSetting("firewall", name.replace(/\/.*:/, `${family}/`)));
+  return listPublicPorts(listPortNames(needs))
+    .map((id) => needSetting("firewall", id.replace("/", `${family}/`)));
 }
 
 /** The key by which a requirement is waived. */

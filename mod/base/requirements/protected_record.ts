@@ -5,6 +5,7 @@
  * @module
  */
 import { isRecord } from "../cluster/database_lineage.ts";
+import { parseJson } from "../codec/json.ts";
 import { PROTECTED_FILE } from "../tree_paths.ts";
 
 export const RECORD_DAMAGED = `"${PROTECTED_FILE}" is damaged`;
@@ -17,12 +18,8 @@ export interface ProtectedRecord {
 }
 
 export function readProtectedRecord(text: string): ProtectedRecord {
-  try {
-    const entries: unknown = JSON.parse(text || "[]");
-    if (Array.isArray(entries)) return { entries, isDamaged: !entries.every(isPlan) };
-  } catch {
-    // Text that is not JSON has no entries either.
-  }
+  const entries = parseJson(text || "[]");
+  if (Array.isArray(entries)) return { entries, isDamaged: !entries.every(isPlan) };
   return { entries: [], isDamaged: true };
 }
 

@@ -116,7 +116,11 @@ async function listServerSockets(units: readonly Shown[]): Promise<ServerSocket[
 
       const lowest = protocol === "tcp" ? Math.max(first, RANDOM_TCP_PORT_MIN) : first;
       sockets.push({
-        ...{ protocol, host, port, inode, queued },
+        protocol,
+        host,
+        port,
+        inode,
+        queued,
         unit: nameUnit(unit),
         pids: own.map(({ pid }) => pid),
         isEphemeral: !isActivating && port >= lowest && port <= last,
