@@ -1,24 +1,11 @@
 /** The routes of the storage plugin for Proxmox VE. Creating a volume is an operation. @module */
 import * as z from "zod";
-import { parseVmid, PHASES, SNAPSHOT_NAME } from "../../base/volumes/volume.ts";
-import { volumeSize } from "../../operations/volumes/add.ts";
+import { parseVmid, PHASES } from "../../base/volumes/volume.ts";
 import { listVolumes } from "../../operations/volumes/stored.ts";
-import type { VolumeCall } from "../node/volume_calls.ts";
 import { groundOf } from "../operations/attempt.ts";
-import { DONE, done, json, type Route, route } from "../route.ts";
-
-const SNAPSHOT = z.lazy(() => z.string().regex(SNAPSHOT_NAME));
-const CALL = {
-  answer: { status: 200, content: DONE },
-  problems: [
-    "storage.no-volume",
-    "storage.volume-busy",
-    "storage.volume-unready",
-    "config.no-quorum",
-    "config.unknown-outcome",
-    "join.not-a-member",
-  ],
-} as const;
+import { done, json, type Route, route } from "../route.ts";
+import { CALL, declareCall, flag, SNAPSHOT } from "./calls.ts";
+import { snapshotRoutes } from "./snapshot_routes.ts";
 
 const LIST = z.lazy(() =>
   z.strictObject({
@@ -81,25 +68,7 @@ export const volumeRoutes: readonly Route[] = [
       }),
     }),
   ),
-  declareCall("resize", "Enlarges a volume", () => ({ size_bytes: volumeSize() })),
-  declareCall("snapshot", "Takes a snapshot of both copies of a volume", () => ({
-    snapshot: SNAPSHOT,
-    local: flag("Only of this node's copy, which is enough for a backup"),
-  })),
-  declareCall("rollback", "Returns an unused volume to a snapshot", () => ({
-    snapshot: SNAPSHOT,
-    dry_run: flag("Only check that this is possible"),
-  })),
-  route({
-    ...CALL,
-    method: "DELETE",
-    path: "/v1/volumes/{name}/snapshots/{snapshot}",
-    summary: "Deletes a snapshot, if it exists",
-    async handle({ node, parameters: { name = "", snapshot = "" } }) {
-      await node.callVolume(name, { verb: "delete-snapshot", snapshot });
-      return done();
-    },
-  }),
+  ...snapshotRoutes,
   route({
     ...CALL,
     method: "DELETE",
@@ -111,21 +80,3 @@ export const volumeRoutes: readonly Route[] = [
     },
   }),
 ];
-
-function declareCall(verb: VolumeCall["verb"], summary: string, shape: () => z.ZodRawShape): Route {
-  return route({
-    ...CALL,
-    method: "POST",
-    path: `/v1/volumes/{name}/${verb}`,
-    summary,
-    body: z.lazy(() => z.strictObject(shape())),
-    async handle({ node, body, parameters: { name = "" } }) {
-      await node.callVolume(name, { ...body, verb } as VolumeCall);
-      return done();
-    },
-  });
-}
-
-function flag(description: string) {
-  return z.boolean().optional().meta({ description });
-}

@@ -6,11 +6,12 @@
  */
 import { decodeText, encodeText } from "../codec/bytes.ts";
 import { crc32 } from "../codec/checksum.ts";
-import { isNodeName } from "../id.ts";
 import { VOLUMES_FOLDER } from "../tree_paths.ts";
-import { isBetween, isDiskName } from "../cluster/replicated_disk.ts";
+import { isDiskName } from "../cluster/replicated_disk.ts";
+import { isNode, isSize, matches, SECTOR_BYTES } from "./fields.ts";
+import { isSnapshot, type Snapshot, SNAPSHOT_ID } from "./snapshot.ts";
 
-export { VOLUMES_FOLDER };
+export { SECTOR_BYTES, VOLUMES_FOLDER };
 
 /** Followed by a volume's name, this is the device that Proxmox VE opens. */
 export const DEVICE_PREFIX = "/dev/mapper/pentad_";
@@ -21,29 +22,9 @@ export const STORAGE_TYPE = "pentad";
 /** The ID tells the type, so a guest's definition alone says which disks it needs. */
 export const STORAGE_ID = /^pentad(?:-[\w.-]{1,64})?$/;
 export const VOLUME_NAME = /^vm-(\d{1,9})-[\w.-]{1,80}$/;
-export const SNAPSHOT_NAME = /^\w[\w-]{0,63}$/;
-export const SNAPSHOTS_MAX = 128;
-export const SECTOR_BYTES = 512;
 
 export const PHASES = ["wanted", "expected", "sending", "held", "sent"] as const;
-const SNAPSHOT_STATES = ["taking", "complete", "deleting"] as const;
-const SNAPSHOT_ID = /^[0-9a-f]{12}$/;
 const BYTES_MAX = 60 * 1024;
-
-export interface Snapshot {
-  readonly name: string;
-  /** Random, so that what an interrupted attempt has left never passes for a later snapshot. */
-  readonly id: string;
-  /** The size that the volume had. */
-  readonly bytes: number;
-  readonly state: typeof SNAPSHOT_STATES[number];
-  /** The node that holds back the writes while the snapshot is being taken. */
-  readonly taker: string;
-  /** The nodes that have yet to take it, or to delete it. */
-  readonly awaited: readonly string[];
-  /** Why a node could not take it. */
-  readonly fault?: string | undefined;
-}
 
 /** A node's request that the other one let go of the volume. */
 export interface Claim {
@@ -123,26 +104,7 @@ function isVolume(value: unknown): value is Volume {
     (remains === null || Object.values(remains).every((place) => typeof place === "string"));
 }
 
-function isSnapshot(value: unknown): value is Snapshot {
-  const { name, id, bytes, state, taker, awaited, fault = "" } = Object(value);
-  return matches(name, SNAPSHOT_NAME) && matches(id, SNAPSHOT_ID) && isSize(bytes) &&
-    SNAPSHOT_STATES.includes(state) && isNode(taker) && typeof fault === "string" &&
-    Array.isArray(awaited) && awaited.every(isNode);
-}
-
 function isClaim(value: unknown): value is Claim {
   const { node, phase } = Object(value);
   return isNode(node) && PHASES.includes(phase);
-}
-
-function isNode(value: unknown): boolean {
-  return typeof value === "string" && isNodeName(value);
-}
-
-function isSize(value: unknown): boolean {
-  return isBetween(value, SECTOR_BYTES) && Number(value) % SECTOR_BYTES === 0;
-}
-
-function matches(value: unknown, pattern: RegExp): boolean {
-  return typeof value === "string" && pattern.test(value);
 }

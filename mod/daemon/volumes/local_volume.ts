@@ -85,6 +85,11 @@ export class LocalVolume {
     return this.parts.copies.records.states.of(this.diskName);
   }
 
+  /** Returns the mapping through which a snapshot is read. */
+  mapSnapshot(name: string): Mapping {
+    return new Mapping(this.record.name, name);
+  }
+
   /** Adds what is in memory to the facts about the mapping. */
   view(facts: MappingFacts, isOverdue = false): VolumeView {
     const { self, record: { claim, name }, parts: { runtime, copies } } = this;

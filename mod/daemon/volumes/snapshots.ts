@@ -1,10 +1,10 @@
 /** Takes, opens, writes back and deletes the snapshots of a volume. @module */
-import { type Snapshot, SNAPSHOTS_MAX, type Volume } from "../../base/volumes/volume.ts";
+import { type Snapshot, SNAPSHOTS_MAX } from "../../base/volumes/snapshot.ts";
+import type { Volume } from "../../base/volumes/volume.ts";
 import { toHex } from "../../base/codec/bytes.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { type LocalVolume, waitUntil } from "./local_volume.ts";
-import { Mapping } from "./mappings.ts";
 import { acquire } from "./ownership.ts";
 import { ThinSnapshot } from "./thin_snapshot.ts";
 
@@ -65,7 +65,7 @@ export async function deleteSnapshot(volume: LocalVolume, name: string): Promise
   if (volume.record.rollback === snapshot.id) {
     throw volume.busy(`the rollback to "${name}" is not complete; repeat it first`);
   }
-  if (!await new Mapping(volume.record.name, name).remove()) {
+  if (!await volume.mapSnapshot(name).remove()) {
     throw volume.busy(`its snapshot "${name}" is being read`);
   }
   await markDeleted(volume, snapshot);
@@ -73,7 +73,7 @@ export async function deleteSnapshot(volume: LocalVolume, name: string): Promise
 
 export async function openSnapshot(volume: LocalVolume, name: string): Promise<void> {
   const { bytes, local } = await locate(volume, findComplete(volume.record, name), name);
-  const mapping = new Mapping(volume.record.name, name);
+  const mapping = volume.mapSnapshot(name);
   if ((await mapping.inspect()).mapping !== "none") return;
   await mapping.create({ device: await local.open(), bytes }, "--readonly");
 }
@@ -119,13 +119,13 @@ export function listPending(volume: LocalVolume): readonly Snapshot[] {
 /** Does this node's part in taking or deleting a snapshot. */
 export async function settleSnapshot(volume: LocalVolume, snapshot: Snapshot): Promise<void> {
   if (isOrphan(volume, snapshot)) return await markDeleted(volume, snapshot);
-  const { self, record } = volume;
+  const { self } = volume;
   const local = new ThinSnapshot(volume.place, snapshot.id);
   let fault: string | undefined;
   if (snapshot.state === "taking") {
     await local.take().catch((error) => fault = `${self}: ${messageOf(error)}`.slice(0, FAULT_MAX));
   } else {
-    await new Mapping(record.name, snapshot.name).remove();
+    await volume.mapSnapshot(snapshot.name).remove();
     await local.remove();
   }
   await editSnapshot(volume, snapshot, `was dealt with on ${self}`, (now) => ({

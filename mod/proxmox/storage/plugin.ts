@@ -5,15 +5,11 @@
  * @module
  */
 import { POOL_NAME } from "../../base/cluster/disk_place.ts";
-import {
-  DEVICE_PREFIX,
-  SNAPSHOT_NAME,
-  STORAGE_ID,
-  STORAGE_TYPE,
-  VOLUME_NAME,
-} from "../../base/volumes/volume.ts";
+import { DEVICE_PREFIX, STORAGE_ID, STORAGE_TYPE, VOLUME_NAME } from "../../base/volumes/volume.ts";
 import { MIGRATION_DIRECTORY, PLUGIN_PACKAGE } from "../guests/migration_calls.ts";
 import { MOVE_GUARD } from "./move_guard.ts";
+import { PATHS } from "./plugin_paths.ts";
+import { SNAPSHOTS } from "./plugin_snapshots.ts";
 
 /** The newest version of the interface that was tested. */
 const API_VERSION = 15;
@@ -59,6 +55,8 @@ sub call {
     request('POST', "volumes/$volume/$verb", \%body);
     return 1;
 }
+
+sub find_device { return '${DEVICE_PREFIX}' . shift; }
 
 sub volumes { return @{ request('GET', 'volumes')->{volumes} }; }
 `;
@@ -142,32 +140,11 @@ sub volume_qemu_snapshot_method { return 'storage'; }
 `;
 
 const VOLUMES = String.raw`
-# The volumes that this process has created.
-my %is_new;
-
 sub parse_volname {
     my ($class, $volume) = @_;
     my ($name, $vmid) = $volume =~ /(${VOLUME_NAME.source})/
         or die "'$volume' is not the name of a volume, such as vm-100-disk-0\n";
     return ('images', $name, $vmid, undef, undef, undef, 'raw');
-}
-
-sub filesystem_path {
-    my ($class, $config, $volume, $snapshot) = @_;
-    my ($type, $name, $vmid) = $class->parse_volname($volume);
-    my $path = '${DEVICE_PREFIX}' . $name . ($snapshot ? '@' . $snapshot : '');
-    # The move of a running drive copies its holes as zeros, and passes QEMU no option but this path.
-    # The driver zeroinit drops zeros where nothing has been written yet.
-    if ($is_new{$name} && grep { ((caller($_))[3] // '') =~ /::qemu_drive_mirror$/ } 1 .. 3) {
-        $path = 'json:' . $json->encode({ driver => 'zeroinit', 'detect-zeroes' => 'on', 'x-next' => $path });
-    }
-    return wantarray ? ($path, $vmid, $type) : $path;
-}
-
-sub qemu_blockdev_options {
-    my ($class, $config, $id, $volume, $machine, $options) = @_;
-    my $path = $class->filesystem_path($config, $volume, $options->{'snapshot-name'});
-    return { driver => 'host_device', filename => $path };
 }
 
 sub list_images {
@@ -230,11 +207,6 @@ sub volume_size_info {
     return wantarray ? ($image->{size}, 'raw', 0, undef) : $image->{size};
 }
 
-sub volume_resize {
-    my ($class, $config, $id, $volume, $bytes) = @_;
-    return call($volume, 'resize', size_bytes => $bytes + 0);
-}
-
 # pentad leaves a ticket on the target of a live migration until QEMU has started there.
 sub activate_volume {
     my ($class, $id, $config, $volume, $snapshot) = @_;
@@ -264,31 +236,6 @@ sub begin_migration {
 }
 `;
 
-const SNAPSHOTS = String.raw`
-# A container's backup reads its snapshot at once, and must work while the other host is off.
-sub volume_snapshot {
-    my ($class, $config, $id, $volume, $snapshot) = @_;
-    return call($volume, 'snapshot', snapshot => $snapshot, local => $snapshot eq 'vzdump' ? \1 : \0);
-}
-
-sub volume_rollback_is_possible {
-    my ($class, $config, $id, $volume, $snapshot) = @_;
-    return call($volume, 'rollback', snapshot => $snapshot, dry_run => \1);
-}
-
-sub volume_snapshot_rollback {
-    my ($class, $config, $id, $volume, $snapshot) = @_;
-    return call($volume, 'rollback', snapshot => $snapshot);
-}
-
-sub volume_snapshot_delete {
-    my ($class, $config, $id, $volume, $snapshot) = @_;
-    die "'$snapshot' is not the name of a snapshot\n" if $snapshot !~ /${SNAPSHOT_NAME.source}/;
-    request('DELETE', 'volumes/' . ($class->parse_volname($volume))[1] . "/snapshots/$snapshot");
-    return;
-}
-`;
-
 /** Returns the Perl module for a daemon whose API listens on `socket`. */
 export function renderPlugin(socket: string): string {
   return `# pentad writes this file. Changes are lost.
@@ -304,7 +251,7 @@ use PVE::INotify;
 use PVE::Tools;
 
 my $SOCKET = '${socket.replace(/['\\]/g, "\\$&")}';
-${CLIENT}${MOVE_GUARD}${DECLARATION}${VOLUMES}${SNAPSHOTS}
+${CLIENT}${MOVE_GUARD}${DECLARATION}${PATHS}${VOLUMES}${SNAPSHOTS}
 1;
 `;
 }
