@@ -2,7 +2,7 @@
 
 /** Prints nothing on a host that does not use ZFS, where zfs(8) would load the module. */
 export const LIST_DATASETS = `if [ -d /sys/module/zfs ] && command -v zfs > /dev/null; then
-  zfs list -Hp -t filesystem,volume -o type,name,used,available,referenced
+  zfs list -Hp -t filesystem,volume -o type,name,used,available,referenced,logicalreferenced
 fi`;
 
 export interface Dataset {
@@ -11,8 +11,17 @@ export interface Dataset {
   readonly free: number;
   /** How full it is, or a dataset above it, if that is fuller. */
   readonly percent: number;
-  /** `used` includes neither snapshots nor a reservation. */
-  readonly zvols: readonly { readonly name: string; readonly used: number }[];
+  /** The size of its own files, without compression. */
+  readonly logical: number;
+  readonly zvols: readonly Zvol[];
+}
+
+interface Zvol {
+  readonly name: string;
+  /** This includes neither snapshots nor a reservation. */
+  readonly used: number;
+  /** What it would use without compression. */
+  readonly logical: number;
 }
 
 /** Ignores the lines that {@link LIST_DATASETS} has not printed. */
@@ -25,12 +34,13 @@ export function parseDatasets(lines: readonly string[]): readonly Dataset[] {
   // A dataset is listed after its parent.
   for (const [type, name = "", ...numbers] of rows) {
     if (type !== "filesystem") continue;
-    const [used = 0, free = 0] = numbers.map(Number);
+    const [used = 0, free = 0, , logical = 0] = numbers.map(Number);
     const above = datasets.get(findParent(name))?.percent ?? 0;
     const percent = Math.max(above, 100 * used / (used + free));
-    const zvols = (children.get(name) ?? [])
-      .map(([, name = "", , , referenced]) => ({ name, used: Number(referenced) }));
-    datasets.set(name, { name, used, free, percent, zvols });
+    const zvols = (children.get(name) ?? []).map(([, name = "", , , referenced, logical]) => (
+      { name, used: Number(referenced), logical: Number(logical) }
+    ));
+    datasets.set(name, { name, used, free, percent, logical, zvols });
   }
   return [...datasets.values()];
 }

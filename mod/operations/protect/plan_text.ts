@@ -29,6 +29,9 @@ export function outcomeSchema() {
     standby: z.string().nullable(),
     plan: z.array(z.string()).readonly().meta({ description: "What happens, as sentences" }),
     plan_id: z.string().meta({ description: "The same for two plans that do the same" }),
+    template: z.boolean().optional().meta({
+      description: "True for a template of Proxmox VE, which does not become a resource",
+    }),
     pause_s: z.number().meta({
       description: "The expected pause, without the service's own stop and start",
     }),

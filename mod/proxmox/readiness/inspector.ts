@@ -17,6 +17,7 @@ import type { DeviceReader } from "./host_devices.ts";
 import { needMachine } from "./machine.ts";
 import { jobFor, type PveSettings, readSettings, SETTINGS_FILES } from "./pve_settings.ts";
 import type { JobResult, ReplicationReport } from "./replication_state.ts";
+import { needCopiesOfOneAge } from "./mixed_copies.ts";
 import { needVolume } from "./volumes.ts";
 
 /**
@@ -127,6 +128,7 @@ export class GuestInspector implements HostInspector {
     if (announced(host, "pve down", () => this.#failed.size > 0)) check.lacks(NOT_SERVED);
     const { settings, volumes, bridges, devices } = needsOf(action.file.text);
     for (const volume of volumes) needVolume(check, volume);
+    needCopiesOfOneAge(check, volumes);
     for (const bridge of bridges) needBridge(check, bridge);
     for (const device of devices) needDevice(check, device, this.#parts.devices);
     if (action.kind === "vm") needMachine(check, settings, this.#parts.devices);

@@ -21,13 +21,13 @@ Deno.test("a dataset is as full as its quota, or as the pool around it", () => {
   const lines = [
     "filesystem rpool 850 150 1",
     "filesystem rpool/data 10 150 1",
-    "volume rpool/data/web 9 150 5",
+    "volume rpool/data/web 9 150 5 7",
     "filesystem rpool/limited 19 1 19",
     "filesystem tank 1 99 1",
   ].map((line) => line.replaceAll(" ", "\t"));
   assert.deepEqual(parseDatasets(lines).map(({ percent, zvols }) => [percent, zvols]), [
     [85, []],
-    [85, [{ name: "rpool/data/web", used: 5 }]],
+    [85, [{ name: "rpool/data/web", used: 5, logical: 7 }]],
     [95, []],
     [1, []],
   ]);

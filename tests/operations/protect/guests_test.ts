@@ -62,6 +62,20 @@ class World extends Pair {
     this.#manage();
   }
 
+  /** Gives both hosts the installer's pool of 100 GiB. The volume has 4 GiB of data, compressed to 2. */
+  useZfs(freeGiB: number): void {
+    this.node.put("storage.cfg", "zfspool: local-zfs\n\tpool rpool/data\n\n");
+    const rows = [
+      ["filesystem", "rpool", 100 - freeGiB, freeGiB, 0, 0],
+      ["filesystem", "rpool/data", 2, freeGiB, 0, 0],
+      ["filesystem", "rpool/data/subvol-100-disk-0", 2, freeGiB, 2, 4],
+      ["volume", "rpool/data/vm-100-disk-0", 2, freeGiB, 2, 4],
+    ].map((row) =>
+      row.map((each) => typeof each === "number" ? each * 1024 ** 3 : each).join("\t")
+    );
+    this.outputs.nodeA = this.outputs.nodeB = `proxmox\ndrbd\nplugin\n${rows.join("\n")}\n`;
+  }
+
   async call(verb: string, input: object = {}) {
     const first =
       await (await this.nodeA.request("POST", `/v1/${verb}`, { service: this.id, ...input }))
@@ -101,7 +115,8 @@ class World extends Pair {
     if (program === "pvesm") {
       const settings = ` ${args.slice(4).join(" ")}`.replaceAll(" --", "\n\t");
       node.put("storage.cfg", `${node.text("storage.cfg")}pentad: pentad${settings}\n\n`);
-    } else if (verb !== "move") this.#switch(verb === "start");
+    } else if (verb === "remove-jobs") node.put("replication.cfg", "");
+    else if (verb !== "move") this.#switch(verb === "start");
     while (verb === "move" && moves.length > 0) {
       const [key, source = "", storage = ""] = moves.splice(0, 4);
       if (!node.text(path).includes(source)) continue;
@@ -126,22 +141,20 @@ type Row = readonly [
 ];
 
 const REFUSALS: readonly Row[] = [
-  [`${DISK}template: 1\n`, /is a template/],
+  [
+    `${DISK}template: 1\n`,
+    /linked clones need its volumes; move vm:7 first/,
+    ({ outputs }) => outputs.nodeB += "/etc/pve/nodes/nodeB/qemu-server/7.conf\n",
+  ],
   [`${DISK}lock: backup\n`, /locked \(backup\)/],
   [`${DISK}[monday]\n${DISK}`, /qm delsnapshot 100 monday/],
   [`${DISK}[PENDING]\n${DISK}`, /qm set 100 --revert scsi0/],
   ["ide2: local:iso/a.iso,media=cdrom\n", /--ide2 none,media=cdrom/],
-  ["scsi0: local-lvm:vm-200-disk-0\n", /belongs to another guest/],
   ["scsi0: gone:vm-100-disk-0\n", /is not defined/],
   [`${ROOT}mp0: /srv,mp=/srv\n`, /host's own \/srv/],
   [`${ROOT}unused0: local-lvm:vm-100-disk-1\n`, /pct set 100 --delete unused0/],
   [ROOT.replace("8G", "0T"), /has no size/],
   [DISK.replace("8G", "81G"), /on nodeA has room for 80 GiB/],
-  [
-    DISK.replace("8G", "81G"),
-    /or shut the guest down/,
-    ({ outputs }) => outputs.nodeB += "pve;vm-100-disk-0;Vwi;4096;1.0;1\n",
-  ],
   [
     DISK,
     /attached to vm:7/,
@@ -153,7 +166,6 @@ const REFUSALS: readonly Row[] = [
     /install --no-install-recommends drbd-utils.*plugin is missing/,
     ({ outputs }) => outputs.nodeA = POOL,
   ],
-  [DISK, /pvesr delete 100-0/, ({ node }) => node.put("replication.cfg", "local: 100-0\n")],
   [DISK, /older version/, ({ node }) => setNode(node, "nodeB", { version: "0.2.0" })],
   [DISK, /nodeB is down/, ({ node }) => setNode(node, "nodeB", { state: "down" })],
   [DISK, /need the thin pool a\/b/, () => {}, { place: "a/b" }],
@@ -181,16 +193,10 @@ Deno.test("protect refuses a guest before anything changes", async () => {
 Deno.test("a guest moves from local-zfs to a replicated storage in that dataset, and back", async () => {
   const definition = DISK.replace("lvm", "zfs");
   using world = new World(definition);
-  const { node, outputs, path } = world;
-  node.put("storage.cfg", "zfspool: local-zfs\n\tpool rpool/data\n\n");
-  const describeHost = (freeGiB: number) =>
-    "proxmox\ndrbd\nplugin\n" +
-    ["rpool", "rpool/data"].map((name) => `filesystem\t${name}\t0\t${freeGiB * 1024 ** 3}\t0\n`)
-      .join("") +
-    "volume\trpool/data/vm-100-disk-0\t0\t0\t1048576\n";
-  outputs.nodeA = outputs.nodeB = describeHost(5);
-  assert.match((await world.call("protect")).text, /raise its quota.*then needs 1 MiB/);
-  outputs.nodeA = outputs.nodeB = describeHost(50);
+  const { node, path } = world;
+  world.useZfs(11);
+  assert.match((await world.call("protect")).text, /room for 1 GiB.*need 2 GiB; raise its quota/);
+  world.useZfs(20);
   await world.call("protect");
   assert.match(node.text("storage.cfg"), /pentad: pentad\n\tpool rpool\/data\n/);
   assert.equal(node.text(path), replicate(DISK));
@@ -198,7 +204,45 @@ Deno.test("a guest moves from local-zfs to a replicated storage in that dataset,
   assert.deepEqual([node.text(path), world.stops], [definition, 0]);
 });
 
+Deno.test("a replication job stays until the last volume has moved", async () => {
+  const job = "local: 100-0\n\ttarget nodeA\n";
+  using world = new World((EFI + DISK).replaceAll("lvm", "zfs"));
+  world.node.put("replication.cfg", job);
+  world.useZfs(11);
+  assert.match((await world.call("protect")).text, /on nodeA has room.*pvesr delete 100-0/);
+
+  world.useZfs(50);
+  world.failing = "efidisk0";
+  assert.match((await world.call("protect")).text, /job 100-0 is removed.*already moved: scsi0;/);
+  assert.equal(world.node.text("replication.cfg"), job);
+
+  world.failing = "";
+  assert.equal((await world.call("protect")).status, "done");
+  assert.deepEqual([world.node.text("replication.cfg"), world.wanted], ["", "started"]);
+});
+
+Deno.test("a template moves there and back, and stays out of HA", async () => {
+  const definition = "scsi0: local-lvm:base-100-disk-0,size=8G\ntemplate: 1\n";
+  using world = new World(definition);
+  world.isRunning = false;
+  await world.call("protect");
+  assert.deepEqual([world.node.text(world.path), world.wanted], [replicate(definition), null]);
+  await world.call("unprotect");
+  assert.equal(world.node.text(world.path), definition);
+});
+
+const SUBVOLUME = "rootfs: local-zfs:basevol-9-disk-0/subvol-100-disk-0";
+
 const PLANS: readonly Row[] = [
+  [`${SUBVOLUME},size=0T\n`, /resized to 8 GiB/, (world) => world.useZfs(50)],
+  [`${SUBVOLUME},size=3G\n`, /resized to 8 GiB/, (world) => world.useZfs(50)],
+  [`${SUBVOLUME},size=6G\n`, /rootfs \(6 GiB\) is copied/, (world) => world.useZfs(50)],
+  ["scsi0: local-lvm:vm-200-disk-0\n", /loses the number 200/],
+  [
+    replicate(DISK.replace("8G", "81G")),
+    /or shut the guest down/,
+    ({ outputs }) => outputs.nodeB += "pve;pentad-vm-100-disk-0;Vwi;4096;1.0;1\n",
+  ],
   [DISK + EFI, /new storage.*applies to scsi0, from.*added to HA.*keeps running/],
   [DISK + TPM, /cannot move tpmstate0 while/],
   [DISK + TPM, /stays stopped/, (world) => world.isRunning = false],

@@ -387,3 +387,10 @@ Deno.test("a replicated volume needs the plugin", () => {
   const host = Object.assign(new Host(), { files: [] });
   assert.equal(host.define("scsi0: pentad:vm-100-disk-0").state, "storage-unavailable");
 });
+
+Deno.test("a guest does not start from a replica beside a current volume", () => {
+  const host = new Host().write("replication.cfg", JOB)
+    .define("scsi0: tank:vm-100-disk-0\nscsi1: pentad:vm-100-disk-1").report({});
+  const obstacles = [...host.findings.values()].flatMap((each) => each.obstacles);
+  assert.ok(obstacles.some(({ what, isBinding }) => isBinding && what.includes("are older")));
+});

@@ -21,6 +21,8 @@ const CHECK_MS = 30 * 60_000;
 const YES_HELP = "do not ask before the change";
 
 interface Outcome {
+  /** True for a template of Proxmox VE, which has no verdict. */
+  readonly template?: boolean;
   readonly name: string;
   readonly resource: string;
   readonly node: string;
@@ -86,7 +88,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
       const call = callOf("/v1/protect", { service: serviceOf(cli, service), ...more, ...options });
       const planning = askForPlan(call);
       const ended = await agreeAndRun(cli, { call, planning }, { yes, dryRun });
-      if (dryRun || ended.result === null) return printJson(cli, ended);
+      if (dryRun || ended.result === null || ended.result.template) return printJson(cli, ended);
       const { resource } = ended.result;
       const isProtected = (mustProve && await awaitsProof(cli, resource)) ||
         await tellVerdict(cli, resource);

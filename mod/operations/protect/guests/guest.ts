@@ -11,6 +11,7 @@ import {
 } from "../../../base/proxmox/drives.ts";
 import {
   isOn,
+  PLAIN_TYPES,
   sectionsOf,
   type Storage,
   STORAGES_FILE,
@@ -82,10 +83,30 @@ export function listMovingDrives(guest: Guest, ground: Ground): readonly Drive[]
   const reasons = [
     ...listGuestFaults(guest, text),
     ...moving.flatMap((each) => findDriveFault(guest, each, storages) ?? []),
-    ...moving.length === 0 ? [] : listJobFaults(guest, ground),
   ];
   if (reasons.length > 0) throw buildRefusal(guest, ...new Set(reasons));
   return moving;
+}
+
+/** Returns the replication jobs that have nothing left to copy once these drives have moved. */
+export function listObsoleteJobs(
+  guest: Guest,
+  moving: readonly Drive[],
+  ground: Ground,
+): readonly string[] {
+  const storages = readStorages(ground);
+  const keepsZfsVolume = listDrives(readDefinition(guest, ground)).some(({ source, storage }) =>
+    storages.get(storage)?.type === PLAIN_TYPES.zfs &&
+    !moving.some((each) => each.source === source)
+  );
+  if (guest.direction === "unprotect" || keepsZfsVolume) return [];
+
+  return sectionsOf(readText("replication.cfg", ground)).map(({ id }) => id)
+    .filter((id) => id.startsWith(`${guest.vmid}-`));
+}
+
+export function isTemplate(guest: Guest, ground: Ground): boolean {
+  return isOn(findSetting(readDefinition(guest, ground), "template"));
 }
 
 /** Returns what a move has left, as after a power cut. Proxmox VE gives out the lowest free numbers. */
@@ -100,20 +121,11 @@ export function listStrayVolumes(guest: Guest, ground: Ground): readonly string[
 }
 
 function listGuestFaults(guest: Guest, text: string): readonly string[] {
-  const { id, vmid, direction } = guest;
-  if (direction === "protect" && isOn(findSetting(text, "template"))) {
-    return [`${id} is a template, which never runs; protect its clones`];
-  }
+  const { id, vmid } = guest;
   const lock = findSetting(text, "lock");
   if (lock === "suspended") return [`${id} is hibernating; resume it first`];
   const unlock = `if there is none, run ${nameProgram(guest)} unlock ${vmid}`;
   return lock === null ? [] : [`${id} is locked (${lock}); wait for that task, or ${unlock}`];
-}
-
-function listJobFaults({ vmid }: Guest, ground: Ground): readonly string[] {
-  return sectionsOf(readText("replication.cfg", ground))
-    .filter(({ id }) => id.startsWith(`${vmid}-`))
-    .map(({ id }) => `the replication job ${id} would lose its volumes; run pvesr delete ${id}`);
 }
 
 function findDriveFault(
@@ -143,17 +155,12 @@ function findDriveFault(
       "hosts see the same data there";
   }
   if (!storages.has(storage)) return `the storage of ${source} is not defined`;
-  if (
-    /[:/](?:vm|subvol|base)-(\d+)-[^/]*$/.exec(source)?.[1] !== String(guest.vmid) &&
-    !new RegExp(`:${guest.vmid}/[^/]+$`).test(source)
-  ) {
-    return `${source} belongs to another guest, and a move would delete it; detach ${key}`;
-  }
   if (key === "vmstate" || (guest.kind === "ct" && isUnused(drive))) {
     return `Proxmox VE cannot move ${key} (${source}); put it to use, or destroy it with ` +
       `${run("set")} --delete ${key}`;
   }
-  return /^0[KMGT]?$/.test(propertyIn(drive.value, "size") ?? "")
+  const canBeSized = storages.get(storage)?.type === PLAIN_TYPES.zfs;
+  return !canBeSized && /^0[KMGT]?$/.test(propertyIn(drive.value, "size") ?? "")
     ? `${key} has no size, which a thin volume needs; restore a backup of the guest with one`
     : null;
 }

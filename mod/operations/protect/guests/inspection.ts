@@ -1,7 +1,7 @@
 /** What only a host knows about a guest and its thin pools. No Perl starts for it. Pure. @module */
 import { type PoolKind, volumeIn } from "../../../base/cluster/disk_place.ts";
 import { findDiskOfVolumeId } from "../../../base/volumes/volume.ts";
-import { LIST_DATASETS, parseDatasets } from "../../../base/text/zfs_datasets.ts";
+import { type Dataset, LIST_DATASETS, parseDatasets } from "../../../base/text/zfs_datasets.ts";
 import { type Drive, findGuestAt } from "../../../base/proxmox/drives.ts";
 import { findPoolKind, PLUGIN_FILE, type Storage } from "../../../base/proxmox/storages.ts";
 import type { Asking } from "../../calls.ts";
@@ -51,6 +51,8 @@ export interface GuestHost {
   readonly pools: readonly Pool[];
   /** The bytes that each of the guest's thin volumes occupies. */
   readonly used: Readonly<Record<string, number>>;
+  /** The same without compression. An older node does not report it. */
+  readonly logical?: Readonly<Record<string, number>>;
   /** The other guests that name one of its volumes. */
   readonly sharers: readonly string[];
 }
@@ -82,21 +84,21 @@ export function* inspectHost(
     });
   const datasets = parseDatasets(lines);
   const zfsPools = datasets.filter(({ name }) => findPoolKind(name, storages) === "zfs")
-    .map(({ name, used, free }): Pool => ({
-      name,
-      kind: "zfs",
-      bytes: used + free,
-      used,
-      extent: ZVOL_EXTENT,
-    }));
-  // A container's plain volume is a dataset.
-  const thin = [...listVolumes("V"), ...datasets, ...datasets.flatMap(({ zvols }) => zvols)];
-  const used = drives.flatMap(({ source, storage }) => {
+    .map(measureDataset);
+  const thin = [
+    ...listVolumes("V").map(({ name, used }) => ({ name, used, logical: used })),
+    // A container's plain volume is a dataset. Its files compress less in the small blocks of a zvol.
+    ...datasets.map(({ name, logical }) => ({ name, used: logical, logical })),
+    ...datasets.flatMap(({ zvols }) => zvols),
+  ];
+  const found = drives.flatMap(({ source, storage }) => {
     const { thinPool, poolKind } = storages.get(storage) ?? {};
     const group = (poolKind === "zfs" ? thinPool : thinPool?.split("/")[0]) ?? "";
     const disk = findDiskOfVolumeId(source);
-    const path = disk === null ? `/dev/${group}/${source.split(":")[1]}` : volumeIn(group, disk);
-    return thin.filter(({ name }) => `/dev/${name}` === path).map(({ used }) => [source, used]);
+    // The name of a linked clone begins with that of its base.
+    const plain = `/dev/${group}/${source.split(/[:/]/).at(-1)}`;
+    const path = disk === null ? plain : volumeIn(group, disk);
+    return thin.filter(({ name }) => `/dev/${name}` === path).map((each) => ({ ...each, source }));
   });
   const users = lines.flatMap((line) => findGuestAt(line.replace("/etc/pve/", ""))?.id ?? []);
   return {
@@ -106,7 +108,14 @@ export function* inspectHost(
     hasDrbd: lines.includes("drbd"),
     hasPlugin: lines.includes("plugin"),
     pools: [...listVolumes("t"), ...zfsPools],
-    used: Object.fromEntries(used),
+    used: Object.fromEntries(found.map(({ source, used }) => [source, used])),
+    logical: Object.fromEntries(found.map(({ source, logical }) => [source, logical])),
     sharers: [...new Set(users)].filter((id) => id !== guest.id),
   };
+}
+
+/** What else fills the ZFS pool, such as the root file system, counts as used. */
+function measureDataset({ name, used, free, percent }: Dataset): Pool {
+  const bytes = percent < 100 ? Math.round(free * 100 / (100 - percent)) : used + free;
+  return { name, kind: "zfs", bytes, used: bytes - free, extent: ZVOL_EXTENT };
 }

@@ -3,7 +3,8 @@ import { CACHE_MODE, CLOUD_INIT } from "../../../base/proxmox/drives.ts";
 import { formatBytes } from "../../../base/size.ts";
 import { BYTES_PER_S, hashPlan, type Outcome } from "../plan_text.ts";
 import { describeLink } from "../../links/choice.ts";
-import { type GuestPlan, isManaged } from "./plan.ts";
+import type { Guest } from "./guest.ts";
+import { type GuestPlan, isManaged, type VolumeMove } from "./plan.ts";
 
 /** To create one volume, and to delete another. */
 const VOLUME_S = 10;
@@ -19,7 +20,7 @@ export function describePlan(plan: GuestPlan): Outcome {
     : `${guest.id} is shut down for about ${pauseS} s and started again, because Proxmox VE cannot ` +
       `move ${offline.map(({ key }) => key).join(", ")} while it runs`;
   const link = plan.link === undefined ? [] : describeLink(plan.link, "disk");
-  const lines = [...describeMoves(plan), ...link, ...describeHa(plan)];
+  const lines = [...describeMoves(plan), ...link, ...describeJobs(plan), ...describeHa(plan)];
   const essence = moves.map(({ source, target, isOffline }) => [source, target.id, isOffline]);
   return {
     name: guest.id,
@@ -27,8 +28,9 @@ export function describePlan(plan: GuestPlan): Outcome {
     node: guest.node,
     standby,
     plan: lines.length === 0 ? [] : [...lines, pause],
-    plan_id: hashPlan([guest, standby, isRunning, essence, ...link]),
+    plan_id: hashPlan([guest, standby, isRunning, essence, ...link, ...plan.jobs ?? []]),
     pause_s: pauseS,
+    ...plan.isTemplate && { template: true },
   };
 }
 
@@ -44,16 +46,40 @@ function describeMoves({ guest, standby, moves, isRunning }: GuestPlan): readonl
         isNew ? "new " : ""
       }storage "${id}" keeps each volume in ${pool} on ${guest.node} and ${standby}`,
     ],
-    ...moves.map(({ key, source, target, bytes }) => {
-      const size = bytes > 0 ? ` (${formatBytes(bytes)})` : "";
-      const how = CLOUD_INIT.test(source) ? "is generated again on" : "is copied to";
-      return `${key}${size} ${how} "${target.id}", and ${source} is then deleted`;
-    }),
+    ...moves.flatMap((each) => describeMove(guest, each)),
     ...cached === "" ? [] : [`${CACHE_MODE} applies to ${cached}${when}`],
   ];
 }
 
-function describeHa({ guest: { id, node, direction }, haState }: GuestPlan): readonly string[] {
+function describeMove({ id, vmid }: Guest, move: VolumeMove): readonly string[] {
+  const { key, source, target, bytes, grows } = move;
+  const size = bytes > 0 ? ` (${formatBytes(bytes)})` : "";
+  const how = CLOUD_INIT.test(source) ? "is generated again on" : "is copied to";
+  const named = Number(/[:/][a-z]+-(\d+)-[^/]*$/.exec(source)?.[1] ?? vmid);
+  return [
+    ...grows ? [`${key} is resized to ${formatBytes(bytes)}, so that its files fit on ext4`] : [],
+    `${key}${size} ${how} "${target.id}", and ${source} is then deleted`,
+    ...named === vmid
+      ? []
+      : [`${key} loses the number ${named}, so destroying ${id} will destroy it`],
+  ];
+}
+
+function describeJobs({ guest, moves, jobs = [] }: GuestPlan): readonly string[] {
+  const lines = jobs.map((id) =>
+    `the replication job ${id} is removed, with its snapshots and its replica, once all has moved`
+  );
+  if (lines.length === 0 || moves.length < 2) return lines;
+  return [
+    ...lines,
+    `no other host takes ${guest.id} over while only some of its volumes have moved`,
+  ];
+}
+
+function describeHa(
+  { guest: { id, node, direction }, haState, isTemplate }: GuestPlan,
+): readonly string[] {
+  if (isTemplate) return [];
   if (direction === "protect") return isManaged(haState) ? [] : [`${id} is added to HA`];
   return haState === null ? [] : [`${id} leaves HA; ${node} starts it at boot only with onboot: 1`];
 }

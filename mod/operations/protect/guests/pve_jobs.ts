@@ -6,6 +6,8 @@ import type { Guest } from "./guest.ts";
 import type { VolumeMove } from "./plan.ts";
 
 const SHUTDOWN_S = 600;
+/** How long a run of a replication job may keep its guest locked. */
+const REPLICATION_S = 3600;
 const WAITING = "waiting for the task that Proxmox VE has begun";
 
 /**
@@ -17,7 +19,7 @@ const PROGRAM = String.raw`use strict;
 use Fcntl ':flock';
 $| = 1;
 delete @ENV{grep { /^PENTAD_/ } keys %ENV};
-my ($lock_path, $kind, $vmid, $verb, @moves) = @ARGV;
+my ($lock_path, $kind, $vmid, $verb, @words) = @ARGV;
 open(my $lock, '>>', $lock_path) or die "$lock_path: $!\n";
 if (!flock($lock, LOCK_EX | LOCK_NB)) {
   print "${WAITING}\n";
@@ -69,24 +71,64 @@ sub edit_drive {
 # It may be gone already.
 sub free_volume { eval { PVE::Storage::vdisk_free(PVE::Storage::config(), $_[0]) } }
 
+sub between_replications { PVE::GuestHelpers::guest_migration_lock($vmid, ${REPLICATION_S}, @_) }
+
+sub read_size { scalar(PVE::Storage::volume_size_info(PVE::Storage::config(), $_[0])) }
+
+# A move cannot delete a source that a replication job is sending. A container keeps it as unused.
+sub free_replicated_source {
+  my ($source) = @_;
+  return if !eval { read_size($source) };
+  between_replications(sub {
+    $config->lock_config($vmid, sub {
+      my $definition = $config->load_config($vmid);
+      my @keys = grep { $definition->{$_} =~ /(^|[,=])\Q$source\E(,|$)/ } keys %$definition;
+      return if grep { !/^unused/ } @keys;
+      PVE::Storage::vdisk_free(PVE::Storage::config(), $source);
+      delete @$definition{@keys};
+      $config->write_config($vmid, $definition);
+    });
+  });
+}
+
+sub remove_jobs {
+  require PVE::API2::ReplicationConfig;
+  PVE::Cluster::cfs_update();
+  $config->load_config($vmid);
+  my @storages = grep { PVE::Storage::config()->{ids}{$_}{type} eq 'zfspool' } @words;
+  for my $job (grep { $_->{guest} == $vmid } values %{ PVE::ReplicationState::job_status(1) }) {
+    # Only the job's state still says where the replica is, and a takeover loses that.
+    my $state = $job->{state};
+    push(@{ $state->{storeid_list} }, @storages);
+    PVE::ReplicationState::write_job_state($job, $state);
+    PVE::API2::ReplicationConfig->delete({ id => $job->{id} }) if !$job->{remove_job};
+    $job->{remove_job} //= 'full';
+    eval { PVE::Replication::run_replication($config, $job, time(), time()); 1 }
+      or print STDERR "${NOTE}Proxmox VE removes the job $job->{id} later: $@\n";
+  }
+}
+
 sub move_volume {
-  my ($key, $source, $storage, $extra) = @_;
+  my ($key, $source, $storage, $extras) = @_;
+  my %extra = map { /^(\w+)=(\d+)$/ } split(/,/, $extras);
   PVE::Cluster::cfs_update();
   my $line = $config->load_config($vmid)->{$key} // '';
   if ($line !~ /(^|[,=])\Q$storage\E:/) {
     die "it is no longer $source\n" if $line !~ /(^|[,=])\Q$source\E(,|$)/;
     # Its name is fixed, so a leftover would be in the way.
-    free_volume("$storage:vm-$vmid-cloudinit") if $extra eq 'cloudinit';
+    free_volume("$storage:vm-$vmid-cloudinit") if $extra{cloudinit};
     # Before the move, because version 9 opens the new volume in the mode of the definition.
-    edit_drive($key, sub { $_[0] =~ /\bcache=/ ? $_[0] : "$_[0],${CACHE_MODE}" }) if $extra eq 'cache';
+    edit_drive($key, sub { $_[0] =~ /\bcache=/ ? $_[0] : "$_[0],${CACHE_MODE}" }) if $extra{cache};
+    run_task('resize_vm', disk => $key, size => $extra{size}) if $extra{size} && $extra{size} > read_size($source);
     my @call = $is_vm ? ('move_vm_disk', disk => $key) : ('move_volume', volume => $key);
     if (!eval { run_task(@call, storage => $storage, delete => 1); 1 }) {
       my $error = $@;
-      eval { edit_drive($key, sub { $_[0] =~ s/,${CACHE_MODE}//r }) } if $extra eq 'cache';
+      eval { edit_drive($key, sub { $_[0] =~ s/,${CACHE_MODE}//r }) } if $extra{cache};
       die $error;
     }
+    free_replicated_source($source) if $extra{replicated} && !$extra{cloudinit};
   }
-  return if $extra ne 'cloudinit' || !is_running();
+  return if !$extra{cloudinit} || !is_running();
   # The move has left the new volume empty, and the old one open in QEMU.
   if (eval { $api->cloudinit_update({%guest}); 1 }) { free_volume($source) }
   else { print STDERR "${NOTE}$key stays empty until the next start: $@\n" }
@@ -96,7 +138,8 @@ my $key;
 eval {
   run_task('vm_shutdown', timeout => ${SHUTDOWN_S}) if $verb eq 'stop' && is_running();
   run_task('vm_start') if $verb eq 'start' && !is_running();
-  while (my @move = splice(@moves, 0, 4)) {
+  between_replications(\&remove_jobs) if $verb eq 'remove-jobs';
+  while ($verb eq 'move' and my @move = splice(@words, 0, 4)) {
     print $key = $move[0], "\n";
     move_volume(@move);
   }
@@ -108,17 +151,30 @@ exit(1);`;
 /** Each job does only what remains to be done. Perl is slow to start, so one moves many volumes. */
 export function buildJob(
   { kind, vmid }: Guest,
-  verb: "move" | "stop" | "start" | "wait",
-  moves: readonly VolumeMove[] = [],
+  verb: "move" | "stop" | "start" | "wait" | "remove-jobs",
+  words: readonly string[] = [],
 ): Script {
-  const words = moves.flatMap(({ key, source, target, setsCache }) => {
+  const lock = `/run/pentad-guest-${vmid}.lock`;
+  return { script: 'exec perl -e "$@"', args: [PROGRAM, lock, kind, String(vmid), verb, ...words] };
+}
+
+/** Returns the words of the verb `move`. */
+export function encodeMoves(
+  moves: readonly VolumeMove[],
+  hasReplicationJob: boolean,
+): readonly string[] {
+  return moves.flatMap(({ key, source, target, bytes, grows, setsCache }) => {
+    const extras = Object.entries({
+      cache: setsCache,
+      cloudinit: CLOUD_INIT.test(source),
+      size: grows ? bytes : 0,
+      replicated: hasReplicationJob,
+    });
     return [
       key,
       source,
       target.id,
-      setsCache ? "cache" : CLOUD_INIT.test(source) ? "cloudinit" : "",
+      extras.map(([name, value]) => `${name}=${Number(value)}`).join(),
     ];
   });
-  const lock = `/run/pentad-guest-${vmid}.lock`;
-  return { script: 'exec perl -e "$@"', args: [PROGRAM, lock, kind, String(vmid), verb, ...words] };
 }

@@ -197,7 +197,7 @@ function* beginTasks(state: Inspecting, cluster: Cluster): Asking<FirstStep<Gues
   const [tasks, result] = [listTasks(plan), describePlan(plan)];
   if (result.plan.length === 0) {
     const how = guest.direction === "protect"
-      ? "in HA, and has no local"
+      ? `${plan.isTemplate ? "a template" : "in HA"}, and has no local`
       : "not in HA, and has no replicated";
     cluster.note(`${guest.id} is ${how} volume; nothing changes`);
     return { result };

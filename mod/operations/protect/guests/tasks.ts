@@ -20,16 +20,17 @@ import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
 import { type Guest, readStorages } from "./guest.ts";
 import { isRunningHere } from "./inspection.ts";
 import { type GuestPlan, isManaged, readHaState, type VolumeMove } from "./plan.ts";
-import { buildJob } from "./pve_jobs.ts";
+import { buildJob, encodeMoves } from "./pve_jobs.ts";
 
-/** HA changes last, so an undo has nothing to restore there. */
+/** Replication jobs and HA change last, so an undo has nothing to restore there. */
 export function listTasks(plan: GuestPlan): readonly Task[] {
   const { guest, moves, isRunning } = plan;
-  const offline = moveVolumes(guest, moves.filter(({ isOffline }) => isOffline));
+  const offline = moveVolumes(plan, moves.filter(({ isOffline }) => isOffline));
   return [
     ...createStorage(plan),
-    ...moveVolumes(guest, moves.filter(({ isOffline }) => !isOffline)),
+    ...moveVolumes(plan, moves.filter(({ isOffline }) => !isOffline)),
     ...isRunning && offline.length > 0 ? stopAround(plan, offline) : offline,
+    ...removeJobs(plan),
     ...guest.direction === "protect" ? enterHa(plan) : [leaveHa(guest), awaitRemoval(plan)],
   ];
 }
@@ -62,14 +63,31 @@ function createStorage({ guest, standby, moves: [first] }: GuestPlan): readonly 
   }];
 }
 
-function moveVolumes(guest: Guest, moves: readonly VolumeMove[]): readonly Task[] {
+function moveVolumes(
+  { guest, jobs = [] }: GuestPlan,
+  moves: readonly VolumeMove[],
+): readonly Task[] {
   if (moves.length === 0) return [];
   const name = moves[0]?.isOffline ? "moving volumes" : "moving volumes while it runs";
+  const job = { ...buildJob(guest, "move", encodeMoves(moves, jobs.length > 0)), name };
   return [{
     name,
     runsOn: guest.node,
-    run: (cluster) => runGuestJob(guest, { ...buildJob(guest, "move", moves), name }, cluster),
+    run: (cluster) => runGuestJob(guest, job, cluster),
     undo: (cluster) => runGuestJob(guest, { ...buildJob(guest, "wait"), name: "ending" }, cluster),
+  }];
+}
+
+function removeJobs({ guest, moves, jobs = [] }: GuestPlan): readonly Task[] {
+  if (jobs.length === 0) return [];
+  const name = "removing the replication job";
+  const storages = moves.map(({ source }) => source.slice(0, source.indexOf(":")));
+  const job = { ...buildJob(guest, "remove-jobs", storages), name };
+  return [{
+    name,
+    runsOn: guest.node,
+    isPointOfNoReturn: true,
+    run: (cluster) => runGuestJob(guest, job, cluster),
   }];
 }
 
@@ -98,7 +116,8 @@ function stopAround({ guest, haState }: GuestPlan, tasks: readonly Task[]): read
   ];
 }
 
-function enterHa({ guest, isRunning }: GuestPlan): readonly Task[] {
+function enterHa({ guest, isRunning, isTemplate }: GuestPlan): readonly Task[] {
+  if (isTemplate) return [];
   const { id, node } = guest;
   const enter = (cluster: Cluster, state: string) =>
     (readHaState(guest, cluster) === null ? defineResource : setResource)(cluster, id, { state });
