@@ -3,7 +3,7 @@ import { adviseExtension, ZVOLS } from "../../../base/cluster/disk_place.ts";
 import { LIST_DATASETS, parseDatasets } from "../../../base/text/zfs_datasets.ts";
 import { pathExists } from "../../../host/linux/fs/off_thread.ts";
 import { must, run } from "../programs.ts";
-import { roundToLevel, type ThinPool, type VolumeManager } from "./manager.ts";
+import { roundToLevel, type SnapshotName, type ThinPool, type VolumeManager } from "./manager.ts";
 import { poll } from "../../../host/waiting.ts";
 
 /** The property of the zvols that pentad has created, and may delete. */
@@ -57,20 +57,8 @@ export const ZFS: VolumeManager = {
     return output.trim() === "on";
   },
   async create(path, bytes) {
-    const name = toName(path);
-    const parent = name.slice(0, name.lastIndexOf("/"));
-    const inherited = await must("zfs", "get", "-Ho", "value", "compression,sync", parent);
-    const [compression, sync] = inherited.split("\n");
-    const options = formatOptions(
-      `${OWNED}=on`,
-      `volblocksize=${BLOCK_BYTES}`,
-      ...HIDDEN,
-      // With any compression, the zeros of a resynchronization or a rollback take no room.
-      ...compression === "off" ? ["compression=zle"] : [],
-      // DRBD relies on its flushes to know what to copy after a power cut.
-      ...sync === "disabled" ? ["sync=standard"] : [],
-    );
-    await must("zfs", "create", "-s", "-V", formatSize(bytes), ...options, name);
+    const options = formatOptions(`volblocksize=${BLOCK_BYTES}`, ...await chooseProperties(path));
+    await must("zfs", "create", "-s", "-V", formatSize(bytes), ...options, toName(path));
     await ZFS.activate(path);
   },
   async activate(path) {
@@ -83,13 +71,8 @@ export const ZFS: VolumeManager = {
     await must("zfs", "set", `volsize=${formatSize(bytes)}`, toName(path));
   },
   async remove(path) {
-    await waitForUdev(async () => {
-      const { errors } = await run("zfs", "destroy", "-r", toName(path));
-      return !errors.includes("is busy");
-    });
-    if (await exists(path)) await must("zfs", "destroy", "-r", toName(path));
-    // A link that lingers would lead to the next zvol that is created.
-    await run("rm", "-f", path);
+    await detachClones(path);
+    await destroy(path);
   },
   snapshots: {
     exists: ({ origin, id }) => exists(`${origin}@${id}`),
@@ -104,8 +87,9 @@ export const ZFS: VolumeManager = {
       await ZFS.activate(path);
     },
     async remove({ origin, id, path }) {
-      await ZFS.remove(path);
-      await must("zfs", "destroy", `${toName(origin)}@${id}`);
+      await destroy(path);
+      // A snapshot that has clones disappears with the last of them.
+      await must("zfs", "destroy", "-d", `${toName(origin)}@${id}`);
     },
     writesInPlace: false,
     measureScript: MEASURE,
@@ -126,10 +110,74 @@ async function listPools(): Promise<readonly ThinPool[]> {
   })).sort((a, b) => b.free - a.free);
 }
 
+/** Returns the properties of a new copy. A clone inherits from its dataset too, not from its origin. */
+async function chooseProperties(path: string): Promise<readonly string[]> {
+  const parent = toName(path.slice(0, path.lastIndexOf("/")));
+  const inherited = await must("zfs", "get", "-Ho", "value", "compression,sync", parent);
+  const [compression, sync] = inherited.split("\n");
+  return [
+    `${OWNED}=on`,
+    ...HIDDEN,
+    // With any compression, the zeros of a resynchronization or a rollback take no room.
+    ...compression === "off" ? ["compression=zle"] : [],
+    // DRBD relies on its flushes to know what to copy after a power cut.
+    ...sync === "disabled" ? ["sync=standard"] : [],
+  ];
+}
+
+export async function clone({ origin, id }: SnapshotName, path: string): Promise<void> {
+  const options = formatOptions(...await chooseProperties(path));
+  await must("zfs", "clone", ...options, `${toName(origin)}@${id}`, toName(path));
+  await ZFS.activate(path);
+}
+
+/**
+ * Lets a zvol be destroyed while it has clones. The clone of its latest snapshot inherits those that
+ * are still needed, and ZFS destroys each of them with its last clone.
+ */
+async function detachClones(path: string): Promise<void> {
+  const name = toName(path);
+  const listed = await must(
+    "zfs",
+    "list",
+    "-Ht",
+    "snapshot",
+    "-o",
+    "clones",
+    "-S",
+    "createtxg",
+    name,
+  );
+  for (const heir of listed.split(/[,\n]/)) {
+    if (!await ZFS.isOwn(`${ZVOLS}${heir}`)) continue;
+    await must("zfs", "destroy", "-d", `${name}@%`);
+    await must("zfs", "promote", heir);
+    return;
+  }
+}
+
+async function destroy(path: string): Promise<void> {
+  await waitForUdev(async () => {
+    const { errors } = await run("zfs", "destroy", "-r", toName(path));
+    return !errors.includes("is busy");
+  });
+  if (await exists(path)) await must("zfs", "destroy", "-r", toName(path));
+  // A link that lingers would lead to the next zvol that is created.
+  await run("rm", "-f", path);
+}
+
+/** A snapshot that only waits for its clones to go counts as removed. */
 async function exists(path: string): Promise<boolean> {
-  const { code, said } = await run("zfs", "get", "-H", "type", toName(path));
+  const { code, said, output } = await run(
+    "zfs",
+    "get",
+    "-Ho",
+    "value",
+    "defer_destroy",
+    toName(path),
+  );
   if (code !== 0 && !said.includes("does not exist")) throw new Error(said);
-  return code === 0;
+  return code === 0 && output.trim() !== "on";
 }
 
 /** ZFS does not wait for udev, which opens each new device, and then links it. */
