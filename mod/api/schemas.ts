@@ -389,6 +389,7 @@ function copyFields() {
       flaws: z.array(
         z.strictObject({ node: z.string(), flaw: z.enum(["incomplete", "rolled-back"]) }),
       ).optional(),
+      volume: z.string().optional(),
       public_addresses: z.array(z.string()).optional(),
       sole_owner: z.string().optional(),
       last_current: z.array(z.string()).optional(),

@@ -5,6 +5,7 @@ import { isGrowthFault } from "../base/cluster/replicated_disk.ts";
 import { formatMillis } from "../base/time.ts";
 import type { DiskStatus, ScheduledStatus, StatusDocument } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
+import { showDiskName } from "../base/volumes/labels.ts";
 
 /** Describes a copy with each flaw. */
 export const FLAW_TEXTS: Readonly<Record<CopyFlaw, string>> = {
@@ -30,10 +31,11 @@ export function workText({ work }: Pick<DiskStatus, "work">): string {
 
 /** Returns the warnings about all disks, most severe first. */
 export function warningsOfDisks(
-  { node, disks = [], nodes = [] }:
+  { node, disks: stored = [], nodes = [] }:
     & Pick<StatusDocument, "node" | "disks">
     & Partial<Pick<StatusDocument, "nodes">>,
 ): Warning[] {
+  const disks = stored.map((disk) => ({ ...disk, name: showDiskName(disk) }));
   return [
     ...disks.flatMap(ofNoneCurrent),
     ...disks.flatMap((disk) => ofStandstill(disk, node?.name ?? "")),

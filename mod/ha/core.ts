@@ -509,6 +509,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     return this.#soleOwner.excludesTakeover;
   }
 
+  /** True if the manager has proof that nothing runs on a node. */
+  isDead(node: NodeId): boolean {
+    return this.#files.status.nodes.get(node)?.state === "dead";
+  }
+
   /** Says what is paused on this node. */
   get pause(): Pick<EmergencyStop["pause"], "members" | "isAbandoning"> {
     return this.#stop.pause;

@@ -173,6 +173,8 @@ export interface Advice {
 /** A disk that is mirrored on two nodes. */
 export interface DiskStatus {
   readonly name: string;
+  /** The volume of Proxmox VE that it holds, such as `pentad:vm-100-disk-0`. */
+  readonly volume?: string | undefined;
   /** The device that applications use: /dev/drbdN. */
   readonly device: string;
   readonly nodes: readonly string[];

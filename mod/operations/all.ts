@@ -1,5 +1,6 @@
 /** The table of operations, from which their routes are made. Pure. @module */
 import { VOLUME_ADD } from "./volumes/add.ts";
+import { VOLUME_RENAME } from "./volumes/rename.ts";
 import { CHECK_OPERATIONS } from "./checks/operations.ts";
 import { CLUSTER_OPERATIONS } from "./cluster/operations.ts";
 import { APPLY } from "./cluster_file/apply.ts";
@@ -30,6 +31,7 @@ export const OPERATIONS: readonly AnyOperation[] = [
   STORAGE_LINK,
   ...JOB_OPERATIONS,
   VOLUME_ADD,
+  VOLUME_RENAME,
   PROTECT,
   UNPROTECT,
   FETCH,

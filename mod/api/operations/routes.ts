@@ -13,6 +13,7 @@ import type { AnyOperation } from "../../operations/operation.ts";
 import { type Call, json, type Route, route } from "../route.ts";
 import { beginOperation, cancelOperation, mustExist } from "./begin.ts";
 import { documentOf, type OperationDocument, operationSchema } from "./document.ts";
+import { resolveDiskName } from "../volumes/disk_names.ts";
 
 const DRY_RUN = { description: "Only check the request, and say what it would change" };
 const TIMEOUT = {
@@ -115,7 +116,11 @@ export function routeOf(kind: AnyOperation): Route {
     async handle(call) {
       const { dry_run: isDryRun = false, timeout_s: timeoutS, ...rest } =
         (isInQuery ? call.query : call.body) as z.infer<typeof given>;
-      const named = parameters.safeParse(call.parameters);
+      const named = parameters.safeParse(
+        path.startsWith("/v1/disks/{name}")
+          ? { name: await resolveDiskName(call.node, call.parameters.name ?? "") }
+          : call.parameters,
+      );
       if (!named.success) {
         const [issue] = named.error.issues;
         throw new ProblemError(

@@ -17,6 +17,7 @@ import { copyIn, readCopy } from "../../operations/scheduled/stored.ts";
 import { groundOf } from "../operations/attempt.ts";
 import { json, type Route, route } from "../route.ts";
 import type { Ground } from "../../operations/operation.ts";
+import { resolveDiskName } from "../volumes/disk_names.ts";
 
 const DISK = z.lazy(() =>
   z.strictObject({
@@ -90,7 +91,8 @@ export const diskRoutes: readonly Route[] = [
     summary: "Returns one replicated disk or scheduled copy",
     answer: { status: 200, content: DISK },
     problems: ["storage.no-disk", "join.not-a-member", "ha.bad-file"],
-    async handle({ node, parameters: { name = "" } }) {
+    async handle({ node, parameters }) {
+      const name = await resolveDiskName(node, parameters.name ?? "");
       if (isDiskName(name)) return json(shown(await groundOf(node), name));
       throw new ProblemError("storage.no-disk", `"${name}" is not a valid disk name`);
     },

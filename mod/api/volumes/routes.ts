@@ -1,27 +1,36 @@
 /** The routes of the storage plugin for Proxmox VE. Creating a volume is an operation. @module */
 import * as z from "zod";
-import { parseVmid, PHASES } from "../../base/volumes/volume.ts";
+import { DEVICE_PREFIX, nameDevice, PHASES, VOLUME_NAME } from "../../base/volumes/volume.ts";
 import { listVolumes } from "../../operations/volumes/stored.ts";
-import { groundOf } from "../operations/attempt.ts";
 import { done, json, type Route, route } from "../route.ts";
 import { CALL, declareCall, flag, SNAPSHOT } from "./calls.ts";
 import { snapshotRoutes } from "./snapshot_routes.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { parseVmid } from "../../base/volumes/labels.ts";
+import { chooseIdentity, findVolume } from "../../operations/volumes/identity.ts";
+import { readLatest } from "./disk_names.ts";
 
 const LIST = z.lazy(() =>
   z.strictObject({
     schema: z.literal("pentad.volume-list/1"),
     volumes: z.array(z.strictObject({
       name: z.string(),
+      disk: z.string().meta({ description: "Its replicated disk, whose name never changes" }),
       storage: z.string(),
       vmid: z.int(),
       size_bytes: z.int(),
+      created_at: z.string().nullable(),
       snapshots: z.array(z.string()),
       claim: z.strictObject({ node: z.string(), phase: z.enum(PHASES) }).nullable().meta({
         description: "The node that is waiting for the volume",
       }),
-      deleted: z.boolean().meta({ description: "Its name is taken until both copies are gone" }),
+      deleted: z.boolean().meta({ description: "A node has yet to delete its copy" }),
     })),
   })
+);
+
+const DEVICE = z.lazy(() =>
+  z.strictObject({ schema: z.literal("pentad.volume-device/1"), path: z.string() })
 );
 
 export const volumeRoutes: readonly Route[] = [
@@ -32,20 +41,36 @@ export const volumeRoutes: readonly Route[] = [
     answer: { status: 200, content: LIST },
     problems: ["join.not-a-member"],
     async handle({ node }) {
-      // The other node may have created or claimed one a moment ago.
-      if (node.stamp().quorate) await node.barrier();
-      const volumes = listVolumes((await groundOf(node)).files).map((volume) => ({
+      const volumes = listVolumes(await readLatest(node)).map(({ disk, volume }) => ({
         name: volume.name,
+        disk,
         storage: volume.storage,
         vmid: parseVmid(volume.name),
         size_bytes: volume.bytes,
+        created_at: volume.createdAt ? new Date(volume.createdAt).toISOString() : null,
         snapshots: volume.snapshots.filter(({ state }) => state === "complete").map(({ name }) =>
           name
         ),
-        claim: volume.claim,
+        claim: volume.claim && { node: volume.claim.node, phase: volume.claim.phase },
         deleted: volume.remains !== null,
       }));
       return json({ schema: "pentad.volume-list/1", volumes });
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/v1/volumes/{name}/device",
+    summary: "Returns the path at which a volume is activated, or would be if it were created now",
+    answer: { status: 200, content: DEVICE },
+    problems: ["storage.no-volume", "join.not-a-member"],
+    async handle({ node, parameters: { name = "" } }) {
+      if (!VOLUME_NAME.test(name)) {
+        throw new ProblemError("storage.no-volume", `"${name}" is not the name of a volume`);
+      }
+      const files = await readLatest(node);
+      const found = findVolume(files, name);
+      const device = found ? nameDevice(found.volume) : chooseIdentity(files, name).device;
+      return json({ schema: "pentad.volume-device/1", path: `${DEVICE_PREFIX}${device}` });
     },
   }),
   declareCall(
@@ -53,7 +78,10 @@ export const volumeRoutes: readonly Route[] = [
     "Provides the device of a volume, or of its snapshot, on this node",
     () => ({
       snapshot: SNAPSHOT.optional(),
-      incoming: flag("Its guest is about to migrate to this node"),
+      incoming: flag("The guest in its name is about to migrate to this node"),
+      arriving: z.array(z.int()).max(1000).optional().meta({
+        description: "All guests that are about to migrate to this node",
+      }),
     }),
   ),
   declareCall("deactivate", "Removes that device, unless it is in use", () => ({
@@ -61,7 +89,7 @@ export const volumeRoutes: readonly Route[] = [
   })),
   declareCall(
     "migration",
-    "Lets a live migration from this node go on, if the volume can follow",
+    "Lets a live migration from this node go on, if the volume (or all of vm:ID) can follow",
     () => ({
       phase: z.enum(["sending", "sent"]).meta({
         description: "Before or after the guest's memory",

@@ -23,14 +23,36 @@ export interface Drive {
   readonly line: number;
 }
 
+/** A guest, and the node whose directory has its definition. */
+export interface GuestPlace {
+  /** Such as `vm:100`. */
+  readonly id: `${"vm" | "ct"}:${string}`;
+  readonly kind: "vm" | "ct";
+  readonly vmid: number;
+  readonly node: string;
+}
+
 export function listDrives(text: string): readonly Drive[] {
+  return parseDrives(text).filter(({ source }) => source !== "none");
+}
+
+/**
+ * Returns the drives that the guest's next start opens, which applies the pending changes. A drive
+ * whose removal is pending stays, because detaching it may need its storage.
+ */
+export function listStartDrives(text: string): readonly Drive[] {
+  const drives = parseDrives(text).filter((each) => each.snapshot === null && !isUnused(each));
+  const byKey = new Map(drives.map((drive) => [drive.key, drive]));
+  return [...byKey.values()].filter(({ source }) => source !== "none");
+}
+
+function parseDrives(text: string): readonly Drive[] {
   let section: string | null = null;
   return text.split("\n").flatMap((content, line) => {
     section = /^\[(.*)\]/.exec(content)?.[1] ?? section;
     const [, key, value = ""] = DRIVE_LINE.exec(content.trimEnd()) ?? [];
     if (key === undefined || section?.startsWith("special:")) return [];
     const source = mainValue(value, "file") ?? propertyIn(value, "volume") ?? "none";
-    if (source === "none") return [];
     const isPending = /^(pve:)?pending$/i.test(section ?? "");
     const storage = /^([a-z][\w.-]*):/i.exec(source)?.[1] ?? "";
     return [{ key, value, source, storage, isPending, snapshot: isPending ? null : section, line }];
@@ -38,12 +60,12 @@ export function listDrives(text: string): readonly Drive[] {
 }
 
 /** Returns the guest that the file at `path` in the tree defines; null for other files. */
-export function findGuestAt(path: string) {
+export function findGuestAt(path: string): GuestPlace | null {
   const [, node, folder, vmid] = /^nodes\/([^/]+)\/(qemu-server|lxc)\/(\d+)\.conf$/.exec(path) ??
     [];
   if (node === undefined) return null;
   const kind = folder === "lxc" ? "ct" : "vm";
-  return { id: `${kind}:${vmid}`, kind, vmid: Number(vmid), node } as const;
+  return { id: `${kind}:${vmid}`, kind, vmid: Number(vmid), node };
 }
 
 /** Returns the program of Proxmox VE for this kind of guest. */

@@ -5,25 +5,27 @@
  * @module
  */
 import { decodeText, encodeText } from "../codec/bytes.ts";
-import { crc32 } from "../codec/checksum.ts";
 import { VOLUMES_FOLDER } from "../tree_paths.ts";
-import { isDiskName } from "../cluster/replicated_disk.ts";
+import { isBetween, isDiskName } from "../cluster/replicated_disk.ts";
 import { isNode, isSize, matches, SECTOR_BYTES } from "./fields.ts";
 import { isSnapshot, type Snapshot, SNAPSHOT_ID } from "./snapshot.ts";
 
 export { SECTOR_BYTES, VOLUMES_FOLDER };
 
-/** Followed by a volume's name, this is the device that Proxmox VE opens. */
+/** Followed by {@link nameDevice}, this is the device that Proxmox VE opens. */
 export const DEVICE_PREFIX = "/dev/mapper/pentad_";
 /** Has a file with DRBD's minor number for each volume that this host may have promoted. */
 export const MINORS_FOLDER = "/run/pentad-volumes";
+/** Has an empty file `VMID.DEVICE` for each volume and each of its owners. */
+export const OWNERS_FOLDER = `${MINORS_FOLDER}/owners`;
 /** The type in `storage.cfg`, and the ID of the storage that `protect` creates. */
 export const STORAGE_TYPE = "pentad";
-/** The ID tells the type, so a guest's definition alone says which disks it needs. */
+/** The ID tells the type, so a guest's definition alone says which volumes are pentad's. */
 export const STORAGE_ID = /^pentad(?:-[\w.-]{1,64})?$/;
-export const VOLUME_NAME = /^vm-(\d{1,9})-[\w.-]{1,80}$/;
+export const VOLUME_NAME = /^(?:vm|base)-(\d{1,9})-[\w.-]{1,80}$/;
 
 export const PHASES = ["wanted", "expected", "sending", "held", "sent"] as const;
+const DEVICE_NAME = /^\w[\w.-]{0,110}$/;
 const BYTES_MAX = 60 * 1024;
 
 /** A node's request that the other one let go of the volume. */
@@ -34,11 +36,17 @@ export interface Claim {
    * (`mod/storage/volumes/DESIGN.md`).
    */
   readonly phase: typeof PHASES[number];
+  /** The guest that migrates. Older versions leave it out, and mean the one in the label. */
+  readonly vmid?: number | undefined;
 }
 
 export interface Volume {
-  /** As Proxmox VE knows it, such as `vm-100-disk-0`. */
+  /** Its label: the name that Proxmox VE knows, such as `vm-100-disk-0`. */
   readonly name: string;
+  /** The name of its mapping, unless that is its label. */
+  readonly device?: string | undefined;
+  /** When it was created, in milliseconds since 1970; older versions leave it out. */
+  readonly createdAt?: number | undefined;
   readonly storage: string;
   /** The exact size that the guest sees. The disk may be larger. */
   readonly bytes: number;
@@ -52,21 +60,9 @@ export interface Volume {
   readonly remains: Readonly<Record<string, string>> | null;
 }
 
-/** Returns the name of a volume's disk: its own, unless a disk cannot have that. */
-export function nameDisk(volume: string): string {
-  if (isDiskName(volume)) return volume;
-  return `${volume.replaceAll(".", "_").slice(0, 23)}-${crc32(encodeText(volume)).toString(16)}`;
-}
-
-/** Returns the disk of a volume ID such as `pentad:vm-100-disk-0`; null for other storages. */
-export function findDiskOfVolumeId(volumeId: string): string | null {
-  const [storage = "", name = ""] = volumeId.split(":");
-  return STORAGE_ID.test(storage) && VOLUME_NAME.test(name) ? nameDisk(name) : null;
-}
-
-/** Returns the ID of the guest that owns a volume. */
-export function parseVmid(volume: string): number {
-  return Number(VOLUME_NAME.exec(volume)?.[1]);
+/** Returns the name of a volume's mapping, which stays the same when its label changes. */
+export function nameDevice({ device, name }: Volume): string {
+  return device ?? name;
 }
 
 export function volumePath(disk: string): string {
@@ -96,7 +92,9 @@ export function printVolume(volume: Volume): Uint8Array {
 
 function isVolume(value: unknown): value is Volume {
   const { name, storage, bytes, snapshots, claim, rollback, residue, remains } = Object(value);
+  const { device = name, createdAt = 0 } = Object(value);
   return matches(name, VOLUME_NAME) && matches(storage, STORAGE_ID) && isSize(bytes) &&
+    matches(device, DEVICE_NAME) && isBetween(createdAt, 0) &&
     Array.isArray(snapshots) && snapshots.every(isSnapshot) &&
     (residue === undefined || isSize(residue)) &&
     (claim === null || isClaim(claim)) &&
@@ -105,6 +103,6 @@ function isVolume(value: unknown): value is Volume {
 }
 
 function isClaim(value: unknown): value is Claim {
-  const { node, phase } = Object(value);
-  return isNode(node) && PHASES.includes(phase);
+  const { node, phase, vmid = 0 } = Object(value);
+  return isNode(node) && PHASES.includes(phase) && isBetween(vmid, 0);
 }

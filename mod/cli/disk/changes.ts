@@ -7,6 +7,7 @@ import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
 import { type OperationDocument, runOperation } from "../client/operation.ts";
 import { untilDone } from "../client/outcome.ts";
+import { mayNameVolume } from "../../base/volumes/labels.ts";
 
 interface DryRun {
   readonly dryRun?: true | undefined;
@@ -142,6 +143,6 @@ async function untilDisk(
 }
 
 function addressOf(name: string): string {
-  if (isDiskName(name)) return `/v1/disks/${name}`;
+  if (isDiskName(name) || mayNameVolume(name)) return `/v1/disks/${name}`;
   throw new ProblemError("storage.no-disk", `there is no disk "${name}"`);
 }

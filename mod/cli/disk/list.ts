@@ -6,6 +6,7 @@ import type { Cli } from "../cli.ts";
 import { localDate } from "../output/status.ts";
 import { allDisks } from "./disks.ts";
 import { allScheduled, scheduledRow } from "./scheduled.ts";
+import { showDiskName } from "../../base/volumes/labels.ts";
 
 export async function listDisks(cli: Cli): Promise<void> {
   const disks = [...await allDisks(cli)];
@@ -22,7 +23,7 @@ export async function listDisks(cli: Cli): Promise<void> {
     [
       ...disks.map(([name, disk]) =>
         disk === null ? [name, "–", "–", "this disk's definition cannot be read", "–", "–"] : [
-          name,
+          showDiskName(seen.find((each) => each.name === name) ?? { name }),
           `/dev/drbd${disk.minor}`,
           disk.nodes.map((node) => `${node}:${disk.devices[node]}`).join(" "),
           currentText(withShownCopies(disk, seen.find((each) => each.name === name))),

@@ -10,10 +10,12 @@ import { formatBytes } from "../../base/size.ts";
 import type { Cli } from "../cli.ts";
 import { localDate } from "../output/status.ts";
 import { storedDisk } from "./disks.ts";
+import { resolveDisk } from "../../base/volumes/labels.ts";
 
-export async function showDisk(cli: Cli, name: string): Promise<void> {
-  const stored = await storedDisk(cli, name);
+export async function showDisk(cli: Cli, given: string): Promise<void> {
   const { disks = [] } = await cli.client.get<StatusDocument>("/v1/status");
+  const name = resolveDisk(disks, given);
+  const stored = await storedDisk(cli, name);
   const status = disks.find((each) => each.name === name);
   const disk = withShownCopies(stored, status);
   if (cli.print.format === "json") {
@@ -25,6 +27,7 @@ export async function showDisk(cli: Cli, name: string): Promise<void> {
   cli.print.line(
     `device      /dev/drbd${disk.minor}${size === null ? "" : `, ${formatBytes(size)}`}`,
   );
+  if (status?.volume !== undefined) cli.print.line(`volume      ${status.volume}`);
   cli.print.line(`current     ${currentText(disk)}, since ${localDate(at)}`);
   if (disk.sole !== undefined) cli.print.line(`sole owner  ${disk.sole.node}`);
   if (work !== "") cli.print.line(`now         ${work}`);

@@ -355,6 +355,12 @@ export const FEATURES: readonly Feature[] = [
     uses: (cluster) => cluster.names(VOLUMES_FOLDER),
   },
   {
+    name: "volume-labels",
+    what: "volumes of templates, and volumes whose names were changed or used before",
+    remedy: "move them to another storage in Proxmox VE",
+    uses: (cluster) => recordsIn(cluster, VOLUMES_FOLDER, (record) => "device" in record),
+  },
+  {
     // With a majority, an owner releases its data when its daemon stops, or its peer is older.
     name: "sole-owners",
     what: "sole owners, which may have changed their data without a majority",

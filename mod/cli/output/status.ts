@@ -27,6 +27,7 @@ import {
   warningsOf,
   workText,
 } from "../../explain/mod.ts";
+import { showDiskName } from "../../base/volumes/labels.ts";
 
 /** The column headers for {@link nodeRow}. */
 const NODE_HEAD: readonly string[] = [
@@ -215,9 +216,9 @@ function nodeRow(print: Printer, node: NodeStatus): string[] {
 
 /** The table cells of one replicated disk. */
 export function diskRow(disk: DiskStatus): string[] {
-  const { name, device, size_bytes, since, faults, waits } = disk;
+  const { device, size_bytes, since, faults, waits } = disk;
   return [
-    name,
+    showDiskName(disk),
     device,
     size_bytes === null ? "–" : formatBytes(size_bytes),
     currentText(disk),

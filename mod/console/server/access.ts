@@ -149,6 +149,8 @@ const CLOSED = `
   POST /v1/disks/{name}/adopt
   GET POST /v1/volumes
   DELETE /v1/volumes/{name}
+  GET /v1/volumes/{name}/device
+  POST /v1/volumes/{name}/rename
   POST /v1/volumes/{name}/activate
   POST /v1/volumes/{name}/deactivate
   POST /v1/volumes/{name}/migration

@@ -42,6 +42,7 @@ import { configuredPair, prepareHost, type SetUpCopy, setUpCopy, takeDownCopy } 
 import { sealCopies } from "./shutdown.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { findPoolUse, listPools } from "./thin_pools.ts";
+import { showDiskName, VolumeLabels } from "../../base/volumes/labels.ts";
 
 /** Retry interval for unanswered queries and failed changes. */
 const AGAIN_MS = 1000;
@@ -65,6 +66,8 @@ export interface CopiesParts extends TreeParts {
 export class ReplicatedDisks {
   /** Called when DRBD has reported a change. */
   onEvent: () => void = () => {};
+  /** The service of volumes keeps this index up to date. */
+  readonly labels = new VolumeLabels();
   readonly #parts: CopiesParts;
   readonly #places: CopyPlaces;
   readonly #pipes: AnswerPipes;
@@ -166,7 +169,8 @@ export class ReplicatedDisks {
     const entries = this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? [];
     return entries.flatMap(({ path }) => {
       const name = diskAt(path);
-      return name === null ? [] : this.#resting.get(name) ?? this.#describe(name) ?? [];
+      const status = name === null ? null : this.#resting.get(name) ?? this.#describe(name);
+      return status === null ? [] : { ...status, ...this.labels.describe(status.name) };
     });
   }
 
@@ -317,7 +321,7 @@ export class ReplicatedDisks {
       : old.length === 0
       ? ["both copies are current", "storage.copies-current"]
       : [`the copy on ${old.join()} is old; only ${said} has all the data`, "storage.copy-old"];
-    this.#say(`disk ${name}: ${text}`, code);
+    this.#say(`disk ${showDiskName(this.labels.describe(name))}: ${text}`, code);
   }
 
   /**

@@ -6,14 +6,14 @@ import {
 } from "../../base/cluster/replicated_disk.ts";
 import {
   MINORS_FOLDER,
-  parseVmid,
+  nameDevice,
   parseVolume,
   printVolume,
   type Volume,
   volumePath,
 } from "../../base/volumes/volume.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
-import { definitionPath } from "../../ha/agents/vm/vm.ts";
+import type { GuestPlace } from "../../base/proxmox/drives.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { removePath } from "../../host/linux/fs/off_thread.ts";
 import { deviceOf } from "../../operations/disks/stored.ts";
@@ -23,13 +23,16 @@ import type { ReplicatedDisks } from "../copies/service.ts";
 import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
 import { type Extent, Mapping, type MappingFacts } from "./mappings.ts";
 import { poll } from "../../host/waiting.ts";
+import { isBase } from "../../base/volumes/labels.ts";
+import { findMigrant, type VolumeOwners } from "../../base/volumes/owners.ts";
 
 /** How long a request waits for the other node. Proxmox VE aborts some of them after a minute. */
 export const PEER_MS = 25_000;
 const LOOK_MS = 20;
 
 export interface VolumeParts extends TreeParts {
-  readonly copies: Pick<ReplicatedDisks, "records" | "helper" | "settle">;
+  readonly copies: Pick<ReplicatedDisks, "records" | "helper" | "settle" | "labels">;
+  readonly owners: VolumeOwners;
 }
 
 export class LocalVolume {
@@ -45,11 +48,21 @@ export class LocalVolume {
     this.parts = parts;
     this.diskName = diskName;
     this.record = record;
-    this.mapping = new Mapping(record.name);
+    this.mapping = new Mapping(nameDevice(record));
   }
 
   get self(): string {
     return this.parts.copies.records.self;
+  }
+
+  get owner(): GuestPlace | null {
+    return this.parts.owners.find(this.record, this.self);
+  }
+
+  /** The guests that may have the volume open, on either node. */
+  get vmids(): readonly number[] {
+    const owners = this.parts.owners.list(this.record.name).map(({ vmid }) => vmid);
+    return [...new Set(owners.concat(findMigrant(this.record) ?? []))];
   }
 
   get isSoleOwner(): boolean {
@@ -78,7 +91,8 @@ export class LocalVolume {
 
   /** The part of DRBD's device that the guest sees. */
   get extent(): Extent {
-    return { device: deviceOf(this.disk), bytes: this.record.bytes };
+    const { bytes, name } = this.record;
+    return { device: deviceOf(this.disk), bytes, isReadOnly: isBase(name) };
   }
 
   get drbd(): DrbdState | null {
@@ -87,20 +101,16 @@ export class LocalVolume {
 
   /** Returns the mapping through which a snapshot is read. */
   mapSnapshot(name: string): Mapping {
-    return new Mapping(this.record.name, name);
+    return new Mapping(nameDevice(this.record), name);
   }
 
   /** Adds what is in memory to the facts about the mapping. */
   view(facts: MappingFacts, isOverdue = false): VolumeView {
-    const { self, record: { claim, name }, parts: { runtime, copies } } = this;
+    const { self, record: { claim }, parts: { runtime, copies } } = this;
     const { isPrimary = false, isPeerPrimary = false, isReached = false } = this.drbd ?? {};
     const { config } = runtime.node;
-    const owner =
-      runtime.spec.members.map((member) => member.name).find((node) =>
-        (["vm", "ct"] as const).some((kind) =>
-          config.stat(definitionPath(node, parseVmid(name), kind)) !== null
-        )
-      ) ?? null;
+    const owner = this.owner?.node ?? null;
+    const member = runtime.spec.members.find(({ name }) => name === owner);
     const isCurrent = copies.records.read(this.diskName).disk?.current.includes(self) === true;
     // The other node can claim nothing from a sole owner until both have a majority again.
     const isQuorate = config.view().quorate || this.isSoleOwner;
@@ -109,6 +119,7 @@ export class LocalVolume {
       self,
       claim,
       owner,
+      isOwnerDead: member === undefined || runtime.node.ha.isDead(member.id),
       isQuorate,
       isCurrent,
       isPrimary,
@@ -136,7 +147,7 @@ export class LocalVolume {
     if (code !== 0 && code !== ALREADY_WRITER) return `the copy on ${this.self} is not current`;
     inMemory(MINORS_FOLDER, (folder) => {
       Deno.mkdirSync(folder, { recursive: true, mode: 0o700 });
-      Deno.writeTextFileSync(`${folder}/${this.record.name}`, `${this.disk.minor}\n`);
+      Deno.writeTextFileSync(`${folder}/${nameDevice(this.record)}`, `${this.disk.minor}\n`);
     });
     const promotion = await run("drbdsetup", "primary", String(this.disk.minor));
     return promotion.code === 0 ? null : promotion.said;
@@ -145,7 +156,7 @@ export class LocalVolume {
   async demote(): Promise<void> {
     const minor = this.drbd?.minor ?? null;
     if (minor !== null && (await run("drbdsetup", "secondary", String(minor))).code !== 0) return;
-    await removePath(`${MINORS_FOLDER}/${this.record.name}`);
+    await removePath(`${MINORS_FOLDER}/${nameDevice(this.record)}`);
   }
 
   /** Returns false if the volume is in use here. */
@@ -169,6 +180,12 @@ export class LocalVolume {
   async expectInSync(purpose: string, nodes = this.disk.nodes): Promise<void> {
     if (await this.isInSync(nodes)) return;
     throw this.unready(`${purpose} needs a current copy on ${nodes.join(" and on ")}`);
+  }
+
+  /** Throws if the volume has lost this label since a request has named it. */
+  expectLabel(label: string): void {
+    if (this.parts.copies.labels.findDisk(label) === this.diskName) return;
+    throw new ProblemError("storage.no-volume", `"${label}" has just been renamed or deleted`);
   }
 
   unready(why: string): ProblemError {

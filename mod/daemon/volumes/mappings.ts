@@ -18,6 +18,7 @@ export interface MappingFacts {
 export interface Extent {
   readonly device: string;
   readonly bytes: number;
+  readonly isReadOnly?: boolean;
 }
 
 /** Keeps no state, because a guest's cleanup removes mappings without the daemon. */
@@ -41,11 +42,14 @@ export class Mapping {
     return { mapping: isSuspended ? "paused" : "active", isOpen };
   }
 
+  async countOpens(): Promise<number> {
+    return Number(await must("dmsetup", "info", "-c", "--noheadings", "-o", "open", this.#name));
+  }
+
   async create(extent: Extent, ...options: readonly string[]): Promise<void> {
     // LVM does not scan a device with such a UUID, so it neither hangs on a suspended one nor
     // activates a guest's volume group.
     const uuid = `LVM-pentad${crypto.randomUUID().replaceAll("-", "")}`;
-    const table = formatTable(extent);
     await must(
       "dmsetup",
       "create",
@@ -54,8 +58,7 @@ export class Mapping {
       "--uuid",
       uuid,
       ...options,
-      "--table",
-      table,
+      ...formatTable(extent),
     );
   }
 
@@ -70,7 +73,7 @@ export class Mapping {
 
   /** Sends waiting and later requests to `extent`. */
   async redirect(extent: Extent): Promise<void> {
-    await must("dmsetup", "reload", this.#name, "--table", formatTable(extent));
+    await must("dmsetup", "reload", this.#name, ...formatTable(extent));
     await this.resume();
   }
 
@@ -96,6 +99,7 @@ export class Mapping {
   }
 }
 
-function formatTable({ device, bytes }: Extent): string {
-  return `0 ${bytes / SECTOR_BYTES} linear ${device} 0`;
+function formatTable({ device, bytes, isReadOnly }: Extent): readonly string[] {
+  const table = ["--table", `0 ${bytes / SECTOR_BYTES} linear ${device} 0`];
+  return isReadOnly ? ["--readonly", ...table] : table;
 }

@@ -1,5 +1,4 @@
 /** Carries out the steps of `storage/volumes/handover.ts` on this host. @module */
-import { parseVmid } from "../../base/volumes/volume.ts";
 import { definitionPath } from "../../ha/agents/vm/vm.ts";
 import { readSmallText } from "../../host/linux/fs/off_thread.ts";
 import {
@@ -12,21 +11,27 @@ import {
 import { run } from "../copies/programs.ts";
 import { type LocalVolume, waitUntil } from "./local_volume.ts";
 import type { MappingFacts } from "./mappings.ts";
+import { predates } from "../../base/build/build.ts";
+import { findSetting } from "../../base/proxmox/drives.ts";
+import { LABELS_SINCE, parseVmid } from "../../base/volumes/labels.ts";
+import { findMigrant } from "../../base/volumes/owners.ts";
 
 const QEMU_FOLDER = "/run/qemu-server";
 /** Long enough for a pair to find its majority again if the source dies at the switch. */
 const ARRIVAL_MS = 45_000;
 
 /** On the target: lets QEMU open a volume that the source still writes to. */
-export async function expectGuest(volume: LocalVolume): Promise<void> {
+export async function expectGuest(volume: LocalVolume, vmid: number): Promise<void> {
   const { self, mapping, record } = volume;
-  const isRepeat = record.claim?.node === self && record.claim.phase === "expected";
+  checkSource(volume, vmid);
+  const isRepeat = record.claim?.node === self && record.claim.phase === "expected" &&
+    findMigrant(record) === vmid;
   if (isRepeat && (await mapping.inspect()).mapping === "standby") return;
   if (!await mapping.remove()) throw volume.busy(`a process on ${self} has it open`);
   await volume.expectInSync("a live migration");
   await volume.edit(
     `its guest migrates to ${self}`,
-    () => ({ claim: { node: self, phase: "expected" } }),
+    () => ({ claim: { node: self, phase: "expected", vmid } }),
   );
   await mapping.createStandby({ device: volume.place, bytes: volume.record.bytes });
 }
@@ -35,14 +40,19 @@ export async function expectGuest(volume: LocalVolume): Promise<void> {
 export async function reportProgress(
   volume: LocalVolume,
   phase: "sending" | "sent",
+  vmid: number,
 ): Promise<void> {
   const { mapping, isOpen } = await volume.mapping.inspect();
   if (!needsHandover({ claim: volume.record.claim, isOpen })) return;
   const { self, peer } = volume;
+  // The handover would take the volume from the guest that stays.
+  if (isOpen && volume.vmids.length > 1 && await volume.mapping.countOpens() > 1) {
+    throw volume.busy(`the guests ${volume.vmids.join(" and ")} share it`);
+  }
   const isInSync = await volume.isInSync();
   await volume.edit(`its guest's memory is ${phase === "sent" ? "" : "being "}sent`, (record) => {
     const claim = advanceMigration({ self, mapping, claim: record.claim }, phase, isInSync);
-    if (claim !== null) return { claim };
+    if (claim !== null && findMigrant(record) === vmid) return { claim };
     throw volume.unready(
       isInSync ? `${peer} does not expect it` : "one of its copies is not current",
     );
@@ -56,6 +66,8 @@ export class Handover {
   /** False while the mapping may be in a state that must not last. */
   #isSteady = false;
   #waitingSince: number | null = null;
+  /** The guest of the latest migration, which may still be here when its claim is gone. */
+  #migrant: number | null = null;
 
   constructor(volume: LocalVolume) {
     this.#volume = volume;
@@ -78,6 +90,7 @@ export class Handover {
   async advance(): Promise<void> {
     const volume = this.#volume;
     for (let last = null;;) {
+      this.#migrant = findMigrant(volume.record) ?? this.#migrant;
       const facts = await volume.mapping.inspect();
       const isOverdue = await this.#isOverdue(facts);
       const step = chooseStep(volume.view(facts, isOverdue));
@@ -97,7 +110,7 @@ export class Handover {
     const isBlocked = isHeld && await isTpmBlocked(this.#vmid);
     const hasArrived = isHeld && hasSwitched(this.#volume.view(facts));
     // A takeover renames the definition too, but unlocks it. The TPM's waiting write may then be old.
-    if (isBlocked && hasArrived && !this.#isLockedForMigration()) return true;
+    if (isBlocked && hasArrived && !isLockedForMigration(this.#volume)) return true;
     const isWaiting = isBlocked || hasArrived;
     const now = performance.now();
     this.#waitingSince = isWaiting ? this.#waitingSince ?? now : null;
@@ -137,15 +150,23 @@ export class Handover {
     }
   }
 
-  #isLockedForMigration(): boolean {
-    const { self, parts: { runtime } } = this.#volume;
-    const definition = runtime.node.config.read(definitionPath(self, this.#vmid, "vm"));
-    return /^lock: migrate$/m.test(new TextDecoder().decode(definition ?? undefined));
-  }
-
   get #vmid(): number {
-    return parseVmid(this.#volume.record.name);
+    return this.#migrant ?? this.#volume.owner?.vmid ?? 0;
   }
+}
+
+export function isLockedForMigration({ owner, parts: { runtime } }: LocalVolume): boolean {
+  const definition = owner && runtime.node.config.read(definitionPath(owner.node, owner.vmid));
+  return findSetting(new TextDecoder().decode(definition ?? undefined), "lock") === "migrate";
+}
+
+/** An older source hands over only the volumes with the guest's number, and would not notice. */
+function checkSource(volume: LocalVolume, vmid: number): void {
+  const { peer, record, parts: { runtime: { spec, node } } } = volume;
+  const id = spec.members.find(({ name }) => name === peer)?.id;
+  const version = node.heartbeat.view().peers.find((each) => each.node === id)?.build?.version;
+  if (vmid === parseVmid(record.name) || !predates(version ?? "0.1.0", LABELS_SINCE)) return;
+  throw volume.unready(`it can follow VM ${vmid} only once ${peer} has pentad ${LABELS_SINCE}`);
 }
 
 /** A machine whose disk fails would keep running, and HA would take it for healthy. */

@@ -1,5 +1,4 @@
 /** Makes this node the writer of a volume, once the other one has let go. @module */
-import { parseVmid } from "../../base/volumes/volume.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
 import { whyNotActivate } from "../../storage/mod.ts";
 import { type LocalVolume, PEER_MS, waitUntil } from "./local_volume.ts";
@@ -38,8 +37,5 @@ export async function claimFromPeer(volume: LocalVolume): Promise<void> {
     );
     if (await waitUntil(isFree, RETRY_MS)) return;
   }
-  throw volume.busy(
-    `it is in use on ${peer}. Only a guest in HA can migrate live; to add it, run pentad protect ` +
-      `vm:${parseVmid(volume.record.name)}`,
-  );
+  throw volume.busy(`it is in use on ${peer}`);
 }

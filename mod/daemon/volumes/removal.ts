@@ -9,7 +9,6 @@ import { whyNotActivate } from "../../storage/mod.ts";
 import type { Operation } from "../../streams.ts";
 import { deleteVolume } from "../copies/volumes.ts";
 import { type LocalVolume, waitUntil } from "./local_volume.ts";
-import { Mapping } from "./mappings.ts";
 import { claimFromPeer } from "./ownership.ts";
 import { ThinSnapshot } from "./thin_snapshot.ts";
 
@@ -28,7 +27,7 @@ export async function removeVolume(volume: LocalVolume): Promise<void> {
     { op: "remove", path: diskPath(diskName) },
     ...writeWhole(path, printVolume({ ...volume.record, claim: null, remains }), true),
   ]);
-  // A restore creates a volume of the same name next.
+  // A restore needs the room next.
   if (isReached || Object.keys(remains).length < 2) {
     await waitUntil(() => member.entry(path) === null);
   }
@@ -40,14 +39,14 @@ export function hasRemains({ record: { remains }, self }: LocalVolume): boolean 
 }
 
 export async function removeRemains(volume: LocalVolume): Promise<void> {
-  const { self, diskName, record: { name, snapshots, remains }, parts } = volume;
+  const { self, diskName, record: { snapshots, remains }, parts } = volume;
   const place = remains?.[self] ?? "";
   // Somebody may have added a disk of that name since. And a device of the user's is never deleted.
   if (!volume.hasCopy && homeOf(place, diskName) !== null) {
     if (!await volume.release()) throw volume.busy(`it was deleted, but is in use on ${self}`);
     await parts.copies.settle(diskName);
     for (const snapshot of snapshots) {
-      await new Mapping(name, snapshot.name).remove();
+      await volume.mapSnapshot(snapshot.name).remove();
       await new ThinSnapshot(place, snapshot.id).remove();
     }
     await deleteVolume(place);

@@ -1,13 +1,11 @@
 /** Serves one request for a volume. @module */
 import type { VolumeCall } from "../../api/node/volume_calls.ts";
-import { parseVmid } from "../../base/volumes/volume.ts";
-import { definitionPath } from "../../ha/agents/vm/vm.ts";
+import { isBase, parseVmid } from "../../base/volumes/labels.ts";
 import { isServing } from "../../storage/mod.ts";
 import { run } from "../copies/programs.ts";
 import { resize } from "./growth.ts";
 import type { LocalVolume } from "./local_volume.ts";
-import { Mapping } from "./mappings.ts";
-import { expectGuest, reportProgress } from "./migration.ts";
+import { expectGuest, isLockedForMigration, reportProgress } from "./migration.ts";
 import { acquire } from "./ownership.ts";
 import { removeVolume } from "./removal.ts";
 import {
@@ -19,18 +17,23 @@ import {
   takeSnapshot,
 } from "./snapshots.ts";
 
-export async function serveCall(volume: LocalVolume, call: VolumeCall): Promise<void> {
+export async function serveCall(
+  volume: LocalVolume,
+  label: string,
+  call: VolumeCall,
+): Promise<void> {
   // These two must work without a quorum, for a guest that runs or stops.
   if (call.verb !== "activate" && call.verb !== "deactivate") await volume.parts.member.barrier();
+  if (call.verb !== "deactivate") volume.expectLabel(label);
   switch (call.verb) {
     case "activate":
       if (call.snapshot !== undefined) return await openSnapshot(volume, call.snapshot);
-      return await activate(volume, call.incoming === true);
+      return await activate(volume, call.arriving ?? (call.incoming ? [parseVmid(label)] : []));
     case "deactivate":
       if (call.snapshot === undefined) return void await volume.release();
-      return void await new Mapping(volume.record.name, call.snapshot).remove();
+      return void await volume.mapSnapshot(call.snapshot).remove();
     case "migration":
-      return await reportProgress(volume, call.phase);
+      return await reportProgress(volume, call.phase, parseVmid(label));
     case "resize":
       await activate(volume);
       return await resize(volume, call.size_bytes);
@@ -46,17 +49,27 @@ export async function serveCall(volume: LocalVolume, call: VolumeCall): Promise<
   }
 }
 
-async function activate(volume: LocalVolume, isIncoming = false): Promise<void> {
+async function activate(volume: LocalVolume, arriving: readonly number[] = []): Promise<void> {
+  const label = volume.record.name;
   const facts = await volume.mapping.inspect();
   const view = volume.view(facts);
   if (isServing(view)) return;
+  const vmid = volume.vmids.find((each) => arriving.includes(each));
   // A migration also activates volumes that the guest does not use, such as those of its snapshots.
-  if (isIncoming && volume.drbd?.isPeerPrimary) return await expectGuest(volume);
+  if (vmid !== undefined && view.isPeerPrimary) return await expectGuest(volume, vmid);
   // A refusal must not keep the steps of a migration waiting.
   if (["standby", "held"].includes(facts.mapping) && facts.isOpen) {
     throw volume.busy("its guest is arriving");
   }
+  if (view.isPeerPrimary && view.owner !== view.self && isLockedForMigration(volume)) {
+    throw volume.busy(
+      `it is in use on ${volume.peer}. Only a guest in HA can migrate live; to add it, run ` +
+        `pentad protect ${volume.owner?.id}`,
+    );
+  }
+
   await acquire(volume);
+  volume.expectLabel(label);
   await finishRollback(volume);
   await clearMountProtection(volume);
   await volume.mapping.create(volume.extent);
@@ -67,7 +80,7 @@ async function activate(volume: LocalVolume, isIncoming = false): Promise<void> 
  * another host has mounted it. Nobody can have, because this node has just acquired it.
  */
 async function clearMountProtection(volume: LocalVolume): Promise<void> {
-  const definition = definitionPath(volume.self, parseVmid(volume.record.name), "ct");
-  if (volume.parts.member.entry(definition) === null) return;
+  const { owner, self, record } = volume;
+  if (owner?.kind !== "ct" || owner.node !== self || isBase(record.name)) return;
   await run("tune2fs", "-f", "-E", "clear_mmp", volume.extent.device).catch(() => {});
 }

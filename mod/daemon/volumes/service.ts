@@ -5,23 +5,20 @@
  * @module
  */
 import type { VolumeCall } from "../../api/node/volume_calls.ts";
-import {
-  nameDisk,
-  parseVolume,
-  volumeAt,
-  volumePath,
-  VOLUMES_FOLDER,
-} from "../../base/volumes/volume.ts";
+import { parseVolume, volumeAt, volumePath, VOLUMES_FOLDER } from "../../base/volumes/volume.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { touches } from "../../base/tree_paths.ts";
 import type { Fact } from "../../streams.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import { LocalVolume, type VolumeParts } from "./local_volume.ts";
-import { Handover } from "./migration.ts";
+import { Handover, reportProgress } from "./migration.ts";
 import { hasRemains, removeRemains } from "./removal.ts";
 import { serveCall } from "./requests.ts";
 import { listPending, settleSnapshot } from "./snapshots.ts";
+import { GUEST_ID } from "../../base/proxmox/drives.ts";
+import { VolumeOwners } from "../../base/volumes/owners.ts";
+import { OwnerFiles } from "./owner_files.ts";
 
 const AGAIN_MS = 1000;
 
@@ -42,39 +39,43 @@ interface Entry {
 export class Volumes {
   readonly #parts: Parts;
   readonly #entries = new Map<string, Entry>();
+  readonly #ownerFiles = new OwnerFiles();
   #timer: ReturnType<typeof setInterval> | undefined;
   #isClosed = false;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(parts: Omit<Parts, "owners">) {
+    this.#parts = { ...parts, owners: new VolumeOwners() };
   }
 
   /** Called for every fact (notification) that the node's runtime emits. */
   onFact(fact: Fact): void {
     if (fact.fact !== "config.applied") return;
-    if (touches(fact, VOLUMES_FOLDER)) {
-      const files = fact.whole
-        ? this.#parts.runtime.node.config.list(VOLUMES_FOLDER) ?? []
-        : fact.changes;
-      const disks = files.flatMap(({ path }) => volumeAt(path) ?? []);
-      for (const disk of new Set([...disks, ...fact.whole ? this.#entries.keys() : []])) {
-        this.#load(disk);
+    if (!touches(fact, VOLUMES_FOLDER) && !touches(fact, "nodes/")) return;
+    const { owners, copies: { labels } } = this.#parts;
+    for (const index of [labels, owners]) {
+      if (fact.whole) index.clear();
+      for (const { path, kind, data } of fact.changes) {
+        index.note(path, kind === "file" ? data : null);
       }
-    } else if (!touches(fact, "nodes/")) return;
+    }
+
+    const disks = fact.changes.flatMap(({ path }) => volumeAt(path) ?? []);
+    for (const disk of new Set([...disks, ...fact.whole ? this.#entries.keys() : []])) {
+      this.#load(disk);
+    }
+    this.#publishOwners();
     if (this.#entries.size > 0) queueMicrotask(() => this.look());
   }
 
+  /** `name` is a label or, for a step of a migration, a guest such as `vm:100`. */
   async call(name: string, call: VolumeCall): Promise<void> {
-    if (!this.#entries.has(nameDisk(name))) await this.#parts.member.barrier();
-    const entry = this.#entries.get(nameDisk(name));
-    if (entry?.volume.record.name !== name || entry.volume.record.remains !== null) {
-      if (call.verb === "deactivate" || call.verb === "delete") return;
-      throw new ProblemError("storage.no-volume", `there is no volume "${name}"`);
-    }
-    await entry.device.run(() => serveCall(entry.volume, call)).catch((error) => {
-      entry.handover.doubt();
-      throw error instanceof ProblemError ? error : entry.volume.unready(messageOf(error));
-    });
+    const vmid = GUEST_ID.exec(name)?.[2];
+    if (call.verb === "migration" && vmid) return await this.#migrate(Number(vmid), call.phase);
+
+    const entry = await this.#find(name, call);
+    if (entry !== undefined) return await serve(entry, () => serveCall(entry.volume, name, call));
+    if (call.verb === "deactivate" || call.verb === "delete") return;
+    throw new ProblemError("storage.no-volume", `there is no volume "${name}"`);
   }
 
   /** Starts whatever is due. Called when a record, a guest's definition or DRBD's state changes. */
@@ -106,6 +107,35 @@ export class Volumes {
       // A guest must not wait for the next daemon.
       else if (mapping === "paused") await device.run(() => Promise.resolve());
     }));
+  }
+
+  /** The other node may have given the label to another volume a moment ago. */
+  async #find(label: string, { verb }: VolumeCall): Promise<Entry | undefined> {
+    const { member, runtime, copies: { labels } } = this.#parts;
+    if (labels.findDisk(label) === null) await member.barrier();
+    else if (verb !== "deactivate" && runtime.node.config.view().quorate) {
+      // A volume that is active stays usable without a quorum.
+      await member.barrier().catch(() => {});
+    }
+    return this.#entries.get(labels.findDisk(label) ?? "");
+  }
+
+  async #migrate(vmid: number, phase: "sending" | "sent"): Promise<void> {
+    await this.#parts.member.barrier();
+    for (const entry of [...this.#entries.values()]) {
+      const { volume } = entry;
+      if (volume.record.remains !== null || !volume.vmids.includes(vmid)) continue;
+      await serve(entry, () => reportProgress(volume, phase, vmid));
+    }
+  }
+
+  #publishOwners(): void {
+    const entries = [...this.#entries.values()];
+    try {
+      this.#ownerFiles.update(entries.map(({ volume }) => volume));
+    } catch (error) {
+      for (const entry of entries) this.#report(entry, error);
+    }
   }
 
   #load(disk: string): void {
@@ -141,6 +171,13 @@ export class Volumes {
     entry.lastFault = text;
     this.#parts.recorder.write({ stream: "storage", text, routine: false, code: null });
   }
+}
+
+async function serve({ volume, device, handover }: Entry, job: () => Promise<void>): Promise<void> {
+  await device.run(job).catch((error) => {
+    handover.doubt();
+    throw error instanceof ProblemError ? error : volume.unready(messageOf(error));
+  });
 }
 
 /** Runs jobs one at a time. */

@@ -98,7 +98,12 @@ export interface VmAction {
    * The virtual machine's definition, as this node currently knows it, and the name of
    * the node whose directory contains it; null if there is no definition.
    */
-  readonly file: { readonly node: string; readonly text: string } | null;
+  readonly file: {
+    readonly node: string;
+    readonly text: string;
+    /** The disk of each volume of pentad's that its next start opens, by `STORAGE:LABEL`. */
+    readonly volumes?: Readonly<Record<string, string>>;
+  } | null;
   /** The program that started the virtual machine; null if it was not started. */
   readonly by: "qemu" | "qm" | null;
   /** Parts of the definition that had no effect when the virtual machine was started. */

@@ -13,6 +13,9 @@ import type { Action, GuestAction } from "../agents/action.ts";
 import { DEFINITION_FOLDERS, definitionPath } from "../agents/vm/vm.ts";
 import { isGuest, isGuestId, KINDS } from "../kinds.ts";
 import type { ManagerStatus } from "./manager_status.ts";
+import { listStartDrives } from "../../base/proxmox/drives.ts";
+import { parseLabel, VolumeLabels } from "../../base/volumes/labels.ts";
+import { STORAGE_TYPE } from "../../base/volumes/volume.ts";
 
 /** The kind of guest that each folder in a node's directory defines. */
 const GUEST_KINDS: ReadonlyMap<string, string> = new Map(
@@ -57,16 +60,19 @@ function guestOf(id: string): { readonly kind: GuestAction["kind"]; readonly vmi
 
 /** The virtual machine definition files in the replicated configuration. */
 export class Machines {
+  readonly labels = new VolumeLabels();
   /** The guests' definition files, keyed by resource ID, such as `vm:100`. */
   readonly #files = new Map<string, MachineFile>();
   readonly #folders = new Set<string>();
 
   clear(): void {
+    this.labels.clear();
     this.#files.clear();
     this.#folders.clear();
   }
 
   apply({ path, kind, version, data }: Change): void {
+    this.labels.note(path, kind === "file" ? data : null);
     if (!isMachinePath(path)) return;
     if (FOLDER.test(path)) {
       if (kind === "directory") this.#folders.add(path);
@@ -96,7 +102,12 @@ export class Machines {
     // If the file cannot be decoded, use an error message as its text. The parser then reports that
     // message as an invalid first line.
     const text = decodeText(file.data) ?? "the file is not UTF-8";
-    return { ...action, file: { node: file.node, text } };
+    if (!text.includes(STORAGE_TYPE)) return { ...action, file: { node: file.node, text } };
+    const volumes = listStartDrives(text).flatMap(({ source }) => {
+      const disk = this.labels.findDisk(parseLabel(source));
+      return disk === null ? [] : [[source, disk] as const];
+    });
+    return { ...action, file: { node: file.node, text, volumes: Object.fromEntries(volumes) } };
   }
 
   /**

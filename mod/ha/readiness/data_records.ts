@@ -22,9 +22,11 @@ import {
   type SkewRecord,
 } from "../../base/updates/skew_record.ts";
 import type { Obstacle } from "./obstacle.ts";
+import { volumeAt } from "../../base/volumes/volume.ts";
 
 export function isDataRecordPath(path: string): boolean {
-  return (diskAt(path) ?? scheduledAt(path) ?? databaseAt(path)) !== null || isSkewRecordPath(path);
+  return (diskAt(path) ?? scheduledAt(path) ?? databaseAt(path) ?? volumeAt(path)) !== null ||
+    isSkewRecordPath(path);
 }
 
 export class DataRecords {
@@ -85,9 +87,9 @@ export class DataRecords {
   }
 
   /** Returns why the node named `node` must not use its copy of a disk. */
-  ofDisk(name: string, node: string): Obstacle | null {
+  ofDisk(name: string, node: string, shownName = name): Obstacle | null {
     const [disk, copy] = [this.#disks.get(name), this.#scheduled.get(name)];
-    if (disk !== undefined) return ofMirror(name, disk, node);
+    if (disk !== undefined) return ofMirror(shownName, disk, node);
     return copy === undefined ? null : ofScheduled(name, copy, node);
   }
 

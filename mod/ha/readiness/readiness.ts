@@ -22,6 +22,7 @@ import { NO_OBSTACLES, NO_PROXMOX, NOT_CHECKED, NOT_REPORTED } from "./obstacle.
 import type { Obstacle, ReadinessFacts } from "./obstacle.ts";
 import { NOT_YET_REACHED, Reachability, UNREACHABLE } from "./reachability.ts";
 import { Subjects } from "./subjects.ts";
+import { showDiskName } from "../../base/volumes/labels.ts";
 
 /** Interval between two probes of a fact. A change is then known well within a minute. */
 export const SWEEP_MS: Millis = 30_000;
@@ -63,12 +64,14 @@ export class ClusterReadiness implements ReadinessFacts {
 
   obstacles(id: ResourceId, node: NodeId): readonly Obstacle[] {
     if (this.#lacksProxmox(id, node)) return [NO_PROXMOX];
-    const { records } = this.#parts.files;
+    const { records, machines: { labels } } = this.#parts.files;
     const found = this.#exchange.of(node)?.findings.get(id);
     const own = found !== undefined && this.#covers(id, node) ? found.obstacles : NO_OBSTACLES;
     if (records.isEmpty) return own;
     const name = this.#context.name(node);
-    const disks = this.#subjects.disksOf(id).flatMap((disk) => records.ofDisk(disk, name) ?? []);
+    const disks = this.#subjects.disksOf(id).flatMap((disk) =>
+      records.ofDisk(disk, name, showDiskName(labels.describe(disk))) ?? []
+    );
     return [...own, ...disks].concat(
       records.ofDatabase(id, name) ?? [],
       records.ofVersion(id, name) ?? [],

@@ -55,7 +55,7 @@ export class Subjects {
   /** Returns what differs from the last call. `node` is this node's name. */
   update(node: string, version: number): Changes {
     const { definitions: { resources }, rules, records, machines } = this.#files;
-    const sources = [resources, rules, records.layout, node];
+    const sources = [resources, rules, records.layout, machines.labels.revision, node];
     const isSame = sources.every((each, at) => each === this.#sources[at]);
     this.#sources = sources;
     const supplies = new Supplies(this.#files);
@@ -72,7 +72,7 @@ export class Subjects {
         id,
         // Which node owns a guest says nothing about what it needs.
         action: isGuest(action) && action.file !== null
-          ? { ...action, file: { node: "", text: action.file.text } }
+          ? { ...action, file: { ...action.file, node: "" } }
           : action,
         isWanted: resource.wanted === "started",
         isExcluded: rules.bound(id).nodeRules.some(({ nodes }) => !nodes.has(node)),

@@ -2,7 +2,6 @@
 import * as z from "zod";
 import { encodePoolStrictly, POOL_NAME } from "../../base/cluster/disk_place.ts";
 import {
-  nameDisk,
   printVolume,
   SECTOR_BYTES,
   STORAGE_ID,
@@ -14,6 +13,8 @@ import { isThere } from "../../node/votes.ts";
 import { beginDisk, type NewDisk, startDisk, undoDisk } from "../disks/add.ts";
 import { diskIn, membersOf, nodeName, writeDisk } from "../disks/stored.ts";
 import { type Cluster, operation } from "../operation.ts";
+import { isBase } from "../../base/volumes/labels.ts";
+import { chooseIdentity, requireFreeLabel, requireLabels } from "./identity.ts";
 
 const MIB = 1024 ** 2;
 
@@ -36,14 +37,14 @@ export const VOLUME_ADD = operation({
   // Proxmox VE gives up after a minute.
   timeoutS: 50,
   subject: ({ name }) => name,
-  locks: ({ name }) => [`disk ${nameDisk(name)}`],
+  locks: ({ name }) => [`disk ${name}`],
   *begin({ name, storage, size_bytes: bytes, pool, nodes }, cluster) {
-    const disk = nameDisk(name);
     const pair = nodes ?? membersOf(cluster);
     const away = findAbsentNode(pair, storage, cluster);
-    if (cluster.files.read(volumePath(disk)) !== null) {
-      throw new ProblemError("storage.disk-exists", `the volume "${name}" already exists`);
-    }
+    requireFreeLabel(cluster.files, name);
+    const { disk, device } = chooseIdentity(cluster.files, name);
+    if (device !== name || isBase(name)) requireLabels(cluster, `using the name ${name} now`);
+
     const size = `${Math.ceil(bytes / MIB)}M`;
     const state = yield* beginDisk(
       { name: disk, size, from: encodePoolStrictly(pool), nodes: pair, resource: false },
@@ -57,6 +58,8 @@ export const VOLUME_ADD = operation({
     }
     const volume = {
       name,
+      device: device === name ? undefined : device,
+      createdAt: cluster.now,
       storage,
       bytes,
       snapshots: [],

@@ -42,10 +42,18 @@ export function readVolume(files: Pick<Draft, "read">, disk: string): Volume | n
   return bytes && parseVolume(bytes);
 }
 
-export function listVolumes(files: Draft): readonly Volume[] {
-  return files.list(VOLUMES_FOLDER).flatMap(({ path }) =>
-    readVolume(files, volumeAt(path) ?? "") ?? []
-  );
+export interface StoredVolume {
+  readonly disk: string;
+  readonly volume: Volume;
+}
+
+/** Includes the deleted volumes of which a copy is left. */
+export function listVolumes(files: Draft): readonly StoredVolume[] {
+  return files.list(VOLUMES_FOLDER).flatMap(({ path }) => {
+    const disk = volumeAt(path) ?? "";
+    const volume = readVolume(files, disk);
+    return volume === null ? [] : [{ disk, volume }];
+  });
 }
 
 /** Throws if the disk belongs to a volume, which only Proxmox VE may resize or remove. */

@@ -16,6 +16,8 @@ export interface GuestCheck extends Inspection {
   readonly vmid: number;
   /** The node whose directory has the definition. */
   readonly owner: string;
+  /** The disks of its volumes on pentad's storages, by `STORAGE:LABEL`. */
+  readonly volumes: Readonly<Record<string, string>>;
   readonly settings: PveSettings;
   /** Whether pvestatd finds a storage working on this node; null if that is not known. */
   isActive(storage: string): boolean | null;

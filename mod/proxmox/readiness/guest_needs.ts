@@ -1,5 +1,5 @@
 /** Reads from a guest's definition what its host must have. @module */
-import { CLOUD_INIT } from "../../base/proxmox/drives.ts";
+import { CLOUD_INIT, type Drive, listStartDrives } from "../../base/proxmox/drives.ts";
 import { mainValue, propertyIn } from "../../base/text/property_string.ts";
 import { isOn, type MappingKind } from "./pve_settings.ts";
 
@@ -32,14 +32,15 @@ export interface GuestNeeds {
   readonly devices: readonly Device[];
 }
 
-const DRIVE = /^((ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+|rootfs|vmstate)$/;
-
 export function needsOf(text: string): GuestNeeds {
   const settings = entriesOf(text);
   const entries = [...settings];
   return {
     settings,
-    volumes: entries.flatMap(([key, value]) => volumesOf(key, value)),
+    volumes: [
+      ...listStartDrives(text).map(describeDrive),
+      ...entries.flatMap(([key, value]) => listSnippets(key, value)),
+    ],
     bridges: entries.filter(([key]) => /^net\d+$/.test(key))
       .flatMap(([, value]) => propertyIn(value, "bridge") ?? []),
     devices: entries.flatMap(([key, value]) => devicesOf(key, value)),
@@ -55,30 +56,29 @@ function entriesOf(text: string): GuestSettings {
     const [, key, value] = /^([a-z][\w-]*):\s*(.+)$/.exec(line) ?? [];
     if (isInForce && key !== undefined && value !== undefined) entries.set(key, value);
   }
-  // A drive stays, because detaching it may need its storage.
-  for (const key of entries.get("delete")?.split(/[,;!\s]+/) ?? []) {
-    if (!DRIVE.test(key)) entries.delete(key);
-  }
+  for (const key of entries.get("delete")?.split(/[,;!\s]+/) ?? []) entries.delete(key);
   return entries;
 }
 
-function volumesOf(key: string, value: string): readonly Volume[] {
+function listSnippets(key: string, value: string): readonly Volume[] {
   const file = { key, isShared: false, mayReplicate: false };
   if (key === "hookscript") return [{ ...file, source: value, role: "script" }];
   if (key === "cicustom") {
     return ["meta", "network", "user", "vendor"].flatMap((part) => propertyIn(value, part) ?? [])
       .map((source) => ({ ...file, source, role: "snippet" }));
   }
-  const source = DRIVE.test(key) ? mainValue(value, "file") ?? propertyIn(value, "volume") : null;
-  if (source === null || source === "none") return [];
+  return [];
+}
+
+function describeDrive({ key, value, source }: Drive): Volume {
   const isDisc = propertyIn(value, "media") === "cdrom";
-  return [{
+  return {
     key,
     source: source === "cdrom" ? "/dev/cdrom" : source,
     role: CLOUD_INIT.test(source) ? "generated" : isDisc ? "iso" : "data",
     isShared: isOn(propertyIn(value, "shared")),
     mayReplicate: isOn(propertyIn(value, "replicate") ?? "1"),
-  }];
+  };
 }
 
 function devicesOf(key: string, value: string): readonly Device[] {

@@ -136,12 +136,13 @@ export class GuestInspector implements HostInspector {
     return true;
   }
 
-  #checkOf(host: Inspection, { vmid }: GuestAction, owner: string): GuestCheck {
+  #checkOf(host: Inspection, { vmid, file }: GuestAction, owner: string): GuestCheck {
     announced(host, "pve settings", () => this.#settingsChanges);
     return {
       ...host,
       vmid,
       owner,
+      volumes: file?.volumes ?? {},
       settings: this.settings,
       isActive: (id) => announced(host, `storage ${id}`, () => this.#isActive(id)),
       hasDisk: (name) => announced(host, `disk ${name}`, () => this.#hasDisk(name)),

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { findDiskOfVolumeId, STORAGE_TYPE } from "../../base/volumes/volume.ts";
+import { STORAGE_TYPE } from "../../base/volumes/volume.ts";
 import { PLUGIN_FILE } from "../../base/proxmox/storages.ts";
 import { DISK_LINKS } from "../../ha/agents/vm/disk_links.ts";
 import { factsAt, isProvided, needFile, needProgram } from "../../ha/readiness/files.ts";
@@ -112,7 +112,7 @@ function needDisk(check: GuestCheck, { key, source, isShared }: Volume): void {
 /** Whether this node's copy is current follows from the disk's record, as for any resource. */
 function needReplicated(check: GuestCheck, { source, role }: Volume, storage: Storage): void {
   const { id, isShared } = storage;
-  if (role !== "generated" && !check.hasDisk(findDiskOfVolumeId(source) ?? "")) {
+  if (role !== "generated" && !check.hasDisk(check.volumes[source] ?? "")) {
     const remedy = `see the volumes with pvesm list ${id}`;
     check.lacks({ cause: "data-missing", what: `${source} is missing`, remedy });
   }

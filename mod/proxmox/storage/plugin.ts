@@ -10,6 +10,7 @@ import { MIGRATION_DIRECTORY, PLUGIN_PACKAGE } from "../guests/migration_calls.t
 import { MOVE_GUARD } from "./move_guard.ts";
 import { PATHS } from "./plugin_paths.ts";
 import { SNAPSHOTS } from "./plugin_snapshots.ts";
+import { STREAMS } from "./plugin_streams.ts";
 
 /** The newest version of the interface that was tested. */
 const API_VERSION = 15;
@@ -56,9 +57,14 @@ sub call {
     return 1;
 }
 
-sub find_device { return '${DEVICE_PREFIX}' . shift; }
+# A device keeps its name when its volume is renamed. The match satisfies Perl's taint mode.
+sub find_device {
+    my ($volume) = @_;
+    my ($path) = request('GET', "volumes/$volume/device")->{path} =~ m{\A(${DEVICE_PREFIX}[\w.-]+)\z};
+    return $path;
+}
 
-sub volumes { return @{ request('GET', 'volumes')->{volumes} }; }
+sub volumes { return grep { !$_->{deleted} } @{ request('GET', 'volumes')->{volumes} }; }
 `;
 
 const DECLARATION = String.raw`
@@ -133,7 +139,10 @@ sub status {
 
 sub volume_has_feature {
     my ($class, $config, $feature, $id, $volume, $snapshot) = @_;
-    return $feature eq 'copy' || (!$snapshot && $feature =~ /^(snapshot|sparseinit)$/) ? 1 : undef;
+    my @features = $snapshot ? qw(copy)
+        : ($class->parse_volname($volume))[5] ? qw(copy sparseinit)
+        : qw(copy rename snapshot sparseinit template);
+    return (grep { $_ eq $feature } @features) ? 1 : undef;
 }
 
 sub volume_qemu_snapshot_method { return 'storage'; }
@@ -144,15 +153,25 @@ sub parse_volname {
     my ($class, $volume) = @_;
     my ($name, $vmid) = $volume =~ /(${VOLUME_NAME.source})/
         or die "'$volume' is not the name of a volume, such as vm-100-disk-0\n";
-    return ('images', $name, $vmid, undef, undef, undef, 'raw');
+    return ('images', $name, $vmid, undef, undef, scalar($name =~ /^base-/), 'raw');
+}
+
+sub describe_image {
+    my ($volume) = @_;
+    my ($year, $month, @rest) = ($volume->{created_at} // '') =~ /^(\d+)-(\d+)-(\d+)T(\d+):(\d+):(\d+)/;
+    return {
+        volid => "$volume->{storage}:$volume->{name}",
+        format => 'raw',
+        size => $volume->{size_bytes},
+        vmid => $volume->{vmid},
+        $year ? (ctime => Time::Local::timegm(reverse(@rest), $month - 1, $year)) : (),
+    };
 }
 
 sub list_images {
     my ($class, $id, $config, $vmid, $wanted) = @_;
     my %is_wanted = map { $_ => 1 } @{ $wanted // [] };
-    my @images = map {
-        +{ volid => "$id:$_->{name}", format => 'raw', size => $_->{size_bytes}, vmid => $_->{vmid} }
-    } grep { $_->{storage} eq $id && !$_->{deleted} } volumes();
+    my @images = map { describe_image($_) } grep { $_->{storage} eq $id } volumes();
     return [grep { $wanted ? $is_wanted{ $_->{volid} } : !$vmid || $_->{vmid} == $vmid } @images];
 }
 
@@ -161,23 +180,15 @@ sub find_free_diskname {
     my ($class, $id, $config, $vmid) = @_;
     my %is_taken = map { $_->{name} => 1 } volumes();
     my $number = 0;
-    $number++ while $is_taken{"vm-$vmid-disk-$number"};
+    $number++ while $is_taken{"vm-$vmid-disk-$number"} || $is_taken{"base-$vmid-disk-$number"};
     return "vm-$vmid-disk-$number";
 }
-
-# A restore deletes the cloud-init drive, and creates it again. While the other host is off, its name
-# would still be taken. So it stays: each start fills it anyway.
-sub is_kept { return $0 =~ /:qmrestore:/ && $_[0] =~ /-cloudinit$/; }
 
 sub alloc_image {
     my ($class, $id, $config, $vmid, $format, $volume, $kib) = @_;
     die "this storage has only the format raw\n" if $format ne 'raw';
     $volume ||= $class->find_free_diskname($id, $config, $vmid);
-    die "the name must start with vm-$vmid-\n" if ($class->parse_volname($volume))[2] != $vmid;
-    if (is_kept($volume)) {
-        return $volume if @{ $class->list_images($id, $config, undef, ["$id:$volume"]) };
-        request('DELETE', "volumes/$volume");
-    }
+    die "the name must start with vm-$vmid-\n" if ($class->parse_volname($volume))[1] !~ /^vm-$vmid-/;
     my $operation = request('POST', 'volumes', {
         name => $volume,
         storage => $id,
@@ -196,8 +207,26 @@ sub alloc_image {
 
 sub free_image {
     my ($class, $id, $config, $volume) = @_;
-    request('DELETE', 'volumes/' . ($class->parse_volname($volume))[1]) if !is_kept($volume);
+    my $name = ($class->parse_volname($volume))[1];
+    return if grep { $_->{name} eq $name && $_->{storage} ne $id } volumes();
+    request('DELETE', "volumes/$name");
     return;
+}
+
+sub rename_volume {
+    my ($class, $config, $id, $volume, $vmid, $name) = @_;
+    $name ||= $class->find_free_diskname($id, $config, $vmid);
+    call($volume, 'rename', to => $name);
+    return "$id:$name";
+}
+
+# The next activation is read-only.
+sub create_base {
+    my ($class, $id, $config, $volume) = @_;
+    my $base = $volume =~ s/^vm-/base-/r;
+    call($volume, 'deactivate');
+    call($volume, 'rename', to => $base);
+    return $base;
 }
 
 sub volume_size_info {
@@ -210,10 +239,9 @@ sub volume_size_info {
 # pentad leaves a ticket on the target of a live migration until QEMU has started there.
 sub activate_volume {
     my ($class, $id, $config, $volume, $snapshot) = @_;
-    my $vmid = ($class->parse_volname($volume))[2];
     guard_move();
-    my @tickets = glob("${MIGRATION_DIRECTORY}/$vmid.ticket.*[0-9]");
-    return call($volume, 'activate', snapshot => $snapshot, incoming => @tickets ? \1 : \0);
+    my @arriving = map { m{/(\d+)\.ticket} ? $1 + 0 : () } glob('${MIGRATION_DIRECTORY}/*.ticket.*[0-9]');
+    return call($volume, 'activate', snapshot => $snapshot, arriving => \@arriving);
 }
 
 sub map_volume {
@@ -230,9 +258,9 @@ sub deactivate_volume {
 # For the task of a live migration. Returns the function to call once the memory has been sent.
 sub begin_migration {
     my ($class, $vmid) = @_;
-    my @names = map { $_->{name} } grep { $_->{vmid} == $vmid && !$_->{deleted} } volumes();
-    call($_, 'migration', phase => 'sending') for @names;
-    return sub { call($_, 'migration', phase => 'sent') for @names };
+    my $report = sub { request('POST', "volumes/vm:$vmid/migration", { phase => shift }) };
+    $report->('sending');
+    return sub { $report->('sent') };
 }
 `;
 
@@ -249,9 +277,10 @@ use JSON::PP ();
 use POSIX ();
 use PVE::INotify;
 use PVE::Tools;
+use Time::Local ();
 
 my $SOCKET = '${socket.replace(/['\\]/g, "\\$&")}';
-${CLIENT}${MOVE_GUARD}${DECLARATION}${PATHS}${VOLUMES}${SNAPSHOTS}
+${CLIENT}${MOVE_GUARD}${DECLARATION}${PATHS}${VOLUMES}${SNAPSHOTS}${STREAMS}
 1;
 `;
 }

@@ -1,5 +1,5 @@
 /** Lets go of a killed guest's volumes without the daemon, which may be what has failed. @module */
-import { DEVICE_PREFIX, MINORS_FOLDER } from "../../base/volumes/volume.ts";
+import { DEVICE_PREFIX, MINORS_FOLDER, OWNERS_FOLDER } from "../../base/volumes/volume.ts";
 
 /**
  * Shell functions for the guest `$id`. `unblock_volumes` comes before the kill, because a process
@@ -7,16 +7,31 @@ import { DEVICE_PREFIX, MINORS_FOLDER } from "../../base/volumes/volume.ts";
  * a volume that stays here only keeps the guest from starting elsewhere.
  */
 export const VOLUME_FUNCTIONS = String.raw`
+list_devices() {
+  devices=
+  for file in ${OWNERS_FOLDER}/"$id".*; do
+    [ ! -e "$file" ] || devices="$devices ${"${file#*.}"}"
+  done
+}
 unblock_volumes() {
-  for mapping in ${DEVICE_PREFIX}vm-"$id"-*; do
+  list_devices
+  for device in $devices; do
+    mapping=${DEVICE_PREFIX}$device
     [ -e "$mapping" ] && [ "$(dmsetup info -c --noheadings -o suspended "$mapping")" = Suspended ] &&
       dmsetup wipe_table --noudevsync --force --nolockfs "$mapping"
   done
 }
 release_volumes() {
-  set -- ${DEVICE_PREFIX}vm-"$id"-*
-  [ ! -e "$1" ] || timeout 2 dmsetup remove --verifyudev --retry "$@"
-  for file in ${MINORS_FOLDER}/vm-"$id"-*; do
+  list_devices
+  set --
+  for device in $devices; do
+    for mapping in ${DEVICE_PREFIX}"$device" ${DEVICE_PREFIX}"$device"@*; do
+      [ ! -e "$mapping" ] || set -- "$@" "$mapping"
+    done
+  done
+  [ $# = 0 ] || timeout 2 dmsetup remove --verifyudev --retry "$@"
+  for device in $devices; do
+    file=${MINORS_FOLDER}/$device
     [ -e "$file" ] && read -r minor <"$file" && drbdsetup secondary "$minor"
   done
   return 0

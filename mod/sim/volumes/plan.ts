@@ -28,6 +28,8 @@ export interface VolumePlan {
   readonly tpm: "none" | "buffered" | "stalling";
   /** True if a guest outlives its node's lease, as it may with `recover_on storage`. */
   readonly lingers: boolean;
+  /** The node of a stopped guest whose volume the guest has borrowed, and which attaches it too. */
+  readonly lender?: "a" | "b" | undefined;
   readonly faults: readonly VolumeFault[];
 }
 
@@ -43,5 +45,7 @@ export function drawVolumes(seed: number): VolumePlan {
     lastsMs: prng.between(100, prng.pick([2000, 7000, 30_000, 90_000]) ?? 100),
   }));
   const tpm = prng.chance(0.5) ? "none" : prng.chance(0.9) ? "buffered" : "stalling";
-  return { seed, migrations, tpm, lingers: prng.chance(0.3), faults };
+  const lingers = prng.chance(0.3);
+  const lender = prng.chance(0.3) ? prng.pick(["a", "b"] as const) ?? "a" : undefined;
+  return { seed, migrations, tpm, lingers, lender, faults };
 }

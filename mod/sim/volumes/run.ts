@@ -27,7 +27,7 @@ export interface VolumesResult {
 
 /** `hear` receives each line of the log. */
 export function playVolumes(plan: VolumePlan, hear?: (line: string) => void): VolumesResult {
-  return new VolumesRun(plan, new Stage(plan.seed, hear)).play();
+  return new VolumesRun(plan, new Stage(plan, hear)).play();
 }
 
 class VolumesRun {

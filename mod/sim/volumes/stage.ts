@@ -15,14 +15,18 @@ import { recordOf } from "../copies/records.ts";
 import { DISK_ID } from "../copies/replicated_disk.ts";
 import { draw } from "../options.ts";
 import { World } from "../world.ts";
-import type { Moment } from "./plan.ts";
+import type { Moment, VolumePlan } from "./plan.ts";
 import { Refusal, type Task, TaskGroup, waitUntil } from "./tasks.ts";
+import { VolumeOwners } from "../../base/volumes/owners.ts";
+import { definitionPath } from "../../ha/agents/vm/vm.ts";
 
 export const NODES = ["a", "b"] as const;
 export type NodeName = typeof NODES[number];
 export const VOLUMES = [0, 1] as const;
 export type VolumeIndex = typeof VOLUMES[number];
 
+export const VMID = 100;
+const LENDER_VMID = 110;
 const MAJORITY_MS = 4000;
 
 export interface Tree {
@@ -41,11 +45,14 @@ export class Stage {
   readonly violations: Violation[] = [];
   readonly seen: Record<string, number> = {};
   readonly #hear: ((line: string) => void) | undefined;
+  readonly #labels: Readonly<Record<VolumeIndex, string>>;
+  /** The index of owners for each place of the guest's definition. */
+  readonly #owners = { a: new VolumeOwners(), b: new VolumeOwners() };
   tree: Tree;
   linkCuts = 0;
   onMoment: (moment: Moment) => void = () => {};
 
-  constructor(seed: number, hear?: (line: string) => void) {
+  constructor({ seed, lender }: VolumePlan, hear?: (line: string) => void) {
     this.world = new World(seed);
     this.prng = this.world.prng("volumes");
     this.tasks = new TaskGroup(this.world);
@@ -54,6 +61,20 @@ export class Stage {
     const disk = { disk: parseDisk(encodeText(text)), version: 1 };
     this.tree = { owner: "a", claims: { 0: null, 1: null }, disks: { 0: disk, 1: disk } };
     this.hosts = { a: new Host(this, "a"), b: new Host(this, "b") };
+
+    this.#labels = { 0: `vm-${VMID}-disk-0`, 1: `vm-${lender ? LENDER_VMID : VMID}-disk-1` };
+    const attach = (...indexes: readonly VolumeIndex[]) =>
+      encodeText(indexes.map((at) => `scsi${at}: pentad:${this.#labels[at]}\n`).join(""));
+    for (const node of NODES) {
+      if (lender) this.#owners[node].note(definitionPath(lender, LENDER_VMID), attach(1));
+      this.#owners[node].note(definitionPath(node, VMID), attach(...VOLUMES));
+    }
+  }
+
+  /** Returns the node of a volume's owner, as a host sees it. */
+  findOwner({ tree, name }: Host, index: VolumeIndex): string | null {
+    const volume = { name: this.#labels[index], claim: tree.claims[index] };
+    return this.#owners[tree.owner].find(volume, name)?.node ?? null;
   }
 
   /** Draws the duration of a command or a message. */

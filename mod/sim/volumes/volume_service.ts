@@ -20,7 +20,7 @@ import { DISK } from "../copies/replicated_disk.ts";
 import { CopyService } from "./copy_service.ts";
 import type { Device } from "./device.ts";
 import type { Qemu } from "./qemu.ts";
-import type { Host } from "./stage.ts";
+import { type Host, VMID } from "./stage.ts";
 import { attempt, type Job, Queue, Refusal, type Task, waitUntil } from "./tasks.ts";
 
 const [RETRY_MS, AGAIN_MS, PEER_MS, ARRIVAL_MS, PROGRAM_MS] = [500, 1000, 25_000, 45_000, 60_000];
@@ -120,7 +120,7 @@ export class VolumeService {
     const isRepeat = this.#claim?.node === node && this.#claim.phase === "expected";
     if (isRepeat && (yield* this.#inspect()).mapping === "standby") return;
     if (!(yield* this.#device.remove()) || !this.#isInSync()) throw new Refusal();
-    yield* this.#edit(() => ({ node, phase: "expected" }));
+    yield* this.#edit(() => ({ node, phase: "expected", vmid: VMID }));
     yield* this.#device.create("standby");
   }
 
@@ -193,12 +193,16 @@ export class VolumeService {
   }
 
   #view(facts: Facts, isOverdue = false): VolumeView {
-    const { name: self, tree: { owner }, isQuorate } = this.#host;
+    const { name: self, stage, isQuorate } = this.#host;
+    const guest = {
+      owner: stage.findOwner(this.#host, this.#device.volume.index),
+      isOwnerDead: false,
+    };
     const { isPrimary = false, isPeerPrimary = false, isReached = false } = this.#copies.state ??
       {};
     const isCurrent = this.#copies.read().disk?.current.includes(self) === true;
     const copy = { isCurrent, isPrimary, isPeerPrimary, isReached };
-    return { self, claim: this.#claim, owner, isQuorate, isOverdue, ...facts, ...copy };
+    return { self, claim: this.#claim, isQuorate, isOverdue, ...guest, ...facts, ...copy };
   }
 
   *#inspect(): Task<Facts> {

@@ -14,6 +14,8 @@ export interface VolumeView {
   readonly claim: Claim | null;
   /** The node whose directory has the definition of the volume's guest; null if there is none. */
   readonly owner: string | null;
+  /** True if that node is proven to run nothing. */
+  readonly isOwnerDead: boolean;
   readonly isQuorate: boolean;
   /** True if the disk's record lists this node's copy as current. */
   readonly isCurrent: boolean;
@@ -83,7 +85,7 @@ export function whyNotActivate(view: VolumeView): string | null {
   const { self, owner } = view;
   // That process has been cut off from the data, which may have changed since.
   if (view.isOpen) return `a process on ${self} still has its former device open`;
-  if (owner === null || owner === self) return null;
+  if (owner === null || owner === self || view.isOwnerDead) return null;
   if (hasSwitched(view)) return `its guest is arriving on ${owner}`;
   // The first node to ask would get the disk, and the guest's own would be blocked.
   return view.isReached ? null : `its guest belongs to ${owner}, whose copy is not connected`;

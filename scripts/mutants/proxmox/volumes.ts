@@ -5,8 +5,38 @@ const file = "storage/volumes/handover.ts";
 const SEEDS = { file, shape: [], simulator: "sim/volumes.ts", seeds: 1000 } as const;
 /** For the rules that another one backs up, or that few seeds reach. */
 const TABLE = { file, shape: "tests/storage/volumes/handover_test.ts", seeds: 1 };
+const IDENTITY = { shape: "tests/storage/volumes/identity_test.ts", seeds: 1 };
 
 export const VOLUME_MUTANTS: readonly Mutant[] = [
+  {
+    name: "identity: a volume follows an owner other than the one that migrates",
+    ...SEEDS,
+    file: "base/volumes/owners.ts",
+    find: "if (migrant !== null) return",
+    put: "if (false) return",
+  },
+  {
+    name: "identity: a volume belongs to the guest in its label",
+    ...IDENTITY,
+    file: "base/volumes/owners.ts",
+    find: "if (owners.length > 0) return",
+    put: "if (false) return",
+  },
+  {
+    name: "identity: a former label still opens its volume",
+    ...IDENTITY,
+    file: "base/volumes/labels.ts",
+    find: "this.#disks.delete(freed)",
+    put: "void freed",
+  },
+  {
+    name: "identity: a new volume gets the disk of one that was renamed",
+    file: "operations/volumes/identity.ts",
+    shape: "tests/operations/disks/operations_test.ts",
+    seeds: 1,
+    find: " && !retired.includes(disk)",
+    put: "",
+  },
   {
     name: "handover: a volume is handed over only if the target has claimed it",
     file,

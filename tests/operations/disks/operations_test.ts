@@ -21,6 +21,8 @@ import {
   withAddresses,
   withDisk,
 } from "./world.ts";
+import { draftOf } from "../../../mod/api/operations/attempt.ts";
+import { chooseIdentity } from "../../../mod/operations/volumes/identity.ts";
 
 const DISKS = "/v1/disks";
 const DATA = `${DISKS}/data`;
@@ -319,6 +321,34 @@ Deno.test("a volume needs one of its nodes, and only Proxmox VE resizes or remov
   assert.deepEqual(diskOn(pair.node, "vm-100-disk-1")?.flaws, { nodeB: "incomplete" });
   const single = { ...volume, nodes: ["nodeA"] };
   assert.equal(await refusal(pair, "/v1/volumes", single), "storage.volume-unready");
+});
+
+Deno.test("a label passes to a new volume, but the disk of a renamed one never does", async () => {
+  using pair = new Pair();
+  pair.react = settingUp();
+  const name = "vm-100-disk-0";
+  const volume = { name, storage: "pentad", size_bytes: 512, pool: "pve/data" };
+  const rename = `/v1/volumes/${name}/rename`;
+  const target = { to: "vm-200-disk-0" };
+  await run(pair, "/v1/volumes", volume);
+  assert.equal(await refusal(pair, "/v1/volumes", volume), "storage.disk-exists");
+  setNode(pair.node, "nodeB", { version: "0.3.0+a7993d6a" });
+  assert.equal(await refusal(pair, rename, target), "storage.volume-unready");
+  setNode(pair.node, "nodeB", { version: "0.4.0" });
+  assert.deepEqual((await run(pair, rename, target)).result, { disk: name });
+
+  const files = await draftOf(pair.node);
+  for (const path of [`ha/disks/${name}`, `ha/volumes/${name}`]) files.remove(path);
+  const { disk } = chooseIdentity(files, name);
+  assert.notEqual(disk, name);
+  assert.deepEqual((await run(pair, "/v1/volumes", volume)).result, { disk });
+  assert.equal(await refusal(pair, rename, target), "storage.disk-exists");
+
+  const rate = { max_rate: "50M" };
+  assert.equal(await refusal(pair, `${DISKS}/${name}/tune`, rate), "storage.no-disk");
+  await run(pair, `${DISKS}/pentad:${name}/tune`, rate);
+  assert.deepEqual(diskOn(pair.node, name)?.tuning, {});
+  assert.notDeepEqual(diskOn(pair.node, disk)?.tuning, {});
 });
 
 Deno.test("an accepted loss overrules a sole owner only after its death, or with its own release", async () => {

@@ -38,13 +38,14 @@ const FILES = [
   "/usr/share/pve-edk2-firmware/OVMF_CODE_4M.fd",
 ];
 const JOB = "local: 100-0\n\ttarget pve2\n\tsource pve1\n";
+const VOLUMES = { "pentad:vm-100-disk-0": "first", "pentad-local:vm-100-disk-0": "first" };
 const NOW = 1_800_000_000;
 
 class Host {
   readonly tree = new Map([
     ["storage.cfg", STORAGES],
     ["ha/disks/web", "{}"],
-    ["ha/disks/vm-100-disk-0", "{}"],
+    ["ha/disks/first", "{}"],
     ["mapping/pci.cfg", PCI],
     [
       "mapping/usb.cfg",
@@ -104,7 +105,7 @@ class Host {
     this.write(`nodes/${owner}/${kind === "ct" ? "lxc" : "qemu-server"}/${vmid}.conf`, text);
     const subject = {
       id: resourceId(`${kind}:${vmid}`),
-      action: { kind, vmid, file: { node: "", text }, by: null, remarks: [] },
+      action: { kind, vmid, file: { node: "", text, volumes: VOLUMES }, by: null, remarks: [] },
       isWanted: true,
       isExcluded: false,
       isAdopted: false,

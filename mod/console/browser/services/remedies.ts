@@ -78,7 +78,9 @@ function ofCluster(words: readonly string[], status: StatusDocument): Remedy | n
   if (noun === "join" && !["trust", "distrust", "renew-key"].includes(second)) {
     return { label: "Add a host", task: addHostTask(status) };
   }
-  const disk = status.disks?.find((each) => each.name === name && each.nodes.includes(node));
+  const disk = status.disks?.find((each) =>
+    [each.name, each.volume].includes(name) && each.nodes.includes(node)
+  );
   if (begins("disk replace") && option === "--on" && disk && risk !== "--accept-loss") {
     return { label: `Replace the copy on ${node}`, task: replaceCopyTask(name, node) };
   }

@@ -1,5 +1,5 @@
 /** What the tree says about a guest: where it is, which volumes move, and what forbids that. Pure. @module */
-import { parseVolume, STORAGE_ID, volumePath } from "../../../base/volumes/volume.ts";
+import { STORAGE_ID } from "../../../base/volumes/volume.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import {
   type Drive,
@@ -22,9 +22,9 @@ import { DISK_LINKS } from "../../../ha/agents/vm/disk_links.ts";
 import { definitionPath } from "../../../ha/agents/vm/vm.ts";
 import { fileText } from "../../../ha/mod.ts";
 import type { Ground } from "../../operation.ts";
+import { listVolumes } from "../../volumes/stored.ts";
 
 const NAMED_MAX = 12;
-const DISK_NUMBERS = 40;
 
 export type Direction = "protect" | "unprotect";
 
@@ -109,15 +109,14 @@ export function isTemplate(guest: Guest, ground: Ground): boolean {
   return isOn(findSetting(readDefinition(guest, ground), "template"));
 }
 
-/** Returns what a move has left, as after a power cut. Proxmox VE gives out the lowest free numbers. */
+/** Returns what a move has left, as after a power cut. */
 export function listStrayVolumes(guest: Guest, ground: Ground): readonly string[] {
   const text = readDefinition(guest, ground);
   const attached = listDrives(text).map(({ source }) => source);
-  return Array.from({ length: text === "" ? 0 : DISK_NUMBERS }, (_, at) => {
-    const bytes = ground.files.read(volumePath(`vm-${guest.vmid}-disk-${at}`));
-    const volume = bytes && parseVolume(bytes);
-    return volume?.remains === null ? [`${volume.storage}:${volume.name}`] : [];
-  }).flat().filter((each) => !attached.includes(each));
+  return (text === "" ? [] : listVolumes(ground.files)).map(({ volume }) => volume)
+    .filter(({ name, remains }) => remains === null && name.startsWith(`vm-${guest.vmid}-disk-`))
+    .map(({ storage, name }) => `${storage}:${name}`)
+    .filter((each) => !attached.includes(each));
 }
 
 function listGuestFaults(guest: Guest, text: string): readonly string[] {

@@ -1,12 +1,14 @@
 /** What only a host knows about a guest and its thin pools. No Perl starts for it. Pure. @module */
 import { type PoolKind, volumeIn } from "../../../base/cluster/disk_place.ts";
-import { findDiskOfVolumeId } from "../../../base/volumes/volume.ts";
+import { parseLabel } from "../../../base/volumes/labels.ts";
 import { type Dataset, LIST_DATASETS, parseDatasets } from "../../../base/text/zfs_datasets.ts";
 import { type Drive, findGuestAt } from "../../../base/proxmox/drives.ts";
 import { findPoolKind, PLUGIN_FILE, type Storage } from "../../../base/proxmox/storages.ts";
 import type { Asking } from "../../calls.ts";
 import { lookForLines } from "../task.ts";
 import type { Guest } from "./guest.ts";
+import { findVolume } from "../../volumes/identity.ts";
+import type { Draft } from "../../draft.ts";
 
 /** Takes the VMID. A stale PID file may name any process. */
 export const FIND_PROCESS = String
@@ -65,6 +67,7 @@ export function* inspectHost(
   guest: Guest,
   drives: readonly Drive[],
   storages: ReadonlyMap<string, Storage>,
+  files: Draft,
 ): Asking<GuestHost> {
   const sources = drives.map(({ source }) => source);
   const lines = yield* lookForLines(INSPECT_HOST, String(guest.vmid), ...sources);
@@ -94,7 +97,7 @@ export function* inspectHost(
   const found = drives.flatMap(({ source, storage }) => {
     const { thinPool, poolKind } = storages.get(storage) ?? {};
     const group = (poolKind === "zfs" ? thinPool : thinPool?.split("/")[0]) ?? "";
-    const disk = findDiskOfVolumeId(source);
+    const disk = findVolume(files, parseLabel(source))?.disk ?? null;
     // The name of a linked clone begins with that of its base.
     const plain = `/dev/${group}/${source.split(/[:/]/).at(-1)}`;
     const path = disk === null ? plain : volumeIn(group, disk);

@@ -118,7 +118,12 @@ export function* advanceGuest(
   if (away !== null) {
     return "node" in away ? { state, progress, ...away } : waitOrFail(cluster, away.wait);
   }
-  const host = yield* inspectHost(guest, listMovingDrives(guest, cluster), readStorages(cluster));
+  const host = yield* inspectHost(
+    guest,
+    listMovingDrives(guest, cluster),
+    readStorages(cluster),
+    cluster.files,
+  );
   return { state: { ...state, hosts: { ...hosts, [node]: host } }, progress };
 }
 

@@ -1,5 +1,5 @@
 /** The tasks that protect a guest, or make it a plain one. Pure. @module */
-import { findDiskOfVolumeId } from "../../../base/volumes/volume.ts";
+import { parseLabel } from "../../../base/volumes/labels.ts";
 import { resourceId } from "../../../base/id.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { buildAddCommand } from "../../../base/proxmox/storages.ts";
@@ -13,7 +13,7 @@ import {
   setResource,
 } from "../../files/definitions.ts";
 import { type Cluster, waitOrFail } from "../../operation.ts";
-import { readVolume } from "../../volumes/stored.ts";
+import { listVolumes } from "../../volumes/stored.ts";
 import { stopAll, untilGone, untilStarted } from "../group/members.ts";
 import type { Job } from "../host_calls.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
@@ -172,8 +172,8 @@ function awaitRemoval({ guest, moves }: GuestPlan): Task {
     name: "cleaning up",
     run(cluster) {
       const present = cluster.status.nodes.filter(({ state }) => isThere(state));
-      const left = moves.flatMap(({ source }) =>
-        readVolume(cluster.files, findDiskOfVolumeId(source) ?? "-") ?? []
+      const left = listVolumes(cluster.files).map(({ volume }) => volume).filter(({ name }) =>
+        moves.some(({ source }) => parseLabel(source) === name)
       );
       const slow = present.find(({ name }) =>
         left.some(({ remains }) => remains?.[name] !== undefined)
