@@ -1,7 +1,7 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage |
- * protect | server | observation | volumes [writes] | console | soak [minutes]]`:
+ * protect | server | observation | volumes [writes] | proxmox | console | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -20,6 +20,8 @@
  * `protect`: the copies of `pentad protect`, beside rsync; it needs root.
  * `server`: throughput, memory and takeover of a whole server, beside its host; it needs root.
  * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage; it needs lab hosts and qemu-img.
+ * `proxmox --hosts pve1,pve2`: allocation, snapshot pauses and speed of guests, beside local-lvm, with the
+ * pentad of those hosts; --ssh, --reference, --storage, --first-id and --yes are as in `deno task compare`.
  * `observation`: what it costs a service to be observed; it needs root, systemd, nginx and wrk.
  *
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
@@ -67,6 +69,7 @@ import { benchGrowth } from "./bench/growth.ts";
 import { benchMount } from "./bench/mount.ts";
 import { benchPowerCuts } from "./bench/power_cuts/mod.ts";
 import { benchProtect } from "./bench/protect.ts";
+import { benchProxmox } from "./bench/proxmox/mod.ts";
 import { benchRest } from "./bench/rest.ts";
 import { benchServer } from "./bench/server.ts";
 import { benchSoak } from "./bench/soak/mod.ts";
@@ -116,6 +119,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   keepalived: () => benchKeepalived(words.slice(1)),
   "power-cuts": () => benchPowerCuts(words.slice(1)),
   volumes: () => benchVolumes(words.slice(1)),
+  proxmox: benchProxmox,
   soak: () => benchSoak(words.slice(1)),
   outage: () => benchOutage(words.slice(1)),
 };
@@ -124,8 +128,9 @@ const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];
 if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "outage" || words[0] === "soak") await alone();
-else if (["power-cuts", "volumes", "server"].includes(words[0] ?? "")) await withLoad(alone);
-else await withExecutable(alone);
+else if (["power-cuts", "volumes", "proxmox", "server"].includes(words[0] ?? "")) {
+  await withLoad(alone);
+} else await withExecutable(alone);
 
 async function withLoad(part: () => Promise<void>): Promise<void> {
   row("load average before", mean());

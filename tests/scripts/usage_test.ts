@@ -40,6 +40,7 @@ Deno.test("a task refuses a wrong argument without a stack trace", async () => {
     ) => [name, "--nonsense"]),
     ["test", "--seeds", "many"],
     ["test", "--seed", "0"],
+    ["compare", "--hosts", "pve1"],
     ["mutants", "--kind", "other"],
     ["sim", "--tail", "long"],
     ["sim", "--profile", "nonsense"],
