@@ -105,9 +105,9 @@ export const GUEST_COMMANDS: Readonly<Record<string, (pair: Pair, now: Situation
     };
   },
 
-  "snapshot": (pair, now) => takeSnapshot(pair, `disk${now.number}`),
+  "snapshot": (pair, now) => takeSnapshot(pair, nameSnapshot("disk", now)),
   "vm snapshot-memory": (pair, now) =>
-    pair.isRunning && takeSnapshot(pair, `memory${now.number} --vmstate 1`),
+    pair.isRunning && takeSnapshot(pair, `${nameSnapshot("memory", now)} --vmstate 1`),
   "rollback": (pair, now) => rollBack(pair, now, "disk"),
   "vm rollback-memory": (pair, now) =>
     (pair.isRunning || !pair.isInHa) && rollBack(pair, now, "memory"),
@@ -224,6 +224,11 @@ function findDonor(taker: Pair, now: Situation): Pair | undefined {
       isPlain(each) && each.disks.length > 1
     ),
   );
+}
+
+/** The name tells `differences.ts` whether the second host may lack the snapshot. */
+function nameSnapshot(prefix: string, { nodes, number }: Situation): string {
+  return `${prefix}${nodes.length < 2 ? "alone" : ""}${number}`;
 }
 
 function takeSnapshot({ kind, isTemplate, snapshots }: Pair, options: string): Drawn {

@@ -3,8 +3,8 @@
 export interface AcceptedDifference {
   /** The first cell of its row. */
   readonly topic: string;
-  /** The kinds of command that may be refused, and the words of the error, which the row quotes. */
-  readonly refusal?: { readonly kinds: RegExp; readonly text: string };
+  /** The steps that may be refused, as `KIND: COMMAND`, and the error's words that the row quotes. */
+  readonly refusal?: { readonly steps: RegExp; readonly text: string };
 }
 
 /** `judge.ts` overlooks those without a refusal. */
@@ -13,12 +13,16 @@ export const ACCEPTED_DIFFERENCES: readonly AcceptedDifference[] = [
   { topic: "size" },
   {
     topic: "live migration outside HA",
-    refusal: { kinds: /^vm migrate-outside-ha$/, text: "Only a guest in HA can migrate live" },
+    refusal: { steps: /^vm migrate-outside-ha:/, text: "Only a guest in HA can migrate live" },
+  },
+  {
+    topic: "a snapshot that one host lacks",
+    refusal: { steps: /^\w+ (rollback|clone-snapshot).*alone\d/, text: "is only on" },
   },
 ];
 
-export function findAcceptedRefusal(kind: string, output: string): AcceptedDifference | undefined {
+export function findAcceptedRefusal(step: string, output: string): AcceptedDifference | undefined {
   return ACCEPTED_DIFFERENCES.find(({ refusal }) =>
-    refusal?.kinds.test(kind) && output.includes(refusal.text)
+    refusal?.steps.test(step) && output.includes(refusal.text)
   );
 }

@@ -77,7 +77,8 @@ function scoreStep(
   if (kind.endsWith("destroy")) {
     // A guest goes only to make room, and then one of the commonest sort.
     const peers = now.pairs.filter((each) =>
-      each.kind === pair?.kind && each.isTemplate === pair.isTemplate
+      each.kind === pair?.kind && each.isTemplate === pair.isTemplate &&
+      each.firmware.length === pair.firmware.length
     );
     return now.freePair === undefined ? -peers.length * (pair?.isTemplate ? 3 : 1) : Infinity;
   }

@@ -75,7 +75,9 @@ export async function playCommand(pairs: Pairs, step: DrawnStep): Promise<Outcom
   }
 
   const unequal = compareResults(results);
-  const isAccepted = isRefused && findAcceptedRefusal(kind, results.candidate.output) !== undefined;
+  const isAccepted = isRefused &&
+    findAcceptedRefusal(`${kind}: ${results.candidate.command}`, results.candidate.output) !==
+      undefined;
   const areTwins = unequal.length === 0 || step.isCandidateOnly === true;
   const texts = [
     ...isAccepted ? [] : unequal,

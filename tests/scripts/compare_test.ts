@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import type { ReplicatedDisk } from "../../mod/base/cluster/replicated_disk.ts";
 import type { Volume } from "../../mod/base/volumes/volume.ts";
 import { ACCEPTED_DIFFERENCES, findAcceptedRefusal } from "../../scripts/proxmox/differences.ts";
-import { KINDS } from "../../scripts/proxmox/draw.ts";
 import { findLeftovers } from "../../scripts/proxmox/inventory.ts";
 import {
   checkCopies,
@@ -134,10 +133,12 @@ Deno.test("each accepted difference has its row in the manual, which quotes its 
   for (const { topic, refusal } of ACCEPTED_DIFFERENCES) {
     const row = manual.split("\n").find((line) => line.startsWith(`| ${topic} |`));
     assert.ok(row?.includes(refusal?.text ?? ""), topic);
-    if (refusal === undefined) continue;
-    const kind = KINDS.find((each) => refusal.kinds.test(each)) ?? "";
-    assert.equal(findAcceptedRefusal(kind, refusal.text)?.topic, topic);
-    assert.equal(findAcceptedRefusal(kind, "another error"), undefined);
-    assert.equal(findAcceptedRefusal("vm start", refusal.text), undefined);
   }
+});
+
+Deno.test("a refusal is accepted only with its words, and where it is expected", () => {
+  const step = "vm rollback: qm rollback 101 diskalone7";
+  assert.ok(findAcceptedRefusal(step, "it is only on a"));
+  assert.ok(!findAcceptedRefusal(step, "another error"));
+  assert.ok(!findAcceptedRefusal(step.replace("alone", ""), "it is only on a"));
 });
