@@ -392,6 +392,9 @@ function copyFields() {
       volume: z.string().optional(),
       public_addresses: z.array(z.string()).optional(),
       sole_owner: z.string().optional(),
+      missing_snapshots: z.array(
+        z.strictObject({ volume: z.string(), snapshot: z.string(), node: z.string() }),
+      ).optional(),
       last_current: z.array(z.string()).optional(),
     })).optional().meta({
       description: "Disks that are replicated between two nodes, and which copies contain all data",

@@ -2,6 +2,7 @@
 import { adviseExtension } from "../base/cluster/disk_place.ts";
 import { type CopyFlaw, newestCopies } from "../base/cluster/disk_facts.ts";
 import { isGrowthFault } from "../base/cluster/replicated_disk.ts";
+import { firstOf } from "../base/text/first_of.ts";
 import { formatMillis } from "../base/time.ts";
 import type { DiskStatus, ScheduledStatus, StatusDocument } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
@@ -42,6 +43,7 @@ export function warningsOfDisks(
     ...disks.flatMap((disk) => ofOldCopy(disk, nodes)),
     ...disks.flatMap(ofFaults),
     ...warnOfPools(disks),
+    ...warnOfSnapshots(disks),
   ];
 }
 
@@ -58,6 +60,20 @@ function warnOfPools(disks: readonly DiskStatus[]): Warning[] {
         adviseExtension("zfs")
       }); or free space, and run fstrim`,
     }));
+}
+
+function warnOfSnapshots(disks: readonly DiskStatus[]): Warning[] {
+  const missing = disks.flatMap(({ missing_snapshots: own = [] }) => own);
+  return [...Map.groupBy(missing, ({ node }) => node)].map(([node, own]) => {
+    const names = own.map(({ volume, snapshot }) => `${volume}@${snapshot}`);
+    return {
+      grade: "warn",
+      code: "storage.snapshot-missing",
+      what: `${node} lacks snapshots, so it cannot roll back to them: ${firstOf(names, 6)}`,
+      fix:
+        "once both copies are current, take a new snapshot; delete these when they are no longer needed",
+    };
+  });
 }
 
 function ofNoneCurrent(
@@ -139,7 +155,9 @@ function ofFaults({ name, nodes, current, faults }: DiskStatus): Warning[] {
   return faults.map(({ node, why }): Warning => {
     const warning = { grade: "warn", code: "storage.no-copy" } as const;
     if (isGrowthFault(why)) {
-      const fix = `make room on ${node}, or run pentad disk grow ${name} with the present size`;
+      const fix = current.includes(node)
+        ? `make room on ${node}, or run pentad disk grow ${name} with the present size`
+        : `make room on ${node}; its copy then grows and catches up automatically`;
       return { ...warning, what: `disk ${name}: ${node}: ${why}`, fix };
     }
     const other = nodes.find((each) => each !== node);

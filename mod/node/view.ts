@@ -213,6 +213,10 @@ export interface DiskStatus {
   readonly public_addresses?: readonly string[] | undefined;
   /** The node that may go on without a majority. While it is down, no other copy counts as current. */
   readonly sole_owner?: string | undefined;
+  /** The snapshots of its volume that a node lacks. */
+  readonly missing_snapshots?:
+    | readonly { readonly volume: string; readonly snapshot: string; readonly node: string }[]
+    | undefined;
   /** If no copy is current: the nodes whose copies were current last. */
   readonly last_current?: readonly string[] | undefined;
 }

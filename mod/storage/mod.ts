@@ -156,3 +156,4 @@ export {
   type RecordWrite,
   type RequestDone,
 } from "./sole_owner/record_store.ts";
+export { chooseResize, findLeadingBytes, type Resize } from "./copies/growth.ts";

@@ -9,6 +9,7 @@ export const CALL = {
   answer: { status: 200, content: DONE },
   problems: [
     "storage.no-volume",
+    "storage.snapshot-elsewhere",
     "storage.volume-busy",
     "storage.volume-unready",
     "config.no-quorum",

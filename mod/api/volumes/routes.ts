@@ -1,6 +1,8 @@
 /** The routes of the storage plugin for Proxmox VE. Creating a volume is an operation. @module */
 import * as z from "zod";
 import { DEVICE_PREFIX, nameDevice, PHASES, VOLUME_NAME } from "../../base/volumes/volume.ts";
+import { listMissing } from "../../base/volumes/snapshot.ts";
+import { readDisk } from "../../operations/disks/stored.ts";
 import { listVolumes } from "../../operations/volumes/stored.ts";
 import { done, json, type Route, route } from "../route.ts";
 import { CALL, declareCall, flag, SNAPSHOT } from "./calls.ts";
@@ -21,6 +23,9 @@ const LIST = z.lazy(() =>
       size_bytes: z.int(),
       created_at: z.string().nullable(),
       snapshots: z.array(z.string()),
+      missing_snapshots: z.array(z.strictObject({ snapshot: z.string(), node: z.string() })).meta({
+        description: "The snapshots that a node with a copy lacks",
+      }),
       claim: z.strictObject({ node: z.string(), phase: z.enum(PHASES) }).nullable().meta({
         description: "The node that is waiting for the volume",
       }),
@@ -41,7 +46,8 @@ export const volumeRoutes: readonly Route[] = [
     answer: { status: 200, content: LIST },
     problems: ["join.not-a-member"],
     async handle({ node }) {
-      const volumes = listVolumes(await readLatest(node)).map(({ disk, volume }) => ({
+      const files = await readLatest(node);
+      const volumes = listVolumes(files).map(({ disk, volume }) => ({
         name: volume.name,
         disk,
         storage: volume.storage,
@@ -51,6 +57,7 @@ export const volumeRoutes: readonly Route[] = [
         snapshots: volume.snapshots.filter(({ state }) => state === "complete").map(({ name }) =>
           name
         ),
+        missing_snapshots: listMissing(volume.snapshots, readDisk(files, disk)?.nodes ?? []),
         claim: volume.claim && { node: volume.claim.node, phase: volume.claim.phase },
         deleted: volume.remains !== null,
       }));

@@ -5,7 +5,7 @@ import { CALL, declareCall, flag, SNAPSHOT } from "./calls.ts";
 
 export const snapshotRoutes: readonly Route[] = [
   declareCall("resize", "Enlarges a volume", () => ({ size_bytes: volumeSize() })),
-  declareCall("snapshot", "Takes a snapshot of both copies of a volume", () => ({
+  declareCall("snapshot", "Takes a snapshot of each current copy of a volume", () => ({
     snapshot: SNAPSHOT,
     local: flag("Only of this node's copy, which is enough for a backup"),
   })),

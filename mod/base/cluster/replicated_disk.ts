@@ -89,6 +89,8 @@ export interface DiskGrowth {
   readonly size: number;
   /** The nodes that have room for this size. */
   readonly ready: readonly string[];
+  /** True if only the current copies need room now. Version 0.3.0 ignores and drops it. */
+  readonly ignoresOldCopy?: true;
 }
 
 /** A replicated disk. */

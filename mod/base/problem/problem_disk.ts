@@ -44,6 +44,12 @@ export const DISK_PROBLEMS = {
     status: 404,
     exit: EXIT.failed,
   },
+  "storage.snapshot-elsewhere": {
+    title: "Cannot use the snapshot on this host",
+    remedy: "migrate the guest to the host that has it, or choose another snapshot",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "storage.volume-busy": {
     title: "Cannot use or change the volume here",
     remedy: "stop whatever uses it, and try again; pentad disk list shows which node writes to it",

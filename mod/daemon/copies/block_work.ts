@@ -19,6 +19,7 @@ import {
   timeLeft,
   withComparison,
 } from "../../storage/mod.ts";
+import { isShortOfSize } from "./growth/growth.ts";
 import { must } from "./programs.ts";
 import type { CopyRecords } from "./records.ts";
 
@@ -45,6 +46,8 @@ interface Comparing {
   readonly counts: ComparisonCounts;
   /** How many bytes differed between the disk's two copies; null until the comparison ends. */
   differed: number | null;
+  /** True if it has made way for growth before it found a difference, so it need not start over. */
+  isSuspended?: boolean;
 }
 
 export class BlockWorks {
@@ -89,6 +92,10 @@ export class BlockWorks {
       this.#begun.delete(name);
     }
     const { disk, version } = this.#records.read(name);
+    if (disk !== null && isShortOfSize(disk) && Object.keys(disk.faults).length === 0) {
+      if (state?.isPrimary && this.of(name)?.doing === "comparing") await this.#suspend(name, disk);
+      return;
+    }
     // Only the DRBD primary runs comparisons, because its copy is authoritative.
     const mayCompare = state?.isPrimary === true && state.isConnected && disk?.current.length === 2;
     if (!mayCompare) return;
@@ -100,6 +107,22 @@ export class BlockWorks {
       const reason = "the copies are being compared";
       await this.#records.change(name, { version, disk: next, reason });
     }
+  }
+
+  /**
+   * DRBD does not resize a disk that it is comparing. Moving the comparison's end forward would
+   * stall writes for 0.1 s per block in flight, so the connection is dropped; it is retried shortly.
+   */
+  async #suspend(name: string, disk: ReplicatedDisk): Promise<void> {
+    const differed = differing(await statusOf(name));
+    // The next connection would overwrite those blocks, so the other copy is set aside first.
+    if (differed > 0 && !mayOverwriteDifferences(disk, this.#records.self)) {
+      return await this.#note(name, disk.comparison?.asked ?? 0, await this.#heal(name, disk));
+    }
+
+    await must("drbdadm", "disconnect", name);
+    const comparing = this.#comparing.get(name);
+    if (comparing !== undefined) comparing.isSuspended = differed === 0;
   }
 
   /** Stores the result of a comparison, unless another one has been requested since. */
@@ -133,7 +156,9 @@ export class BlockWorks {
     if (begun.differed === null) {
       const outcome = comparisonOutcome(begun.counts, this.#records.states.comparisonsOf(name));
       if (outcome === "running") return;
-      if (outcome === "interrupted") return await this.#beginComparison(name, asked);
+      if (outcome === "interrupted") {
+        return await this.#beginComparison(name, asked, begun.isSuspended);
+      }
       begun.differed = await this.#heal(name, disk);
     }
     // Store the comparison's result in the disk's record. The resync of the differing blocks also
@@ -141,10 +166,10 @@ export class BlockWorks {
     await this.#note(name, asked, begun.differed);
   }
 
-  async #beginComparison(name: string, asked: number): Promise<void> {
+  async #beginComparison(name: string, asked: number, isResumed = false): Promise<void> {
     const counts = this.#records.states.comparisonsOf(name);
-    // Without `--start`, DRBD would resume where an earlier comparison stopped.
-    await must("drbdadm", "--", "--start=0", "verify", name);
+    // Without `--start`, DRBD resumes where an earlier comparison stopped.
+    await must("drbdadm", "--", ...isResumed ? [] : ["--start=0"], "verify", name);
     this.#comparing.set(name, { asked, counts, differed: null });
   }
 

@@ -1,16 +1,19 @@
 /** Describes replicated disks and scheduled copies for `pentad status`. @module */
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import type { ScheduledCopy } from "../../base/cluster/scheduled_copy.ts";
+import { listMissing } from "../../base/volumes/snapshot.ts";
+import type { Volume } from "../../base/volumes/volume.ts";
 import type { DiskStatus, ScheduledStatus } from "../../node/view.ts";
 import type { DrbdState } from "../../storage/mod.ts";
 import { isPublicAddress } from "../../base/cluster/own_network.ts";
 import type { BlockWork } from "./block_work.ts";
-import { diskBytes } from "./setup.ts";
+import { diskBytes } from "./growth/growth.ts";
 
 export function diskStatus(
   name: string,
   disk: ReplicatedDisk,
-  { self, state, work, hosts }: {
+  { self, state, work, hosts, volume }: {
+    readonly volume: Volume | null;
     /** The peer address of each member. */
     readonly hosts: Readonly<Record<string, string>>;
     readonly self: string;
@@ -26,6 +29,9 @@ export function diskStatus(
   const pools = Object.entries(identities).flatMap(([node, { pool }]) =>
     pool ? [{ node, name: pool.name, percent: pool.percent }] : []
   );
+  const missing = volume === null
+    ? []
+    : listMissing(volume.snapshots, nodes).map((each) => ({ volume: volume.name, ...each }));
   return {
     ...{ name, device: `/dev/drbd${minor}`, nodes, current, since: new Date(at).toISOString() },
     size_bytes: diskBytes(minor) || null,
@@ -36,6 +42,7 @@ export function diskStatus(
     flaws: Object.entries(flaws).map(([node, flaw]) => ({ node, flaw })),
     ...(exposed.length > 0 && { public_addresses: exposed }),
     ...(disk.sole && { sole_owner: disk.sole.node }),
+    ...(missing.length > 0 && { missing_snapshots: missing }),
     ...(pools.length > 0 && { pools }),
     ...(current.length === 0 && { last_current: lastCurrent }),
   };

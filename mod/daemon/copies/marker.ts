@@ -38,6 +38,8 @@ export interface CopyMarker {
    * names it if the power or the majority was lost before the new UUID could be stored.
    */
   readonly replaced: string;
+  /** The former size of an enlarged device, until DRBD's metadata is at its new end; otherwise 0. */
+  readonly metadataEnd: number;
 }
 
 /** The names of the disks that were set up on this host. */
@@ -50,15 +52,17 @@ export async function disksHere({ known }: Known): Promise<readonly string[]> {
 export async function readMarker({ known }: Known, name: string): Promise<CopyMarker> {
   const lines = (await readSmallText(`${known}/${name}`))?.split("\n") ?? [];
   const [made = "", goes = "", blank = "", wish = "", place = "", replaced = ""] = lines;
-  return { made, goes, blank, chosen: place === "" ? null : { wish, place }, replaced };
+  const chosen = place === "" ? null : { wish, place };
+  return { made, goes, blank, chosen, replaced, metadataEnd: Number(lines[6]) || 0 };
 }
 
 export async function writeMarker(
   { known }: Known,
   name: string,
-  { made, goes, blank, chosen, replaced }: CopyMarker,
+  { made, goes, blank, chosen, replaced, metadataEnd }: CopyMarker,
 ): Promise<void> {
   const lines = [made, goes, blank, chosen?.wish ?? "", chosen?.place ?? "", replaced];
+  if (metadataEnd > 0) lines.push(String(metadataEnd));
   const [path, text] = [`${known}/${name}`, `${lines.join("\n")}\n`];
   if (await readSmallText(path) !== text) await writeDurably(path, text);
 }

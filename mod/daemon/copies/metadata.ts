@@ -40,6 +40,8 @@ export interface CopyDevice {
   readonly identity: CopyIdentity | null;
   /** True if an administrator has asked for a new copy in place of the one on this device. */
   readonly isOverwritten: boolean;
+  /** The size of the device. */
+  readonly bytes: number;
   /** Why the device is too small for the disk; null if it is not. */
   readonly shortage: string | null;
 }

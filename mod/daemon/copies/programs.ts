@@ -6,6 +6,15 @@ const BOUNDS = { limitMs: 60_000, bytesMax: 1024 ** 2, env: { LC_ALL: "C" } };
 /** The last line of a failed drbdadm only repeats a command line, which may contain the secret. */
 const ENDED = /^Command '.*' terminated with exit code \d+$/;
 
+/** Sets `$lv_config` to the settings of {@link LVM_FUNCTION}. */
+const LVM_CONFIG = String.raw`  lv_filter='"r|^/dev/drbd|", "r|^/dev/block/147:|"'
+  for lv_below in /sys/block/drbd*/slaves/*; do
+    [ ! -e "$lv_below" ] || lv_filter="$lv_filter, \"r|^/dev/$(basename "$lv_below")\$|\""
+  done
+  lv_own=$(lvmconfig devices/global_filter 2> /dev/null | sed 's/^[^=]*=\[\{0,1\}//; s/]$//')
+  [ -z "$lv_own" ] || lv_filter="$lv_filter, $lv_own"
+  lv_config="devices { global_filter = [ $lv_filter ] }"`;
+
 /**
  * Defines the shell function `lv`, which runs an LVM command with the host's own filter, and hides
  * DRBD's devices from it as well. LVM would hang on a replicated disk whose writes are suspended.
@@ -13,15 +22,10 @@ const ENDED = /^Command '.*' terminated with exit code \d+$/;
  * does not consume the script's standard input.
  */
 export const LVM_FUNCTION = String.raw`lv() {
-  lv_filter='"r|^/dev/drbd|", "r|^/dev/block/147:|"'
-  for lv_below in /sys/block/drbd*/slaves/*; do
-    [ ! -e "$lv_below" ] || lv_filter="$lv_filter, \"r|^/dev/$(basename "$lv_below")\$|\""
-  done
-  lv_own=$(lvmconfig devices/global_filter 2> /dev/null | sed 's/^[^=]*=\[\{0,1\}//; s/]$//')
-  [ -z "$lv_own" ] || lv_filter="$lv_filter, $lv_own"
+${LVM_CONFIG}
   lv_program=$1
   shift
-  "$lv_program" --config "devices { global_filter = [ $lv_filter ] }" "$@" < /dev/null
+  "$lv_program" --config "$lv_config" "$@" < /dev/null
 }`;
 
 /** The result of running a program. */
@@ -56,6 +60,16 @@ export async function must(...command: readonly string[]): Promise<string> {
 /** Runs one of LVM's programs through {@link LVM_FUNCTION}. */
 export function runLvm(...command: readonly string[]): Promise<Ran> {
   return run("sh", "-c", `${LVM_FUNCTION}\nlv "$@"`, "sh", ...command);
+}
+
+/**
+ * Runs several of LVM's commands in one process, whose exit code says nothing about them. No word may
+ * need quoting. Without a home, LVM leaves the administrator's history alone.
+ */
+export function runLvmShell(commands: readonly (readonly string[])[]): Promise<Ran> {
+  const script = String.raw`${LVM_CONFIG}
+for each; do printf "%s --config '%s'\n" "$each" "$lv_config"; done | HOME=/dev/null lvm`;
+  return run("sh", "-c", script, "sh", ...commands.map((words) => words.join(" ")));
 }
 
 /** Like {@link runLvm}, but throws an Error with the program's error message if it fails. */

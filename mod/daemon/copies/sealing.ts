@@ -20,11 +20,15 @@ const [SEAL_AT, MAGIC_AT] = [48, 60];
 const MAGICS = [0x8374026b, 0x8374026c];
 const DIGITS = 16;
 
+class NoSuperblockError extends Error {}
+
 /** The device with this host's copy of the disk `name`. */
-interface LocalCopy {
+export interface LocalCopy {
   readonly name: string;
   readonly device: string;
   readonly places: Pick<CopyPlaces, "run">;
+  /** Where its metadata ends, if the device has been enlarged since. */
+  readonly end?: number;
 }
 
 /** Returns as much of the kernel's boot id as fits into a seal. */
@@ -47,20 +51,32 @@ export async function writeSeal(copy: LocalCopy, boot: string): Promise<void> {
   });
 }
 
-/** Uses direct I/O, because DRBD bypasses the page cache, which may hold an old superblock. */
-async function useSuperblock<Result>(
-  { name, device, places }: LocalCopy,
+/** Throws if the device cannot be read. */
+export function hasSuperblock(copy: LocalCopy): Promise<boolean> {
+  return useSuperblock(copy, () => true).catch((error) => {
+    if (error instanceof NoSuperblockError) return false;
+    throw error;
+  });
+}
+
+/**
+ * Uses direct I/O, because DRBD bypasses the page cache, which may hold an old superblock. `save`
+ * writes to the end of the device.
+ */
+export async function useSuperblock<Result>(
+  { name, device, places, end }: LocalCopy,
   use: (block: DataView, save: () => Promise<void>) => Result | Promise<Result>,
 ): Promise<Result> {
   const at = Math.floor(await bytesOf(device) / BLOCK) - 1;
+  const from = end === undefined ? at : Math.floor(end / BLOCK) - 1;
   const file = `${places.run}/${name}.superblock`;
   const dd = ["dd", `bs=${BLOCK}`, "count=1", "status=none"];
   try {
-    await must(...dd, `if=${device}`, `skip=${at}`, "iflag=direct", `of=${file}`);
+    await must(...dd, `if=${device}`, `skip=${from}`, "iflag=direct", `of=${file}`);
     const bytes = await offThread(file, Deno.readFile);
     const block = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     if (bytes.length !== BLOCK || !MAGICS.includes(block.getUint32(MAGIC_AT))) {
-      throw new Error(`"${device}" does not end with DRBD's metadata`);
+      throw new NoSuperblockError(`"${device}" does not end with DRBD's metadata`);
     }
     return await use(block, async () => {
       await offThread(file, () => Deno.writeFile(file, bytes));

@@ -6,7 +6,7 @@
  * @module
  */
 import { isOwnedByOther } from "../../base/replication/sole_owner.ts";
-import { volumePath } from "../../base/volumes/volume.ts";
+import { volumePath, VOLUMES_FOLDER } from "../../base/volumes/volume.ts";
 import { touches } from "../../base/tree_paths.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { parseAddress } from "../../base/address.ts";
@@ -20,6 +20,7 @@ import {
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
 import { commandOf } from "../../host/linux/system/command.ts";
+import { readVolume } from "../../operations/volumes/stored.ts";
 import type { Fact } from "../../streams.ts";
 import type { DiskStatus } from "../../node/view.ts";
 import type { TreeParts } from "../members/edit_tree_file.ts";
@@ -146,6 +147,7 @@ export class ReplicatedDisks {
       this.#resting.clear();
       for (const name of this.#own.keys()) this.#enqueue(name);
     }
+    if (fact.fact === "config.applied" && touches(fact, VOLUMES_FOLDER)) this.#resting.clear();
     if (fact.fact !== "config.applied" || !touches(fact, DISKS_FOLDER)) return;
     const changed = fact.whole
       ? this.#parts.runtime.node.config.list(DISKS_FOLDER) ?? []
@@ -201,6 +203,7 @@ export class ReplicatedDisks {
       self,
       state: states.of(name),
       work: this.#work.of(name),
+      volume: readVolume(this.#parts.runtime.node.config, name),
       hosts: this.#hosts,
     });
     // What is shown depends on whether another sole owner is alive, which changes no record.

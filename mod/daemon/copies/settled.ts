@@ -49,11 +49,13 @@ function withCopy(
   };
 }
 
-/** Enters a node's answer to a request to grow. The second node with room stores the new size. */
+/** Enters a node's answer to a request to grow. The last node with room stores the new size. */
 function withRoom(disk: ReplicatedDisk, self: string, hasRoom: boolean): ReplicatedDisk {
   if (disk.growth === undefined) return disk;
-  const { size, ready: before } = disk.growth;
+  const { size, ready: before, ignoresOldCopy } = disk.growth;
   const ready = disk.nodes.filter((node) => node === self ? hasRoom : before.includes(node));
-  if (ready.length < disk.nodes.length) return { ...disk, growth: { size, ready } };
+  const needed = ignoresOldCopy && disk.current.length > 0 ? disk.current : disk.nodes;
+  const isAwaited = needed.some((node) => !ready.includes(node));
+  if (isAwaited) return { ...disk, growth: { ...disk.growth, ready } };
   return { ...disk, size, growth: undefined };
 }

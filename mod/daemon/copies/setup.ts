@@ -1,13 +1,9 @@
 /** Sets up this host's copy of a replicated disk with DRBD's own programs, and takes it down. @module */
 import { type CopyIdentity, findPools } from "../../base/cluster/disk_facts.ts";
 import { isFilePath, isToBeMade } from "../../base/cluster/disk_place.ts";
-import {
-  GROWTH_FAULT,
-  isReservedName,
-  type ReplicatedDisk,
-} from "../../base/cluster/replicated_disk.ts";
+import { isReservedName, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
-import { isThere, smallText } from "../../host/linux/fs/files.ts";
+import { isThere } from "../../host/linux/fs/files.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import {
   pathExists,
@@ -20,36 +16,30 @@ import { readDistribution } from "../../host/linux/footprint/distribution.ts";
 import type { Finding } from "../../base/requirements/requirement.ts";
 import { describeDispute } from "../../storage/mod.ts";
 import type { AttachBackoff } from "./attach_backoff.ts";
+import {
+  advanceGrowth,
+  enlargeDevice,
+  type GrowthParts,
+  type GrowthReport,
+} from "./growth/growth.ts";
 import { answersPath } from "./helper.ts";
 import { identityOf, locate, signatureOf } from "./identity.ts";
 import type { PeerSecret } from "./peer_secret.ts";
 import { type CopyPlaces, installHelper, link } from "./places.ts";
 import { must, run } from "./programs.ts";
 import { readMarker, removeMarker, writeMarker } from "./marker.ts";
-import {
-  type CopyDevice,
-  empty,
-  isKnown,
-  LostCopyError,
-  type MetadataParts,
-  provideMetadata,
-} from "./metadata.ts";
+import { type CopyDevice, empty, isKnown, LostCopyError, provideMetadata } from "./metadata.ts";
 import { deviceIn, hostsIn, pairIn, pairOf, resourceText, secretIn } from "./resource_file.ts";
 import { limitDiscards, tuneForPool } from "./thin_pools.ts";
 import {
-  bytesOf,
   closeVolume,
   deleteVolume,
-  growVolume,
   makeVolume,
   measurePool,
   MissingVolumeError,
   openVolume,
   planVolume,
   remakeVolume,
-  tooSmall,
-  usableBytes,
-  whyNoRoom,
 } from "./volumes.ts";
 
 const FILES = "/etc/drbd.d";
@@ -63,7 +53,6 @@ const TRIED = ".tried";
  */
 const HELPER_PARAMETER = "/sys/module/drbd/parameters/usermode_helper";
 const STATE_FILE = "/proc/drbd";
-const SECTOR = 512;
 
 /** The path of the DRBD resource file of a disk. */
 export function resourceFile(name: string): string {
@@ -116,32 +105,21 @@ export function whyUnsupported(state: string): Finding | null {
 }
 
 /** What {@link setUpCopy} needs to know besides the disk. */
-export interface CopyParts extends MetadataParts {
+export interface CopyParts extends GrowthParts {
   /** The IP address of each member. */
   readonly hosts: Readonly<Record<string, string>>;
   readonly secret: PeerSecret;
   /** True if the previous attempt failed, so DRBD may not have applied its file. */
   readonly isRetry: boolean;
   readonly backoff: AttachBackoff;
-  /** A volume resizes its disk itself, once both devices have grown. */
-  readonly isVolume?: boolean;
 }
 
 /** A copy that is set up. */
-export interface SetUpCopy {
+export interface SetUpCopy extends GrowthReport {
   /** Path of the device or file that holds the copy. */
   readonly place: string;
   /** Null if it cannot be read at present. */
   readonly identity: CopyIdentity | null;
-  /**
-   * Size of this host's backing device, if the disk is new and its size is derived from the backing
-   * devices, or if the device is ready for the disk to grow; otherwise null.
-   */
-  readonly offered: number | null;
-  /** Why the copy cannot grow; null if nothing is wrong. */
-  readonly fault: string | null;
-  /** False if part of the setup must be retried shortly. */
-  readonly isComplete: boolean;
 }
 
 /**
@@ -173,7 +151,7 @@ export async function setUpCopy(
     );
   }
   const copy = await volumeOf(name, disk, parts);
-  const { place, device, shortage } = copy;
+  const { place, device } = copy;
   // A takeover must not wait for LVM, so a known copy's pool is measured only in the background.
   const pool = copy.identity === null || copy.isOverwritten
     ? await measurePool(place)
@@ -184,21 +162,11 @@ export async function setUpCopy(
   const named = copy.identity?.path ? device : place;
   const marker = await readMarker(parts.places, name);
   const identity = isKnown(copy.identity, marker) ? copy.identity : await identityOf(named, device);
-  const isGrowing = disk.size !== null && !disk.isNew && diskBytes(disk.minor) < disk.size;
-  const isOffered = disk.isNew ? disk.size === null : isGrowing && shortage === null;
-  // DRBD refuses this during a resynchronization, without a writer, and until both devices have
-  // grown, so the call is retried.
-  const isResized = isGrowing && !parts.isVolume;
-  if (isResized) await run("drbdadm", "resize", name);
-  const asked = disk.growth === undefined ? null : await whyNoRoom(place, device, disk.growth.size);
-  const obstacle = asked ?? (isGrowing ? shortage : null);
   return {
     place,
     identity: identity &&
       { ...identity, pool, isZeroed: pool && marker.goes === place ? true : undefined },
-    offered: isOffered ? await bytesOf(device) : null,
-    fault: obstacle === null ? null : `${GROWTH_FAULT}${obstacle}`,
-    isComplete: obstacle === null && (!isResized || diskBytes(disk.minor) >= (disk.size ?? 0)),
+    ...await advanceGrowth(name, disk, { copy, parts }),
   };
 }
 
@@ -299,12 +267,13 @@ async function install(name: string, text: string, old: string | null): Promise<
 async function volumeOf(
   name: string,
   disk: ReplicatedDisk,
-  { places, self }: CopyParts,
+  parts: CopyParts,
 ): Promise<CopyDevice> {
+  const { places, self } = parts;
   const { size, isNew } = disk;
   const wish = disk.devices[self] ?? "";
   const isMade = !isToBeMade(wish);
-  const { made, goes, blank, chosen, replaced } = await readMarker(places, name);
+  const { made, goes, blank, chosen, replaced, metadataEnd } = await readMarker(places, name);
   const begun = chosen?.wish === wish ? chosen.place : "";
   const place = isMade ? wish : await planVolume(name, wish, { size: size ?? 0, begun });
   // The volume of a new disk has never been used, so it can be deleted if creating the disk fails.
@@ -314,6 +283,7 @@ async function volumeOf(
     blank: isNew ? blank : "",
     chosen: isMade ? null : { wish, place },
     replaced,
+    metadataEnd: made === place || made === "" ? metadataEnd : 0,
   });
   if (!isMade) await makeVolume(place, size ?? 0, wish);
   const identity = disk.identities[self] ?? null;
@@ -328,11 +298,11 @@ async function volumeOf(
         `${name} --on ${self}=DEVICE`,
     );
   }
-  const isInDoubt = disk.current.length === 0 && !isOverwritten;
+  const isInDoubt = disk.current.length === 0 && !isOverwritten && metadataEnd === 0;
   const device = await (isInDoubt ? openUnlessLost : openVolume)(located ?? place);
-  const shortage = size === null ? null : await makeRoom(located ?? place, device, size);
+  const room = await enlargeDevice(name, disk, { place: located ?? place, device, parts });
   // Another device that has taken over the name is used only if it is empty.
-  return { place, device, identity, isOverwritten: isOverwritten && located !== null, shortage };
+  return { place, device, identity, isOverwritten: isOverwritten && located !== null, ...room };
 }
 
 /**
@@ -345,27 +315,6 @@ async function openUnlessLost(place: string): Promise<string> {
   });
   if ((await signatureOf(device)).isBlank) throw empty(device);
   return device;
-}
-
-/**
- * Enlarges a volume if necessary; returns why it is still too small, or null. Never throws for lack
- * of room, because a copy that cannot grow is as good as before.
- */
-async function makeRoom(place: string, device: string, size: number): Promise<string | null> {
-  if (usableBytes(await bytesOf(device)) >= size) return null;
-  const failure = await growVolume(place, size).then(() => "", (error) => `: ${messageOf(error)}`);
-  await openVolume(place);
-  const bytes = await bytesOf(device);
-  if (usableBytes(bytes) >= size) return null;
-  return `${tooSmall(place, bytes, size)}${failure}`;
-}
-
-/** Returns the usable size of the DRBD device; 0 if it does not exist yet. */
-export function diskBytes(minor: number): number {
-  return inMemory(
-    `/sys/block/drbd${minor}/size`,
-    (path) => isThere(path) ? Number(smallText(path)) * SECTOR : 0,
-  );
 }
 
 /**

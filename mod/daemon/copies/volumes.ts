@@ -230,8 +230,8 @@ export async function remakeVolume(
 }
 
 /** Enlarges a volume that pentad has created; any other volume is left alone. */
-export async function growVolume(path: string, size: number): Promise<void> {
-  const bytes = volumeBytes(size);
+export async function growVolume(path: string, size: number, leastBytes = 0): Promise<void> {
+  const bytes = Math.max(volumeBytes(size), leastBytes);
   if (isFilePath(path)) {
     using file = await offThread(path, openPath);
     await reserve(file, bytes);

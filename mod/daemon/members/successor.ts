@@ -26,7 +26,7 @@ import {
   withSuccessor,
 } from "../../operations/records.ts";
 import { SCHEDULED_KIND } from "../../operations/scheduled/kind.ts";
-import { diskBytes } from "../copies/setup.ts";
+import { diskBytes } from "../copies/growth/growth.ts";
 import { SPARE, volumeBytes } from "../copies/volumes.ts";
 import type { TreeParts } from "./edit_tree_file.ts";
 import { changeRecords } from "./records.ts";

@@ -15,10 +15,10 @@ import {
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { GuestPlace } from "../../base/proxmox/drives.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
-import { removePath } from "../../host/linux/fs/off_thread.ts";
+import { offThread, removePath } from "../../host/linux/fs/off_thread.ts";
 import { deviceOf } from "../../operations/disks/stored.ts";
 import type { DrbdState, VolumeView } from "../../storage/mod.ts";
-import { must, run } from "../copies/programs.ts";
+import { run } from "../copies/programs.ts";
 import type { ReplicatedDisks } from "../copies/service.ts";
 import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
 import { type Extent, Mapping, type MappingFacts } from "./mappings.ts";
@@ -168,9 +168,9 @@ export class LocalVolume {
 
   /** True if the copies on `nodes` have every write. Asks DRBD, because its events may lag. */
   async isInSync(nodes = this.disk.nodes): Promise<boolean> {
-    const [own, other] = (await must("drbdsetup", "dstate", String(this.disk.minor))).trim().split(
-      "/",
-    );
+    const overview = await offThread("/proc/drbd", Deno.readTextFile);
+    const states = new RegExp(`^ *${this.disk.minor}: .* ds:(\\w+)/(\\w+)`, "m");
+    const [, own, other] = states.exec(overview) ?? [];
     return nodes.every((node) =>
       this.disk.current.includes(node) && (node === this.self ? own : other) === "UpToDate"
     );

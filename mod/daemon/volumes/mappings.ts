@@ -8,6 +8,7 @@ const PREFIX = DEVICE_PREFIX.slice("/dev/mapper/".length);
 const NO_UDEV = "--noudevsync";
 /** Has dmsetup create or remove the name if udev has not. */
 const VERIFY = "--verifyudev";
+const INFO = ["dmsetup", "info", "--columns", "--noheadings", "-o", "suspended,open,blkdevs_used"];
 
 export interface MappingFacts {
   readonly mapping: MappingState;
@@ -30,8 +31,7 @@ export class Mapping {
   }
 
   async inspect(): Promise<MappingFacts> {
-    const columns = ["--columns", "--noheadings", "--options", "suspended,open,blkdevs_used"];
-    const { code, output, errors } = await run("dmsetup", "info", ...columns, this.#name);
+    const { code, output, errors } = await run(...INFO, this.#name);
     if (code !== 0 && !errors.includes("does not exist")) throw new Error(errors.trim());
     if (code !== 0) return { mapping: "none", isOpen: false };
     const [state, opens, below = ""] = output.trim().split(":");
@@ -78,13 +78,28 @@ export class Mapping {
   }
 
   /** Writes out and drops the host's cache, and then keeps all requests waiting. */
-  async suspend(): Promise<void> {
-    await must("blockdev", "--flushbufs", `/dev/mapper/${this.#name}`);
-    await must("dmsetup", "suspend", NO_UDEV, this.#name);
+  suspend(): Promise<void> {
+    return Mapping.suspendAll([this]);
   }
 
-  async resume(): Promise<void> {
-    await must("dmsetup", "resume", NO_UDEV, this.#name);
+  resume(): Promise<void> {
+    return Mapping.resumeAll([this]);
+  }
+
+  static async suspendAll(mappings: readonly Mapping[]): Promise<void> {
+    const names = mappings.map((each) => each.#name);
+    await must("blockdev", "--flushbufs", ...names.map((name) => `/dev/mapper/${name}`));
+    await must("dmsetup", "suspend", NO_UDEV, ...names);
+  }
+
+  static async resumeAll(mappings: readonly Mapping[]): Promise<void> {
+    await must("dmsetup", "resume", NO_UDEV, ...mappings.map((each) => each.#name));
+  }
+
+  /** True if all are active and open. */
+  static async areInUse(mappings: readonly Mapping[]): Promise<boolean> {
+    const { output } = await run(...INFO, ...mappings.map((each) => each.#name));
+    return output.match(/^Active:[1-9]\d*:drbd\d+$/gm)?.length === mappings.length;
   }
 
   /** Closes the device below, and fails waiting and later requests. */

@@ -3,24 +3,18 @@ import type { VolumeCall } from "../../api/node/volume_calls.ts";
 import { isBase, parseVmid } from "../../base/volumes/labels.ts";
 import { isServing } from "../../storage/mod.ts";
 import { run } from "../copies/programs.ts";
-import { resize } from "./growth.ts";
+import { confirmSize, resize } from "./growth.ts";
 import type { LocalVolume } from "./local_volume.ts";
 import { expectGuest, isLockedForMigration, reportProgress } from "./migration.ts";
 import { acquire } from "./ownership.ts";
 import { removeVolume } from "./removal.ts";
-import {
-  checkRollback,
-  deleteSnapshot,
-  finishRollback,
-  openSnapshot,
-  rollBack,
-  takeSnapshot,
-} from "./snapshots.ts";
+import { checkRollback, finishRollback, openSnapshot, rollBack } from "./snapshots.ts";
 
+/** `guest_snapshots.ts` serves the calls that may concern several volumes. */
 export async function serveCall(
   volume: LocalVolume,
   label: string,
-  call: VolumeCall,
+  call: Exclude<VolumeCall, { verb: "snapshot" | "delete-snapshot" }>,
 ): Promise<void> {
   // These two must work without a quorum, for a guest that runs or stops.
   if (call.verb !== "activate" && call.verb !== "deactivate") await volume.parts.member.barrier();
@@ -37,13 +31,8 @@ export async function serveCall(
     case "resize":
       await activate(volume);
       return await resize(volume, call.size_bytes);
-    case "snapshot":
-      await activate(volume);
-      return await takeSnapshot(volume, call.snapshot, call.local === true);
     case "rollback":
       return void await (call.dry_run ? checkRollback : rollBack)(volume, call.snapshot);
-    case "delete-snapshot":
-      return await deleteSnapshot(volume, call.snapshot);
     case "delete":
       return await removeVolume(volume);
   }
@@ -55,6 +44,7 @@ async function activate(volume: LocalVolume, arriving: readonly number[] = []): 
   const view = volume.view(facts);
   if (isServing(view)) return;
   const vmid = volume.vmids.find((each) => arriving.includes(each));
+  if (vmid !== undefined) await confirmSize(volume);
   // A migration also activates volumes that the guest does not use, such as those of its snapshots.
   if (vmid !== undefined && view.isPeerPrimary) return await expectGuest(volume, vmid);
   // A refusal must not keep the steps of a migration waiting.
@@ -70,6 +60,7 @@ async function activate(volume: LocalVolume, arriving: readonly number[] = []): 
 
   await acquire(volume);
   volume.expectLabel(label);
+  await confirmSize(volume);
   await finishRollback(volume);
   await clearMountProtection(volume);
   await volume.mapping.create(volume.extent);

@@ -11,11 +11,12 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { touches } from "../../base/tree_paths.ts";
 import type { Fact } from "../../streams.ts";
 import type { Recorder } from "../recorder/event_log.ts";
+import { isSizeUnsettled, settleSize } from "./growth.ts";
+import { GuestSnapshots } from "./guest_snapshots.ts";
 import { LocalVolume, type VolumeParts } from "./local_volume.ts";
 import { Handover, reportProgress } from "./migration.ts";
 import { hasRemains, removeRemains } from "./removal.ts";
 import { serveCall } from "./requests.ts";
-import { listPending, settleSnapshot } from "./snapshots.ts";
 import { GUEST_ID } from "../../base/proxmox/drives.ts";
 import { VolumeOwners } from "../../base/volumes/owners.ts";
 import { OwnerFiles } from "./owner_files.ts";
@@ -40,6 +41,11 @@ export class Volumes {
   readonly #parts: Parts;
   readonly #entries = new Map<string, Entry>();
   readonly #ownerFiles = new OwnerFiles();
+  readonly #snapshots = new GuestSnapshots({
+    list: () =>
+      [...this.#entries.values()].map(({ volume }) => volume).filter(({ hasCopy }) => hasCopy),
+    hold: (volumes, job) => this.#hold(volumes, job),
+  });
   #timer: ReturnType<typeof setInterval> | undefined;
   #isClosed = false;
 
@@ -73,7 +79,7 @@ export class Volumes {
     if (call.verb === "migration" && vmid) return await this.#migrate(Number(vmid), call.phase);
 
     const entry = await this.#find(name, call);
-    if (entry !== undefined) return await serve(entry, () => serveCall(entry.volume, name, call));
+    if (entry !== undefined) return await this.#serve(entry, name, call);
     if (call.verb === "deactivate" || call.verb === "delete") return;
     throw new ProblemError("storage.no-volume", `there is no volume "${name}"`);
   }
@@ -88,8 +94,11 @@ export class Volumes {
       if (handover.isDue(quorate || volume.isSoleOwner)) {
         device.offer(() => handover.advance().catch(report));
       }
+      if (quorate && !device.isBusy && isSizeUnsettled(volume)) {
+        device.run(() => settleSize(volume)).catch(report);
+      }
       const isPending = volume.record.remains === null
-        ? listPending(volume).length > 0
+        ? this.#snapshots.isPending(volume)
         : hasRemains(volume);
       if (quorate && isPending) pool.offer(() => this.#settlePool(volume).catch(report));
     }
@@ -138,6 +147,21 @@ export class Volumes {
     }
   }
 
+  #serve(entry: Entry, label: string, call: VolumeCall): Promise<void> {
+    const { volume } = entry;
+    if (call.verb === "snapshot") {
+      return this.#snapshots.take(volume, call.snapshot, call.local === true);
+    }
+    if (call.verb === "delete-snapshot") return this.#snapshots.delete(volume, call.snapshot);
+    return serve(entry, () => serveCall(volume, label, call));
+  }
+
+  /** Takes the queues in the same order each time, so that two jobs never wait for each other. */
+  #hold(volumes: readonly LocalVolume[], job: () => Promise<void>): Promise<void> {
+    const entries = [...this.#entries.values()].filter(({ volume }) => volumes.includes(volume));
+    return entries.reduce((inner, entry) => () => serve(entry, inner), job)();
+  }
+
   #load(disk: string): void {
     const bytes = this.#parts.runtime.node.config.read(volumePath(disk));
     const record = bytes && parseVolume(bytes);
@@ -161,7 +185,7 @@ export class Volumes {
     await this.#parts.member.barrier();
     if (this.#entries.get(volume.diskName)?.volume !== volume) return;
     if (hasRemains(volume)) return await removeRemains(volume);
-    for (const snapshot of listPending(volume)) await settleSnapshot(volume, snapshot);
+    if (volume.hasCopy) await this.#snapshots.settle(volume);
   }
 
   /** The work is tried again, so neither a repeated fault nor the lack of a majority is logged. */

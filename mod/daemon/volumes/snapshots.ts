@@ -1,62 +1,12 @@
-/** Takes, opens, writes back and deletes the snapshots of a volume. @module */
-import { type Snapshot, SNAPSHOTS_MAX } from "../../base/volumes/snapshot.ts";
-import type { Volume } from "../../base/volumes/volume.ts";
-import { toHex } from "../../base/codec/bytes.ts";
-import { messageOf } from "../../base/problem/message_of.ts";
+/** Opens, writes back and deletes the snapshots of a volume. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
-import { type LocalVolume, waitUntil } from "./local_volume.ts";
+import { findComplete, listHolders, type Snapshot } from "../../base/volumes/snapshot.ts";
+import { chooseManager } from "../copies/thin_pools.ts";
+import { confirmSize, storeSize } from "./growth.ts";
+import type { LocalVolume } from "./local_volume.ts";
 import { acquire } from "./ownership.ts";
+import { editSnapshot, editSnapshotLists } from "./snapshot_edits.ts";
 import { ThinSnapshot } from "./thin_snapshot.ts";
-
-const FAULT_MAX = 200;
-
-/** The volume must be active. With `isLocal`, only this node takes the snapshot. */
-export async function takeSnapshot(
-  volume: LocalVolume,
-  name: string,
-  isLocal: boolean,
-): Promise<void> {
-  const { self, record, mapping } = volume;
-  if (findComplete(record, name) !== undefined) {
-    throw volume.busy(`it has a snapshot "${name}" already`);
-  }
-  if (record.snapshots.length >= SNAPSHOTS_MAX) {
-    throw volume.busy(`it has ${SNAPSHOTS_MAX} snapshots, which is the maximum`);
-  }
-  const awaited = isLocal ? [self] : volume.disk.nodes;
-  const id = toHex(crypto.getRandomValues(new Uint8Array(6)));
-  const snapshot: Snapshot = {
-    name,
-    id,
-    bytes: record.bytes,
-    state: "taking",
-    taker: self,
-    awaited,
-  };
-  const find = () => volume.record.snapshots.find((each) => each.id === id);
-  try {
-    volume.taking = id;
-    await mapping.suspend();
-    await volume.expectInSync("a snapshot", awaited);
-    await volume.edit(
-      `taking the snapshot ${name}`,
-      ({ snapshots }) => ({ snapshots: [...snapshots, snapshot] }),
-    );
-    const isPeerLost = () => !isLocal && volume.drbd?.isReached !== true;
-    await waitUntil(() => find()?.awaited.length === 0 || isPeerLost());
-    const { fault, awaited: silent = awaited } = find() ?? {};
-    if (fault !== undefined) throw volume.unready(fault);
-    if (silent.length > 0) {
-      throw volume.unready(`${silent.join(" and ")} did not take the snapshot in time`);
-    }
-    // Otherwise the other node may have taken over, and written to its copy first.
-    await volume.expectInSync("a snapshot", awaited);
-    await editSnapshot(volume, snapshot, "is complete", () => ({ state: "complete" }));
-  } finally {
-    volume.taking = null;
-    await mapping.resume();
-  }
-}
 
 /** One that does not exist counts as deleted, so that Proxmox VE can clean up after a failure. */
 export async function deleteSnapshot(volume: LocalVolume, name: string): Promise<void> {
@@ -90,6 +40,7 @@ export async function checkRollback(volume: LocalVolume, name: string): Promise<
 export async function rollBack(volume: LocalVolume, name: string): Promise<void> {
   const { id } = await checkRollback(volume, name);
   await acquire(volume);
+  await confirmSize(volume);
   await volume.edit(`rolling back to ${name}`, () => ({ rollback: id }));
   await finishRollback(volume);
 }
@@ -106,60 +57,47 @@ export async function finishRollback(volume: LocalVolume): Promise<void> {
   // The differences are looked up in this node's copy.
   await volume.expectInSync("a rollback", [volume.self]);
   await local.writeBack({ ...volume.extent, bytes });
+  if (bytes !== volume.record.bytes) await storeSize(volume, bytes);
   await volume.edit(`rolled back to ${name}`, () => ({ rollback: null, bytes }));
 }
 
-/** Returns the snapshots for which this node has something to do. */
-export function listPending(volume: LocalVolume): readonly Snapshot[] {
-  return volume.record.snapshots.filter((each) =>
-    each.state !== "complete" && (each.awaited.includes(volume.self) || isOrphan(volume, each))
-  );
-}
-
-/** Does this node's part in taking or deleting a snapshot. */
-export async function settleSnapshot(volume: LocalVolume, snapshot: Snapshot): Promise<void> {
-  if (isOrphan(volume, snapshot)) return await markDeleted(volume, snapshot);
+/** Does this node's part in deleting a snapshot. */
+export async function removeOwnSnapshot(volume: LocalVolume, snapshot: Snapshot): Promise<void> {
   const { self } = volume;
-  const local = new ThinSnapshot(volume.place, snapshot.id);
-  let fault: string | undefined;
-  if (snapshot.state === "taking") {
-    await local.take().catch((error) => fault = `${self}: ${messageOf(error)}`.slice(0, FAULT_MAX));
-  } else {
-    await volume.mapSnapshot(snapshot.name).remove();
-    await local.remove();
-  }
-  await editSnapshot(volume, snapshot, `was dealt with on ${self}`, (now) => ({
-    awaited: now.awaited.filter((node) => node !== self),
-    fault: now.fault ?? fault,
+  await volume.mapSnapshot(snapshot.name).remove();
+  await new ThinSnapshot(volume.place, snapshot.id).remove();
+  await editSnapshot([volume], snapshot, `was deleted on ${self}`, ({ awaited }) => ({
+    awaited: awaited.filter((node) => node !== self),
   }));
 }
 
-/** True if the request that began the snapshot has ended without completing it. */
-function isOrphan({ self, taking }: LocalVolume, { state, taker, id }: Snapshot): boolean {
-  return state === "taking" && taker === self && taking !== id;
-}
-
-function markDeleted(volume: LocalVolume, snapshot: Snapshot): Promise<void> {
-  const awaited = volume.disk.nodes;
-  return editSnapshot(volume, snapshot, "is deleted", () => ({ state: "deleting", awaited }));
-}
-
-/** Changes a snapshot that is still in the same state, and drops it once no node has it. */
-function editSnapshot(
-  volume: LocalVolume,
-  { id, name, state }: Snapshot,
-  event: string,
-  change: (snapshot: Snapshot) => Partial<Snapshot>,
-): Promise<void> {
-  return volume.edit(`the snapshot ${name} ${event}`, (record) => ({
-    snapshots: record.snapshots
-      .map((each) => each.id === id && each.state === state ? { ...each, ...change(each) } : each)
-      .filter((each) => each.state !== "deleting" || each.awaited.length > 0),
+/** A node that never had the snapshot is not waited for, so backups leave nothing while it is off. */
+export function markDeleted(volume: LocalVolume, snapshot: Snapshot): Promise<void> {
+  return editSnapshot([volume], snapshot, "is deleted", (now) => ({
+    state: "deleting",
+    awaited: listHolders(now, volume.disk.nodes),
   }));
 }
 
-function findComplete({ snapshots }: Volume, name: string): Snapshot | undefined {
-  return snapshots.find((each) => each.name === name && each.state === "complete");
+/** Records which snapshots this host really has. */
+export async function markLacking(volume: LocalVolume): Promise<void> {
+  const { self, place, record: { snapshots } } = volume;
+  const present = await chooseManager(place).snapshots.listIds(place);
+  const mistaken = snapshots.filter(({ id, state, lacking = [] }) =>
+    state === "complete" && lacking.includes(self) === present.includes(id)
+  );
+  if (mistaken.length === 0) return;
+
+  await editSnapshotLists(
+    [volume],
+    `${self} has listed its snapshots`,
+    ({ record }) =>
+      record.snapshots.map((each) => {
+        if (!mistaken.some(({ id }) => id === each.id)) return each;
+        const others = each.lacking?.filter((node) => node !== self) ?? [];
+        return { ...each, lacking: present.includes(each.id) ? others : [...others, self] };
+      }),
+  );
 }
 
 /** Throws unless this host has the snapshot. */
@@ -173,7 +111,9 @@ async function locate(
   }
   const local = new ThinSnapshot(volume.place, snapshot.id);
   if (await local.exists()) return { ...snapshot, local };
-  throw volume.unready(
-    `${volume.self} lacks the snapshot "${snapshot.name}"; migrate the guest to ${volume.peer} first`,
-  );
+
+  const [holder] = listHolders(snapshot, [volume.peer]);
+  const where = holder === undefined ? "is on neither host" : `is only on ${holder}`;
+  const why = `${volume.record.name}: the snapshot "${snapshot.name}" ${where}`;
+  throw new ProblemError("storage.snapshot-elsewhere", why);
 }

@@ -2,7 +2,7 @@
 import { formatBytes } from "../../base/size.ts";
 import { outputOf } from "../../host/linux/system/command.ts";
 import type { SnapshotManager, SnapshotName, ThinPool } from "../copies/managers/manager.ts";
-import { chooseManager, findPool, whyPoolUnfit } from "../copies/thin_pools.ts";
+import { chooseManager, findPool } from "../copies/thin_pools.ts";
 import type { Extent } from "./mappings.ts";
 
 /**
@@ -35,18 +35,16 @@ export class ThinSnapshot {
     this.#manager = chooseManager(origin).snapshots;
   }
 
-  exists(): Promise<boolean> {
-    return this.#manager.exists(this.#name);
+  async exists(): Promise<boolean> {
+    return (await this.#manager.listIds(this.#name.origin)).includes(this.#name.id);
   }
 
   /** The guest's writes wait meanwhile, so only a failure is worth a look for an earlier attempt. */
-  async take(): Promise<void> {
-    try {
-      const why = whyPoolUnfit(await this.#findPool());
-      if (why !== null) throw new Error(why);
-      await this.#manager.take(this.#name);
-    } catch (error) {
-      if (!await this.exists()) throw error;
+  static async takeAll(snapshots: readonly ThinSnapshot[]): Promise<void> {
+    for (const [manager, own] of Map.groupBy(snapshots, (each) => each.#manager)) {
+      await manager.take(own.map((each) => each.#name)).catch(async (error) => {
+        for (const each of own) if (!await each.exists()) throw error;
+      });
     }
   }
 

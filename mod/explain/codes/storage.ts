@@ -43,6 +43,11 @@ export const STORAGE: Explanations = {
     "drbdadm connect NAME. If that discards the only current copy, pentad status shows how to " +
     "continue with the other one",
   ],
+  "storage.snapshot-missing": [
+    "the guest runs on either host, but only the other one can roll it back to that snapshot",
+    "the host was off or catching up when the snapshot was taken, or its copy has been replaced",
+    "take a new snapshot, and delete the old one when it is no longer needed",
+  ],
   "storage.pool-filling": [
     "once the pool is full, writes stall, and then the copies in it fail",
     "its volumes together are larger than the pool, or deleted files have not been trimmed",
@@ -72,6 +77,10 @@ export const STORAGE: Explanations = {
   "storage.no-volume": [
     "nothing was changed",
     "the volume was deleted, or the snapshot was interrupted before both nodes had it",
+  ],
+  "storage.snapshot-elsewhere": [
+    "nothing was changed, and a guest that runs keeps running",
+    "this host was away when the snapshot was taken, or its copy has been replaced since",
   ],
   "storage.volume-busy": [
     "nothing was changed, and whatever uses the volume keeps running",

@@ -30,6 +30,7 @@ export const VOLUME_KIND: RecordKind<Volume> = {
     claim: null,
     rollback: null,
     residue: undefined,
+    isRestored: true,
     remains: volume.remains && {},
   }),
   howToRefill: () => "restore its guest from a backup",

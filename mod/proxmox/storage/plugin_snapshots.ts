@@ -7,7 +7,7 @@ sub volume_resize {
     return call($volume, 'resize', size_bytes => $bytes + 0);
 }
 
-# A container's backup reads its snapshot at once, and must work while the other host is off.
+# A container's backup reads its snapshot at once, so the other host needs none.
 sub volume_snapshot {
     my ($class, $config, $id, $volume, $snapshot) = @_;
     return call($volume, 'snapshot', snapshot => $snapshot, local => $snapshot eq 'vzdump' ? \1 : \0);

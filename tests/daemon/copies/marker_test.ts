@@ -13,7 +13,7 @@ Deno.test("a host lists its replicated disks, and ignores other entries", async 
     assert.deepEqual(await disksHere({ known: `${known}/none` }), []);
     await Deno.writeTextFile(`${known}/minor-200`, "");
     await Deno.writeTextFile(`${known}/scheduled`, "");
-    const none = { made: "", goes: "", blank: "", chosen: null, replaced: "" };
+    const none = { made: "", goes: "", blank: "", chosen: null, replaced: "", metadataEnd: 0 };
     const shop = {
       ...none,
       made: "/dev/vg0/shop",
@@ -23,7 +23,7 @@ Deno.test("a host lists its replicated disks, and ignores other entries", async 
     await writeMarker({ known }, "shop", shop);
     assert.deepEqual(await disksHere({ known }), ["data", "shop"]);
     assert.deepEqual(await readMarker({ known }, "shop"), shop);
-    const renewed = { ...none, made: "/dev/sdb", replaced: "41ff659a597e1f7a" };
+    const renewed = { ...none, made: "/dev/sdb", replaced: "41ff659a597e1f7a", metadataEnd: 8192 };
     await writeMarker({ known }, "shop", renewed);
     assert.deepEqual(await readMarker({ known }, "shop"), renewed);
     await removeMarker({ known }, "shop");

@@ -122,6 +122,11 @@ async function fillPool(storage: LabStorage, first: LabNode, second: LabNode): P
     `lvchange --errorwhenfull y pve/data; lvcreate -V 100M -T pve/data -n other
     head -c ${Number(room) - MIB} /dev/zero | dd of=/dev/pve/other bs=1M conv=fsync`,
   );
+  await first.until(
+    "the pool is measured",
+    ({ disks }) => disks?.[0]?.pools?.some(({ percent }) => percent >= 90) === true,
+    BEGIN_SECONDS,
+  );
   const full = /h1: .*at least 90 % full/;
   await assert.rejects(storage.call(second, "volume_snapshot", VOLUME, "late"), full);
   await assert.rejects(storage.call(second, "volume_resize", VOLUME, 64 * MIB), full);
@@ -168,10 +173,6 @@ async function cutInSnapshot(storage: LabStorage, first: LabNode, second: LabNod
   await storage.call(first, "volume_snapshot", VOLUME, "good");
   await cutDuring(site, second, "lvm", () => storage.call(first, "volume_snapshot", VOLUME, "cut"));
   await storage.write(first, 2, 2);
-  await assert.rejects(
-    storage.call(first, "volume_snapshot", VOLUME, "alone"),
-    /needs a current copy on h1 and on h2/,
-  );
   await assert.rejects(
     storage.call(first, "volume_snapshot_rollback", VOLUME, "cut"),
     /has no snapshot "cut"/,

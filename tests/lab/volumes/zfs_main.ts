@@ -102,7 +102,7 @@ async function rollBack(): Promise<void> {
   const before = await sum(FIRST.device);
   const own = new ThinSnapshot(FIRST.path, "0a");
   const other = new ThinSnapshot(SECOND.path, "0a");
-  for (const each of [own, own, other]) await each.take();
+  for (const each of [[own, other], [own]]) await ThinSnapshot.takeAll(each);
   await grow();
   await write(1028, 4);
   await write(15 * 1024, 1024);
@@ -110,7 +110,7 @@ async function rollBack(): Promise<void> {
   const after = await sum(FIRST.device);
   await expectCopies(after, 3);
   const later = new ThinSnapshot(FIRST.path, "0b");
-  await later.take();
+  await ThinSnapshot.takeAll([later]);
   const reader = new Mapping("test", "old");
   await reader.create({ device: await other.open(), bytes: SMALL }, "--readonly");
   const mapped = (await shell("ls /dev/mapper/*test@old")).trim();
@@ -167,7 +167,6 @@ async function fill(): Promise<void> {
   }
   const full = /at least 90 % full; raise its quota/;
   await assert.rejects(plan("more", encodePool(dataset)), full);
-  await assert.rejects(new ThinSnapshot(path, "0c").take(), full);
   assert.match(await volumes.whyNoRoom(path, path, 2 * LARGE) ?? "", full);
   await assert.rejects(new ThinSnapshot(path, "0a").checkWriteBack(EXTENT, false), /has no room/);
 }

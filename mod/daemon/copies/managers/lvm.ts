@@ -1,8 +1,8 @@
 /** Logical volumes, thin pools and their snapshots. @module */
 import { adviseExtension } from "../../../base/cluster/disk_place.ts";
-import { LVM_FUNCTION, mustLvm, runLvm } from "../programs.ts";
+import { LVM_FUNCTION, mustLvm, runLvm, runLvmShell } from "../programs.ts";
 import { CHECK_THIN_DELTA, FIELD_FUNCTION, FIND_RANGES } from "../scheduled/thin_transfer.ts";
-import { roundToLevel, type ThinPool, type VolumeManager } from "./manager.ts";
+import { roundToLevel, type SnapshotName, type ThinPool, type VolumeManager } from "./manager.ts";
 
 const COLUMNS = "vg_name,lv_name,lv_attr,pool_lv,lv_size,data_percent,metadata_percent";
 /** LVM tag of the volumes that pentad has created, and may delete. */
@@ -34,13 +34,14 @@ export const LVM: VolumeManager = {
     await mustLvm("lvremove", "--yes", path);
   },
   snapshots: {
-    async exists({ path }) {
-      return (await listPools()).some(({ volumes }) => volumes.includes(path));
+    async listIds(origin) {
+      const paths = (await listPools()).flatMap(({ volumes }) => volumes);
+      const prefix = `${origin}_`;
+      return paths.filter((path) => path.startsWith(prefix)).map((path) =>
+        path.slice(prefix.length)
+      );
     },
-    async take({ origin, path }) {
-      const name = path.slice(path.lastIndexOf("/") + 1);
-      await mustLvm("lvcreate", "--snapshot", "--permission", "r", "--name", name, origin);
-    },
+    take: takeSnapshots,
     async open({ path }) {
       await mustLvm("lvchange", "--activate", "y", "--ignoreactivationskip", path);
     },
@@ -51,6 +52,19 @@ echo "$ranges" | awk '$1 == "data" { sum += $3 } END { printf "%.0f", sum }'`,
     rangesScript: RANGES,
   },
 };
+
+async function takeSnapshots(snapshots: readonly SnapshotName[]): Promise<void> {
+  const commands = snapshots.map(({ origin, path }, at) => {
+    const name = path.slice(path.lastIndexOf("/") + 1);
+    // No device appears, and one backup of LVM's metadata covers them all.
+    const speed = ["--noudevsync", ...at < snapshots.length - 1 ? ["--autobackup", "n"] : []];
+    return ["lvcreate", ...speed, "--snapshot", "--permission", "r", "--name", name, origin];
+  });
+  const { output, said } = await runLvmShell(commands);
+  if (output.match(/" created\.$/gm)?.length !== snapshots.length) {
+    throw new Error(`lvcreate: ${said}`);
+  }
+}
 
 async function listPools(): Promise<readonly ThinPool[]> {
   const format = ["--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", COLUMNS];

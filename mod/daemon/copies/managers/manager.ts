@@ -40,8 +40,9 @@ export interface SnapshotName {
 
 /** The scripts get the origin as `$old`, the snapshot as `$new` and `$id`, and the `$size` to compare. */
 export interface SnapshotManager {
-  exists(snapshot: SnapshotName): Promise<boolean>;
-  take(snapshot: SnapshotName): Promise<void>;
+  listIds(origin: string): Promise<readonly string[]>;
+  /** Uses as few processes as it can. After a failure, some of the snapshots may exist. */
+  take(snapshots: readonly SnapshotName[]): Promise<void>;
   open(snapshot: SnapshotName): Promise<void>;
   remove(snapshot: SnapshotName): Promise<void>;
   /** True if a block that no snapshot shares takes no room when it is overwritten. */

@@ -75,9 +75,17 @@ export const ZFS: VolumeManager = {
     await destroy(path);
   },
   snapshots: {
-    exists: ({ origin, id }) => exists(`${origin}@${id}`),
-    async take({ origin, id }) {
-      await must("zfs", "snapshot", `${toName(origin)}@${id}`);
+    async listIds(origin) {
+      const options = ["-Ht", "snapshot", "-o", "name,defer_destroy"];
+      const { code, output, said } = await run("zfs", "list", ...options, toName(origin));
+      if (code !== 0 && !said.includes("does not exist")) throw new Error(said);
+      // A snapshot that only waits for its clones to go counts as removed.
+      return output.match(/(?<=@)\w+(?=\toff)/g) ?? [];
+    },
+    async take(snapshots) {
+      const names = snapshots.map(({ origin, id }) => `${toName(origin)}@${id}`);
+      const byPool = Map.groupBy(names, (name) => name.split("/")[0]);
+      for (const own of byPool.values()) await must("zfs", "snapshot", ...own);
     },
     async open({ origin, id, path }) {
       if (!await exists(path)) {
@@ -166,18 +174,10 @@ async function destroy(path: string): Promise<void> {
   await run("rm", "-f", path);
 }
 
-/** A snapshot that only waits for its clones to go counts as removed. */
 async function exists(path: string): Promise<boolean> {
-  const { code, said, output } = await run(
-    "zfs",
-    "get",
-    "-Ho",
-    "value",
-    "defer_destroy",
-    toName(path),
-  );
+  const { code, said } = await run("zfs", "get", "-H", "type", toName(path));
   if (code !== 0 && !said.includes("does not exist")) throw new Error(said);
-  return code === 0 && output.trim() !== "on";
+  return code === 0;
 }
 
 /** ZFS does not wait for udev, which opens each new device, and then links it. */
