@@ -6,6 +6,7 @@ import { readDisk } from "../../operations/disks/stored.ts";
 import { listVolumes } from "../../operations/volumes/stored.ts";
 import { done, json, type Route, route } from "../route.ts";
 import { CALL, declareCall, flag, SNAPSHOT } from "./calls.ts";
+import { restoreRoute } from "./restore_routes.ts";
 import { snapshotRoutes } from "./snapshot_routes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { parseVmid } from "../../base/volumes/labels.ts";
@@ -104,6 +105,7 @@ export const volumeRoutes: readonly Route[] = [
     }),
   ),
   ...snapshotRoutes,
+  restoreRoute,
   route({
     ...CALL,
     method: "DELETE",

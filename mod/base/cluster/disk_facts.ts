@@ -33,6 +33,14 @@ export interface PoolUse {
   readonly percent: number;
 }
 
+/** A pool's bytes, as they were just measured. */
+export interface PoolRoom {
+  readonly size: number;
+  readonly free: number;
+  /** What deleting certain volumes would free. LVM can only estimate that, and does so generously. */
+  readonly held: number;
+}
+
 export interface CopyFacts {
   readonly identities: Readonly<Record<string, CopyIdentity>>;
   /** The newest of DRBD's data generation UUIDs that each node's copy is known to have reached. */

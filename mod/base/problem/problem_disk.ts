@@ -50,6 +50,12 @@ export const DISK_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "storage.restore-too-large": {
+    title: "Cannot restore the backup in place of the guest",
+    remedy: "extend that pool or free space in it, or restore to another storage",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "storage.volume-busy": {
     title: "Cannot use or change the volume here",
     remedy: "stop whatever uses it, and try again; pentad disk list shows which node writes to it",

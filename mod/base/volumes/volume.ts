@@ -56,6 +56,8 @@ export interface Volume {
   readonly rollback: string | null;
   /** While the disk grows: the offset at which each copy has its former metadata. */
   readonly residue?: number | undefined;
+  /** Set if it was created in place of a guest's volumes, which may still have filled the pool. */
+  readonly isReplacement?: true | undefined;
   /** Set by a restore of the configuration, until `bytes` has been compared with the disk. */
   readonly isRestored?: true | undefined;
   /** Null unless the volume was deleted: then the copies that are still to be removed, by node. */

@@ -27,6 +27,8 @@ import { reachFrom } from "../../host/linux/net/reach.ts";
 import { listHostAddresses } from "../../host/linux/system/host_facts.ts";
 import { askAsClient } from "../requirements/client_probe.ts";
 import type { ProtectedServices } from "../requirements/services.ts";
+import { LVM } from "../copies/managers/lvm.ts";
+import { ZFS } from "../copies/managers/zfs.ts";
 import { runTrial } from "../requirements/trial.ts";
 import { logCommand, type LogRange } from "./log_commands.ts";
 import { LogReaders } from "./log_readers.ts";
@@ -125,6 +127,10 @@ export class ResourceControl {
         return await this.#compare(call);
       case "try-host":
         return { outcome: "done", text: JSON.stringify(await runTrial(call.trial)) };
+      case "measure-pool": {
+        const room = await (call.isZfs ? ZFS : LVM).measureRoom(call.pool, call.volumes);
+        return { ...DONE, text: JSON.stringify(room) };
+      }
       case "ask-service":
         return { ...DONE, text: JSON.stringify(await this.#parts.services.askService(call.name)) };
       case "be-client": {

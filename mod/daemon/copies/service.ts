@@ -307,6 +307,8 @@ export class ReplicatedDisks {
       isRetry: this.#failed.has(name),
       backoff: this.#backoff,
       isVolume: this.#parts.member.entry(volumePath(name)) !== null,
+      mayFill: disk.isNew &&
+        readVolume(this.#parts.runtime.node.config, name)?.isReplacement === true,
       giveUpCopy,
       onSeal: (boot) => this.#records.seals.noteSeal(name, boot),
     });

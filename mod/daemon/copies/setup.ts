@@ -112,6 +112,8 @@ export interface CopyParts extends GrowthParts {
   /** True if the previous attempt failed, so DRBD may not have applied its file. */
   readonly isRetry: boolean;
   readonly backoff: AttachBackoff;
+  /** True if the copy may be created in a pool that is nearly full. */
+  readonly mayFill: boolean;
 }
 
 /** A copy that is set up. */
@@ -269,13 +271,13 @@ async function volumeOf(
   disk: ReplicatedDisk,
   parts: CopyParts,
 ): Promise<CopyDevice> {
-  const { places, self } = parts;
+  const { places, self, mayFill } = parts;
   const { size, isNew } = disk;
   const wish = disk.devices[self] ?? "";
   const isMade = !isToBeMade(wish);
   const { made, goes, blank, chosen, replaced, metadataEnd } = await readMarker(places, name);
   const begun = chosen?.wish === wish ? chosen.place : "";
-  const place = isMade ? wish : await planVolume(name, wish, { size: size ?? 0, begun });
+  const place = isMade ? wish : await planVolume(name, wish, { size: size ?? 0, begun, mayFill });
   // The volume of a new disk has never been used, so it can be deleted if creating the disk fails.
   await writeMarker(places, name, {
     made,

@@ -60,17 +60,23 @@ export function usableBytes(deviceBytes: number): number {
 /**
  * Decides where the volume of a disk will be, without creating anything, and returns its path.
  * Throws an Error if there is no room, or if the path already exists. `begun` is the path that this
- * node chose in an earlier attempt that was interrupted.
+ * node chose in an earlier attempt that was interrupted. With `mayFill`, a named pool may be nearly full.
  */
 export async function planVolume(
   name: string,
   wish: string,
-  { size, begun }: { readonly size: number; readonly begun: string },
+  { size, begun, mayFill = false }: {
+    readonly size: number;
+    readonly begun: string;
+    readonly mayFill?: boolean;
+  },
 ): Promise<string> {
   if (begun !== "") return begun;
   const bytes = volumeBytes(size);
   const groups = wish.startsWith("/") ? [] : await volumeGroups();
   const pool = await choosePool(wish, groups, bytes);
+  const why = pool && whyPoolUnfit(mayFill ? { ...pool, percent: 0 } : pool);
+  if (why) throw new Error(why);
   const group = pool
     ? { name: pool.group, free: Infinity }
     // Installers often give the whole group to the root file system, which then has the room.
@@ -94,7 +100,7 @@ export async function planVolume(
 
 /**
  * Returns the thin pool that `wish` names, or else one that has the room which its volume group lacks,
- * as on a host of Proxmox VE. A dataset must be named. Throws if a named pool cannot be used.
+ * as on a host of Proxmox VE. A dataset must be named. Throws if a named pool does not exist.
  */
 async function choosePool(
   wish: string,
@@ -114,13 +120,9 @@ async function choosePool(
   const isNamed = ({ name }: ThinPool) => name === named || encodePool(name) === wish;
   const all = pools.some(isNamed) ? pools : [...pools, ...await ZFS.listPools()];
   const pool = all.find(isNamed);
-  if (pool === undefined && named === null) return undefined;
+  if (pool !== undefined || named === null) return pool;
   const known = all.slice(0, NAMED_MAX).map(({ name }) => name).join(", ") || "none";
-  const why = pool === undefined
-    ? `there is no thin pool "${named}" (${known})`
-    : whyPoolUnfit(pool);
-  if (why !== null) throw new Error(why);
-  return pool;
+  throw new Error(`there is no thin pool "${named}" (${known})`);
 }
 
 /** Returns the pool of a thin volume that pentad has created. */

@@ -82,6 +82,10 @@ export const STORAGE: Explanations = {
     "nothing was changed, and a guest that runs keeps running",
     "this host was away when the snapshot was taken, or its copy has been replaced since",
   ],
+  "storage.restore-too-large": [
+    "the guest and its volumes are unchanged",
+    "each volume takes room on both hosts, and one of their pools has too little",
+  ],
   "storage.volume-busy": [
     "nothing was changed, and whatever uses the volume keeps running",
     "only one node can write to a volume, and a guest or a task of Proxmox VE has it open",

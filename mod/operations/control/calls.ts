@@ -17,6 +17,7 @@ const KEY = text(200);
 const IP = text(64);
 export const ADDRESSES_MAX = 256;
 
+export const POOL_VOLUMES_MAX = 300;
 export const CLIENT_PORTS_MAX = 32;
 
 /** With `greets`, each port gets a whole connection, which the server may log or count as an error. */
@@ -54,6 +55,11 @@ export const MEMBER_CALL = union({
   compare: [30, struct({ id: ID, step: COMPARISON_STEP })],
   /** The answer is a `TrialReport` as JSON. Version 0.2.0 gives none. */
   "try-host": [16, struct({ trial: TRIAL })],
+  /** The answer is a `PoolRoom` or null, as JSON. Version 0.3.0 gives none. */
+  "measure-pool": [
+    17,
+    struct({ pool: text(255), isZfs: bool, volumes: list(text(255), POOL_VOLUMES_MAX) }),
+  ],
   /** Has a protected service asked from another host. The answer is a `Sighting` as JSON. */
   "ask-service": [40, struct({ name: ID })],
   /** Asks a service from this host. The answer is a `Reply` as JSON. */

@@ -31,6 +31,9 @@ export const VOLUME_ADD = operation({
       description: "A thin pool such as pve/data, or a ZFS dataset",
     }),
     nodes: z.array(nodeName()).max(64).optional().meta({ description: "By default, both members" }),
+    replacement: z.boolean().optional().meta({
+      description: "For a restore that has passed its check: accept a pool that is 90 % full",
+    }),
   }),
   result: () => z.strictObject({ disk: z.string() }),
   problems: ["cli.usage", "storage.disk-exists", "storage.no-copy", "storage.volume-unready"],
@@ -38,7 +41,7 @@ export const VOLUME_ADD = operation({
   timeoutS: 50,
   subject: ({ name }) => name,
   locks: ({ name }) => [`disk ${name}`],
-  *begin({ name, storage, size_bytes: bytes, pool, nodes }, cluster) {
+  *begin({ name, storage, size_bytes: bytes, pool, nodes, replacement }, cluster) {
     const pair = nodes ?? membersOf(cluster);
     const away = findAbsentNode(pair, storage, cluster);
     requireFreeLabel(cluster.files, name);
@@ -66,6 +69,7 @@ export const VOLUME_ADD = operation({
       claim: null,
       rollback: null,
       remains: null,
+      ...replacement && { isReplacement: replacement },
     };
     cluster.files.write(volumePath(disk), printVolume(volume));
     return { state, progress: "setting up the copies" };

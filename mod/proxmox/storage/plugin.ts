@@ -11,6 +11,7 @@ import { MOVE_GUARD } from "./move_guard.ts";
 import { PATHS } from "./plugin_paths.ts";
 import { SNAPSHOTS } from "./plugin_snapshots.ts";
 import { STREAMS } from "./plugin_streams.ts";
+import { RESTORE_GUARD } from "./restore_guard.ts";
 
 /** The newest version of the interface that was tested. */
 const API_VERSION = 15;
@@ -194,6 +195,7 @@ sub alloc_image {
         storage => $id,
         size_bytes => 512 * POSIX::ceil(2 * $kib),
         pool => name_pool($config),
+        $is_replacing ? (replacement => \1) : (),
         $config->{nodes} ? (nodes => [sort keys %{ $config->{nodes} }]) : (),
     });
     until ($operation->{ended_at}) {
@@ -280,7 +282,7 @@ use PVE::Tools;
 use Time::Local ();
 
 my $SOCKET = '${socket.replace(/['\\]/g, "\\$&")}';
-${CLIENT}${MOVE_GUARD}${DECLARATION}${PATHS}${VOLUMES}${SNAPSHOTS}${STREAMS}
+${CLIENT}${MOVE_GUARD}${RESTORE_GUARD}${DECLARATION}${PATHS}${VOLUMES}${SNAPSHOTS}${STREAMS}
 1;
 `;
 }

@@ -1,4 +1,5 @@
 /** Logical volumes, thin pools and their snapshots. @module */
+import type { PoolRoom } from "../../../base/cluster/disk_facts.ts";
 import { adviseExtension } from "../../../base/cluster/disk_place.ts";
 import { LVM_FUNCTION, mustLvm, runLvm, runLvmShell } from "../programs.ts";
 import { CHECK_THIN_DELTA, FIELD_FUNCTION, FIND_RANGES } from "../scheduled/thin_transfer.ts";
@@ -11,6 +12,7 @@ const RANGES = [LVM_FUNCTION, FIELD_FUNCTION, CHECK_THIN_DELTA, FIND_RANGES].joi
 
 export const LVM: VolumeManager = {
   listPools,
+  measureRoom,
   async isOwn(path) {
     if (!/^\/dev\/[^/]+\/pentad-/.test(path)) return false;
     const { code, output } = await runLvm("lvs", "--noheadings", "-o", "lv_tags", path);
@@ -67,8 +69,7 @@ async function takeSnapshots(snapshots: readonly SnapshotName[]): Promise<void> 
 }
 
 async function listPools(): Promise<readonly ThinPool[]> {
-  const format = ["--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", COLUMNS];
-  const rows = (await mustLvm("lvs", ...format)).split("\n").map((line) => line.trim().split(";"));
+  const rows = await listRows();
   return rows.flatMap(([group = "", pool, attributes = "", , size, data, metadata]) => {
     if (attributes[0] !== "t") return [];
     const used = Math.max(Number(data), Number(metadata));
@@ -84,4 +85,29 @@ async function listPools(): Promise<readonly ThinPool[]> {
       remedy: adviseExtension("lvm"),
     }];
   }).sort((a, b) => b.free - a.free);
+}
+
+/** Returns the {@link COLUMNS} of each logical volume. */
+async function listRows(): Promise<readonly string[][]> {
+  const format = ["--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", COLUMNS];
+  return (await mustLvm("lvs", ...format)).split("\n").map((line) => line.trim().split(";"));
+}
+
+async function measureRoom(pool: string, volumes: readonly string[]): Promise<PoolRoom | null> {
+  const rows = await listRows();
+  const own = rows.find(([group, name]) => `${group}/${name}` === pool);
+  if (own === undefined) return null;
+
+  const sumUsed = (some: readonly string[][]) =>
+    some.reduce((sum, [, , , , size, percent]) => sum + Number(size) * Number(percent) / 100, 0);
+  // The snapshots of pentad are named VOLUME_ID, and those of Proxmox VE snap_VOLUME_NAME.
+  const { named = [], others = [] } = Object.groupBy(
+    rows.filter(([group, , , home]) => `${group}/${home}` === pool),
+    ([, name]) => volumes.some((each) => `_${name}_`.includes(`_${each}_`)) ? "named" : "others",
+  );
+  const size = Number(own[4]);
+  const used = sumUsed([own]);
+  // LVM does not measure an inactive volume, which may hold whatever the others do not.
+  const unexplained = named.some((row) => row[5] === "") ? used - sumUsed(others) : 0;
+  return { size, free: size - used, held: Math.max(sumUsed(named), unexplained) };
 }

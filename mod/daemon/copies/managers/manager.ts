@@ -1,5 +1,5 @@
 /** What pentad needs from a volume manager: LVM or ZFS. @module */
-import type { PoolUse } from "../../../base/cluster/disk_facts.ts";
+import type { PoolRoom, PoolUse } from "../../../base/cluster/disk_facts.ts";
 
 /** Each change of level is a commit. */
 const LEVELS = [100, 90, 80];
@@ -21,6 +21,8 @@ export interface ThinPool extends PoolUse {
 export interface VolumeManager {
   /** Starts with the pool that has the most room. */
   listPools(): Promise<readonly ThinPool[]>;
+  /** `volumes` are names within the pool, and stand for their snapshots too. Null if there is no such pool. */
+  measureRoom(pool: string, volumes: readonly string[]): Promise<PoolRoom | null>;
   /** True if pentad has created the volume. */
   isOwn(path: string): Promise<boolean>;
   create(path: string, bytes: number, pool: ThinPool | undefined): Promise<void>;

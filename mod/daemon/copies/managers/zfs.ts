@@ -51,6 +51,23 @@ zfs destroy $zvol@pentad-rollback
 
 export const ZFS: VolumeManager = {
   listPools,
+  async measureRoom(pool, volumes) {
+    const { code, output } = await run(
+      "zfs",
+      "list",
+      "-Hpd1",
+      "-o",
+      "name,used,available",
+      "--",
+      pool,
+    );
+    if (code !== 0) return null;
+
+    const rows = output.trim().split("\n").map((line) => line.split("\t"));
+    const [, used = 0, free = 0] = rows[0]?.map(Number) ?? [];
+    const held = rows.filter(([name = ""]) => volumes.includes(name.slice(pool.length + 1)));
+    return { size: used + free, free, held: held.reduce((sum, row) => sum + Number(row[1]), 0) };
+  },
   async isOwn(path) {
     if (!/\/pentad-[^/@]+$/.test(path)) return false;
     const { output } = await run("zfs", "get", "-Ho", "value", "-s", "local", OWNED, toName(path));

@@ -1,0 +1,35 @@
+/** Judges whether a backup can replace a guest, by the room that each pool has without that guest. Pure. @module */
+import type { PoolRoom } from "../../base/cluster/disk_facts.ts";
+import { decodeText } from "../../base/codec/bytes.ts";
+import { isUnused, listDrives } from "../../base/proxmox/drives.ts";
+import { isOn } from "../../base/proxmox/storages.ts";
+import { formatBytes } from "../../base/size.ts";
+import { propertyIn } from "../../base/text/property_string.ts";
+import { definitionPath } from "../../ha/agents/vm/vm.ts";
+import type { Draft } from "../draft.ts";
+
+/** A pool that has less room than this share gets no new volume. */
+const RESERVE = 0.1;
+
+/** Returns the IDs of the volumes that a restore deletes. A machine keeps those that it does not back up. */
+export function listReplaced(files: Pick<Draft, "read">, node: string, vmid: number): string[] {
+  const machine = files.read(definitionPath(node, vmid, "vm"));
+  const bytes = machine ?? files.read(definitionPath(node, vmid, "ct"));
+  const drives = listDrives((bytes && decodeText(bytes)) ?? "").filter((drive) =>
+    machine === null || drive.key === "vmstate" ||
+    (drive.snapshot === null && !isUnused(drive) && isOn(propertyIn(drive.value, "backup") ?? "1"))
+  );
+  const sources = new Set(drives.map(({ source }) => source));
+  return [...sources].filter((source) => source.match(/[:/]\w+-(\d+)-[^/]*$/)?.[1] === `${vmid}`);
+}
+
+/** Says why a pool cannot take a backup whose data has at least so many `bytes`; null if it may. */
+export function whyBackupUnfit({ size, free, held }: PoolRoom, bytes: number): string | null {
+  const room = Math.min(size, free + held);
+  if (room < bytes) {
+    return `would have room for ${
+      formatBytes(room)
+    } without the guest, but the backup takes at least ${formatBytes(bytes)}`;
+  }
+  return room > RESERVE * size ? null : "would be at least 90 % full even without the guest";
+}
