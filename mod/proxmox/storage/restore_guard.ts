@@ -40,9 +40,8 @@ sub check_restore {
 
     # Proxmox VE reports a missing permission or a damaged archive itself.
     my ($bytes, @targets) = eval { inspect_restore($parameters, $archive) };
-    for my $id (grep { /${STORAGE_ID.source}/ } @targets) {
-        request('POST', 'volumes/restore-check', { storage => $id, vmid => $parameters->{vmid} + 0, size_bytes => $bytes + 0 });
-    }
+    my %body = (vmid => $parameters->{vmid} + 0, size_bytes => $bytes);
+    request('POST', 'volumes/restore-check', { %body, storage => $_ }) for grep { /${STORAGE_ID.source}/ } @targets;
     return 1;
 }
 

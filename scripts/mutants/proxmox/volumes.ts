@@ -9,6 +9,14 @@ const IDENTITY = { shape: "tests/storage/volumes/identity_test.ts", seeds: 1 };
 
 export const VOLUME_MUTANTS: readonly Mutant[] = [
   {
+    name: "growth: a copy that has grown alone is resized by the peer's former size",
+    file: "storage/copies/growth.ts",
+    shape: "tests/storage/copies/growth_test.ts",
+    seeds: 1,
+    find: " || !state.isConnected",
+    put: "",
+  },
+  {
     name: "identity: a volume follows an owner other than the one that migrates",
     ...SEEDS,
     file: "base/volumes/owners.ts",

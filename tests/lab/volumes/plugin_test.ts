@@ -10,7 +10,7 @@ import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import type { LabNode } from "../lab_node.ts";
 import { Site } from "../protect/site.ts";
-import { DEVICE, LabStorage, VOLUME } from "./storage.ts";
+import { cutDuring, DEVICE, LabStorage, VOLUME } from "./storage.ts";
 
 const NAME = "volumes have one writer, and their copies and snapshots stay equal";
 const missing = labMissing() ?? programsMissing("drbdadm", "systemctl", "lvs", "thin_delta");
@@ -143,28 +143,6 @@ async function fillPool(storage: LabStorage, first: LabNode, second: LabNode): P
   );
   await site.run(first, "lvremove -y pve/other");
   await storage.expectCopies(written);
-}
-
-/** A stand-in for `program` that never ends makes sure that the power fails in the middle. */
-async function cutDuring(
-  site: Site,
-  node: LabNode,
-  program: string,
-  work: () => Promise<unknown>,
-): Promise<void> {
-  await site.run(
-    node,
-    `printf '%s\\n' '#!/bin/sh' 'touch /run/reached; exec sleep infinity' > /disk/stuck
-    chmod +x /disk/stuck; mount --bind /disk/stuck $(command -v ${program})`,
-  );
-  const failure = assert.rejects(work());
-  await until(
-    `${program} runs`,
-    BEGIN_SECONDS,
-    async () => (await site.try(node, "test -e /run/reached")).code === 0,
-  );
-  await node.host.cut();
-  await failure;
 }
 
 async function cutInSnapshot(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {

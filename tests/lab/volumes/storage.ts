@@ -93,3 +93,25 @@ lvcreate --type thin-pool -L ${poolMiB}M -n data pve; sync`;
     }
   }
 }
+
+/** A stand-in for `program` that never ends makes sure that the power fails in the middle. */
+export async function cutDuring(
+  site: Site,
+  node: LabNode,
+  program: string,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  await site.run(
+    node,
+    `printf '%s\\n' '#!/bin/sh' 'touch /run/reached; exec sleep infinity' > /disk/stuck
+    chmod +x /disk/stuck; mount --bind /disk/stuck $(command -v ${program})`,
+  );
+  const failure = assert.rejects(work());
+  await until(
+    `${program} runs`,
+    BEGIN_SECONDS,
+    async () => (await site.try(node, "test -e /run/reached")).code === 0,
+  );
+  await node.host.cut();
+  await failure;
+}

@@ -1,0 +1,64 @@
+/** Which restores are checked for room, and which of them are refused. */
+import assert from "node:assert/strict";
+import { encodeText } from "../../../mod/base/codec/bytes.ts";
+import { outputOf } from "../../../mod/host/linux/system/command.ts";
+import { listReplaced, whyBackupUnfit } from "../../../mod/operations/volumes/restore_room.ts";
+import { RESTORE_GUARD } from "../../../mod/proxmox/storage/restore_guard.ts";
+import { isSkipped, programsMissing } from "../../support/skip.ts";
+
+const NAME = "the plugin asks for room before Proxmox VE begins to replace a guest";
+
+/** Takes the parameters of the call. */
+const CALL = String.raw`use strict; use warnings;
+our %method;
+sub PVE::API2::Qemu::map_method_by_name {
+    %method = (code => sub { print STDERR $main::is_replacing ? 'replace' : 'create' });
+    return \%method;
+}
+sub PVE::RPCEnvironment::get { return bless {} }
+sub get_user { }
+sub check_any { }
+sub PVE::Storage::config { }
+sub PVE::Storage::check_volume_access { die if $_[4] eq 'forbidden' }
+sub PVE::Storage::extract_vzdump_config { return "cores: 1\n#qmdump#map:scsi0:drive-scsi0:pentad-old:raw:\n" }
+sub PVE::Storage::abs_filesystem_path { return $^X }
+sub request {
+    die "refused\n" if $_[2]{storage} eq 'pentad-full';
+    print STDERR "$_[2]{storage} ", $_[2]{size_bytes} ? 'sized ' : '';
+}
+${RESTORE_GUARD}
+$method{code}->({ vmid => 100, @ARGV });`;
+
+const CASES = [
+  ["archive a storage pentad", "create"],
+  ["archive a force 1 storage pentad", "pentad sized replace"],
+  ["archive a force 1 storage pentad-full", "refused"],
+  ["archive a force 1 storage local-lvm", "replace"],
+  ["archive a force 1", "pentad-old sized replace"],
+  ["archive forbidden force 1 storage pentad", "replace"],
+  ["ostemplate a force 1 restore 1 storage pentad", "pentad sized replace"],
+  ["ostemplate a force 1 restore 1 storage pentad rootfs 4 mp0 local:8,mp=/a", "pentad replace"],
+] as const;
+
+Deno.test({ name: NAME, ignore: isSkipped(NAME, programsMissing("perl")) }, async () => {
+  for (const [words, expected] of CASES) {
+    const { err } = await outputOf(["perl", "-e", CALL, ...words.split(" ")]);
+    assert.equal(err.trim(), expected, words);
+  }
+});
+
+Deno.test("a restore may count on the room of the volumes that it deletes, and on no other", () => {
+  const text = `scsi0: s:vm-100-disk-0
+scsi1: s:vm-100-disk-1,backup=0
+scsi2: s:vm-110-disk-0
+unused0: s:vm-100-disk-2
+
+[old]
+vmstate: s:vm-100-state-old`;
+  const replaced = listReplaced({ read: () => encodeText(text) }, "pve1", 100);
+  assert.deepEqual(replaced, ["s:vm-100-disk-0", "s:vm-100-state-old"]);
+
+  assert.equal(whyBackupUnfit({ size: 100, free: 2, held: 50 }, 52), null);
+  assert.match(whyBackupUnfit({ size: 100, free: 2, held: 50 }, 53) ?? "", /takes at least/);
+  assert.match(whyBackupUnfit({ size: 100, free: 2, held: 5 }, 0) ?? "", /90 % full/);
+});
