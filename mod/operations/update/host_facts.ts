@@ -87,7 +87,9 @@ function attributeGroups(
       .set(id.replace(/^ocf:(.*)/, "pentad-database-$1.service"), id);
     if (action?.kind === "systemd") owners.set(action.unit, id);
   }
-  const names = [...new Set(groups.flatMap((path) => path.split("/")))];
+  // A container of Proxmox VE runs its own files, and its units are not the host's.
+  const hostGroups = groups.filter((path) => !path.startsWith("/lxc/"));
+  const names = [...new Set(hostGroups.flatMap((path) => path.split("/")))];
   // A server that an older version has started runs in no unit of its own.
   const advised = (status.databases ?? []).filter(({ findings }) =>
     findings?.some((each) => each.key === "restart" && each.node === node)

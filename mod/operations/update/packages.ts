@@ -74,6 +74,10 @@ export function judgeChanges(hosts: readonly PackagePlan[], own: readonly string
       if (findNewMajor(versions, { [name]: to }, hosts) !== undefined) {
         return `${name} would go from ${from} to ${to} on ${node}, a new major version; ${hold}`;
       }
+      if (name === "pve-manager" && parseInt(to) > parseInt(from)) {
+        return `Proxmox VE would go from ${from} to ${to} on ${node}, a new major version; follow ` +
+          "its upgrade guide on one host after the other, each in maintenance";
+      }
       const other = hosts.find((each) =>
         to !== "" && (findOutcome(each, change, own) || to) !== to
       );

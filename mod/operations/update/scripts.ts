@@ -17,11 +17,15 @@ const FOLLOW = `follow() {
   done
 }`;
 
+const NO_SUBSCRIPTION = "the enterprise repositories of Proxmox VE refuse this host (401); add a " +
+  "subscription, or under Updates, Repositories, disable them and add No-Subscription";
+
 /** apt neither waits for the lock of its lists nor flushes them, and a mirror may fail unnoticed. */
 export const REFRESH_LISTS = `${FOLLOW}
 command -v apt-get > /dev/null || { echo "it has no apt-get; use --command" >&2; exit 1; }
 follow
 until said=$(apt-get -qq -o APT::Update::Error-Mode=any update 2>&1); do
+  case $said in *enterprise.proxmox.com*' 401 '*) said='${NO_SUBSCRIPTION}' ;; esac
   echo "$said" | grep 'Could not get lock' || { echo "$said" >&2; exit 1; }
   sleep 2
 done

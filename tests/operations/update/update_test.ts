@@ -200,6 +200,8 @@ Deno.test("judgeChanges() refuses major versions, removals and hosts that would 
     ["Inst redis-server [5:7.0.15-1] (5:7.0.16-1 Debian [amd64]) []", null, /^null/],
     ["Inst redis-server [5:7.0.15-1] (5:7.2.1-1 Debian [amd64])", null, /major version/],
     ["Inst postgresql [17+278] (18+283 PGDG [all])", null, /apt-mark hold postgresql/],
+    ["Inst pve-manager [8.4.1] (9.0.3 Proxmox [all])", null, /upgrade guide/],
+    ["Inst pve-manager [9.0.3] (9.2.1 Proxmox [all])", null, /^null/],
     ["Remv nginx [1]", null, /remove nginx from A/],
     ["Remv vim [1]", null, /^null/],
     ["Inst nginx [1] (2 Debian [amd64])", "", /nginx 2, but B would have 1/],
