@@ -14,6 +14,8 @@ import {
   withSection,
 } from "../../ha/mod.ts";
 import { CONVERTED_FILES, fromProxmox } from "../ha_files/conversion.ts";
+import { firewallPath, withoutRules } from "../host/firewall_rules.ts";
+import { TREE_KEYS } from "../host/paths.ts";
 import { mergeBackupJobs } from "./backup_jobs.ts";
 import { isManagerState } from "./manager_state.ts";
 import { filtered, guestsIn, isWithin, readerOf, textIn, type Tree } from "./tree.ts";
@@ -63,7 +65,8 @@ export function withJoiner(pentad: Tree, node: string, pmxcfs: Tree): Merge {
   const tree = new Map([
     ...filtered(pentad, (path) => !isIdentity(path)),
     ...filtered(pmxcfs, (path) => isOwn(path) && !isIdentity(path) && !isManagerState(path)),
-    ...keyLists(pentad, pmxcfs),
+    ...inheritFirewall(pentad, node, pmxcfs),
+    ...keyLists(dropRootKey(pentad, node), pmxcfs),
     ...storages.tree,
     ...jobs.tree,
     ...filtered(files, (path) => HA_DEFINITIONS.includes(path)),
@@ -81,6 +84,21 @@ export function withJoiner(pentad: Tree, node: string, pmxcfs: Tree): Merge {
     "targets and datacenter settings replace its own, which stay in the backup of its config.db";
   const conflicts = [...twice, ...storages.conflicts, ...namesakes(pentad, node, pmxcfs)];
   return { tree, conflicts, notes: [note, ...jobs.notes, ...notes] };
+}
+
+/** Returns the firewall of the host that this one replaces, unless it brings settings of its own. */
+function inheritFirewall(pentad: Tree, node: string, pmxcfs: Tree): Tree {
+  const path = firewallPath(node);
+  const isBlank = /^\s*(\[RULES\]\s*)?$/.test(withoutRules(textIn(pmxcfs, path)));
+  return filtered(pentad, (each) => isBlank && each === path);
+}
+
+/** Removes the key that Proxmox VE has made for a former host of this name. The new one brings its own. */
+function dropRootKey(pentad: Tree, node: string): Tree {
+  const lines = textIn(pentad, TREE_KEYS).split("\n");
+  const kept = lines.filter((line) => /^ssh-rsa \S+ root@(\S+)$/.exec(line)?.[1] !== node);
+  if (kept.length === lines.length) return pentad;
+  return new Map(pentad).set(TREE_KEYS, encodeText(kept.join("\n")));
 }
 
 /** A host's group or rule must not replace the cluster's, because that would move guests. */

@@ -5,6 +5,7 @@ import { corosyncConfFor, corosyncNodes } from "../../../mod/proxmox/adoption/co
 import { resumedState } from "../../../mod/proxmox/adoption/manager_state.ts";
 import { withCluster, withJoiner } from "../../../mod/proxmox/adoption/merged_tree.ts";
 import { changesBetween, completed, textIn } from "../../../mod/proxmox/adoption/tree.ts";
+import { withRules } from "../../../mod/proxmox/host/firewall_rules.ts";
 import { PAIR } from "./corosync_pair.ts";
 import { treeOf } from "./model.ts";
 
@@ -118,6 +119,22 @@ Deno.test("a joining host brings its guests and storages, but not its identity",
   );
   const again = withJoiner(tree, "b", own);
   assert.deepEqual([again.conflicts, changesBetween(completed(tree), again.tree)], [[], []]);
+});
+
+Deno.test("a host that replaces another inherits its firewall, and locks its key out", () => {
+  const rules = "[RULES]\nIN DROP -p tcp -dport 8006\n";
+  const cluster = treeOf({
+    "nodes/b/host.fw": rules,
+    "priv/authorized_keys": "ssh-rsa A root@a\nssh-rsa OLD root@b\nssh-rsa C root@bb\n",
+  });
+  const own = treeOf({
+    "nodes/b/host.fw": withRules("", { udp: [5415], tcp: [5406] }),
+    "priv/authorized_keys": "ssh-rsa NEW root@b\n",
+  });
+  const { tree } = withJoiner(cluster, "b", own);
+  assert.equal(textIn(tree, "nodes/b/host.fw"), rules);
+  assert.deepEqual(textIn(tree, "priv/authorized_keys").match(/[A-Z]+/g), ["NEW", "A", "C"]);
+  assert.deepEqual(withJoiner(tree, "b", own).tree, tree);
 });
 
 Deno.test("a joining host is refused if a name of its own means something else", () => {
