@@ -2,22 +2,22 @@
 import { EXIT, ProblemError } from "../../base/problem/problem.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import { planAdoption } from "../../proxmox/adoption/adoption.ts";
-import type { WitnessRequest } from "../../proxmox/adoption/host.ts";
 import { planRevert } from "../../proxmox/adoption/revert.ts";
 import { carryOut, type Procedure, survey } from "../../proxmox/adoption/survey.ts";
 import { mustBeKnownPve } from "../../proxmox/host/mod.ts";
 import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
 import { tellAllProtection } from "../client/protection.ts";
-import { placeOf } from "../commands/storage/witness_place.ts";
+import { confirmPlan } from "../join/plan_question.ts";
 import { safeText } from "../output/print.ts";
+import { readWitnessOption, type WitnessOptions } from "../witness/option.ts";
+import type { RemoteWitness } from "../witness/remote.ts";
 import { withHosts } from "./connections.ts";
 import { untilStatus } from "./daemon_calls.ts";
 
-export interface AdoptOptions {
+export interface AdoptOptions extends WitnessOptions {
   readonly dryRun?: true | undefined;
   readonly acceptRisk?: "leave-behind" | "replace-services" | undefined;
-  readonly witness?: string | undefined;
   readonly revert?: true | undefined;
   readonly dead?: readonly string[] | undefined;
 }
@@ -30,11 +30,11 @@ interface Done {
 export async function adoptProxmox(cli: Cli, options: AdoptOptions): Promise<void> {
   const { dryRun = false, revert = false, dead = [] } = options;
   mustBeUsable(cli, options);
-  const witness = options.witness === undefined ? null : await witnessOf(cli, options.witness);
+  using witness = await readWitnessOption(cli, options);
   const { procedure: { notes }, steps } = await withHosts(cli, { dryRun, dead }, async (hosts) => {
     const found = await survey(hosts);
     const procedure = revert ? await planRevert(found, dead) : await planAdoption(found, witness);
-    return { procedure, steps: await follow(cli, procedure, options) };
+    return { procedure, steps: await follow(cli, procedure, options, witness?.remote) };
   });
   if (dryRun && steps.length > 0) cli.exit = EXIT.changes;
   const status = dryRun || revert ? null : await settledStatus(cli);
@@ -70,25 +70,26 @@ function mustBeUsable(cli: Cli, { revert, witness, dead }: AdoptOptions): void {
   if (!revert) mustBeKnownPve();
 }
 
-async function witnessOf({ io }: Cli, word: string): Promise<WitnessRequest> {
-  const place = await placeOf([word], { env: io.env, stdin: io.stdin, region: "us-east-1" });
-  return place === null ? { disks: [word] } : { place };
-}
-
 /** Carries out a procedure if its risk is accepted, or lists its steps in a dry run. */
 export async function follow(
   cli: Cli,
   { steps, notes, risk }: Procedure,
   { dryRun, revert, acceptRisk }: AdoptOptions,
+  witness: RemoteWitness | null = null,
 ): Promise<readonly Done[]> {
   const name = revert ? "leave-behind" : "replace-services";
   for (const note of notes) cli.print.note(safeText(`note: ${note}`));
-  if (risk !== null && acceptRisk !== name) {
+  const risks = risk === null || acceptRisk === name ? [] : [risk];
+  const logins = witness === null ? [] : [witness.login];
+  const hasAgreed = !dryRun && await confirmPlan(cli, { steps, risks, logins });
+  if (risk !== null && acceptRisk !== name && !hasAgreed) {
     if (!dryRun) {
       throw new ProblemError(revert ? "import.leaves-behind" : "import.replaces-services", risk);
     }
     cli.print.note(safeText(`needs --accept-risk ${name}: ${risk}`));
   }
+  if (witness !== null) cli.print.note(await witness.check());
+
   const done: Done[] = [];
   const tell = ({ name: step }: { readonly name: string }, note: string) => {
     done.push({ step, note });
@@ -114,11 +115,15 @@ async function settledStatus(cli: Cli): Promise<StatusDocument> {
   return await cli.client.get<StatusDocument>("/v1/status");
 }
 
-async function tellVerdict(cli: Cli, { resources, protection }: StatusDocument): Promise<void> {
+async function tellVerdict(
+  cli: Cli,
+  { nodes, resources, protection }: StatusDocument,
+): Promise<void> {
   const rows = resources.map(({ id, node, state }) => [id, node ?? "–", state]);
   if (rows.length > 0) cli.print.table(["RESOURCE", "NODE", "STATE"], rows);
   cli.print.note("pentad serves Proxmox VE, and HA is armed");
   cli.print.note(safeText(protection?.summary ?? "no guest is set to run under HA"));
   await tellAllProtection(cli, false);
   cli.print.note("to go back, run pentad adopt /etc/pve --revert");
+  if (nodes.length === 1) cli.print.note("next: pentad deploy HOST --witness root@MACHINE");
 }

@@ -1,10 +1,9 @@
 /** What an adoption asks of this host's daemon. @module */
 import { EXPORT_LINE_MAX, type ExportEntry } from "../../api/http/export.ts";
-import type { WitnessState } from "../../api/node/storage_node.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../explain/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
-import type { GuestReturn, WitnessRequest } from "../../proxmox/adoption/host.ts";
+import type { GuestReturn } from "../../proxmox/adoption/host.ts";
 import { isSame, type Tree, type TreeChange } from "../../proxmox/adoption/tree.ts";
 import type { Cli } from "../cli.ts";
 import { configAddress } from "../client/client.ts";
@@ -73,18 +72,6 @@ export async function newTicket(cli: Cli, node: string): Promise<string> {
   // The previous host may still be a learner.
   await untilWhole(cli, nodes.map(({ name }) => name).filter((name) => name !== node));
   return (await post<{ ticket: string }>(cli, "/v1/join/tickets", { minutes: 5 })).ticket;
-}
-
-export async function setWitness(cli: Cli, witness: WitnessRequest): Promise<void> {
-  const address = "/v1/storage/witness";
-  const path = "place" in witness ? `${address}/place` : address;
-  await cli.client.change("PUT", path, { json: { ...witness, commit: true }, limitMs: cli.waitMs });
-  const { nodes } = await cli.client.get<StatusDocument>("/v1/status");
-  if (nodes.length !== 2) return;
-  await untilDone(cli, async () => {
-    const { disk } = await cli.client.get<WitnessState>(address);
-    return disk === null ? { now: "a node cannot reach the witness" } : { done: "" };
-  });
 }
 
 export async function enterMaintenance(cli: Cli, names: readonly string[]): Promise<void> {

@@ -4,7 +4,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { smallText } from "../../host/linux/fs/files.ts";
 import { KNOWN_HOSTS, namesOf, readHostKeys, withHost } from "../../join/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
-import { planAdoption, REPLACED } from "../../proxmox/adoption/adoption.ts";
+import { DRBD_TOOLS, planAdoption, REPLACED } from "../../proxmox/adoption/adoption.ts";
 import {
   isTouched,
   namesakeFaults,
@@ -28,15 +28,28 @@ import { readTree, setMode } from "./daemon_calls.ts";
 const ROOT_KEY = "/root/.ssh/id_rsa.pub";
 const AUTHORIZE = 'read -r key; file=~/.ssh/authorized_keys; grep -qxF "$key" "$file" || ' +
   'printf "\\n%s\\n" "$key" >>"$file"';
+/** The new host's daemon restarts to mount the tree, and a pair needs its vote. */
+const INTERRUPTION = "no guest is taken over until the command has ended; in a pair, /etc/pve is " +
+  "briefly read-only on this host too, so run no backup and change no guest meanwhile";
 
 interface Order {
   readonly name: string | null;
   readonly dryRun: boolean;
   readonly replace: boolean;
-  readonly replacesServices?: boolean;
 }
 
-export function joiningSteps(work: JoinWork, order: Order) {
+/** Returns what the user agrees to. The plan precedes the login, so this holds for any host. */
+export function listJoiningRisks(isReplacing: boolean): readonly string[] {
+  return [
+    `on the new host, ${REPLACED}`,
+    "it keeps its guests and storages, but its users, pools, notification targets, datacenter " +
+    "settings and any backup job that does not fit the cluster stay only in a backup",
+    INTERRUPTION,
+    ...isReplacing ? ["the dead host must never boot again as it is"] : [],
+  ];
+}
+
+export function joiningSteps(work: JoinWork, order: Order, hasAgreed: () => boolean) {
   const { cli } = work;
   const onHost = (run: string | null, use: (host: Host) => Promise<string>) =>
     withRemoteHost(cli, { name: work.order.target.host, ssh: work.ssh, run }, async (host) => {
@@ -47,7 +60,12 @@ export function joiningSteps(work: JoinWork, order: Order) {
     check: [{
       name: "proxmox",
       does: "check its Proxmox VE, and look for guests and storages that conflict",
-      run: () => onHost(null, (host) => check(work, order, host)),
+      run: () => onHost(null, (host) => check(work, order, host, hasAgreed())),
+    }],
+    equip: [{
+      name: "drbd",
+      does: DRBD_TOOLS,
+      run: () => onHost(crypto.randomUUID(), (host) => equip(work, order, host)),
     }],
     beforeJoin: [{
       name: "prepare",
@@ -77,7 +95,12 @@ export async function warnIfDisarmed(cli: Cli): Promise<void> {
   );
 }
 
-async function check({ cli }: JoinWork, order: Order, host: Host): Promise<string> {
+async function check(
+  { cli }: JoinWork,
+  order: Order,
+  host: Host,
+  hasAgreed: boolean,
+): Promise<string> {
   const facts = await host.look();
   if (facts.servesProxmox && facts.cluster !== null) {
     return "pentad serves Proxmox VE there already";
@@ -89,10 +112,19 @@ async function check({ cli }: JoinWork, order: Order, host: Host): Promise<strin
   const { tree: own } = await host.readPmxcfs();
   const { tree, conflicts, notes } = withJoiner(await readTree(cli), facts.name, own);
   refuse([...conflicts, ...limitFaults(tree)]);
-  const needsConsent = !order.replacesServices && !isTouched(facts);
+  const needsConsent = !hasAgreed && !isTouched(facts);
   if (needsConsent && !order.dryRun) throw new ProblemError("import.replaces-services", REPLACED);
   const consent = needsConsent ? ["this needs --accept-risk replace-services"] : [];
-  return [`Proxmox VE ${facts.version?.text}`, ...notes, ...consent].join("; ");
+  return [`Proxmox VE ${facts.version?.text}`, ...notes, INTERRUPTION, ...consent].join("; ");
+}
+
+/** Only a host that is to get a dead member's copies cannot join without DRBD. */
+async function equip({ cli }: JoinWork, { replace }: Order, host: Host): Promise<string> {
+  const failure = await host.installDrbdTools();
+  if (failure === null) return "drbd-utils is installed there";
+  const { disks = [] } = await cli.client.get<StatusDocument>("/v1/status");
+  if (replace && disks.length > 0) throw new ProblemError("join.unfit-host", failure);
+  return failure;
 }
 
 /** Afterwards `pentad adopt /etc/pve` can reach the host, and complete or revert its join. */

@@ -1,5 +1,4 @@
 /** Finds out where this host stands between Proxmox VE and pentad. Changes nothing. @module */
-import type { WitnessState } from "../../api/node/storage_node.ts";
 import { parseAddress } from "../../base/address.ts";
 import { buildName } from "../../base/build/build.ts";
 import { type Problem, problem } from "../../base/problem/problem.ts";
@@ -13,6 +12,7 @@ import { hostName } from "../../host/linux/system/host_facts.ts";
 import type { Description } from "../../join/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import { COROSYNC_CONF, corosyncNodes } from "../../proxmox/adoption/corosync_conf.ts";
+import { hasDrbdTools } from "../../proxmox/adoption/drbd_tools.ts";
 import type { DaemonFacts, HostFacts } from "../../proxmox/adoption/host.ts";
 import { readPentadDatabase } from "../../proxmox/adoption/pentad_database.ts";
 import { PMXCFS_DATABASE, readPmxcfsDatabase } from "../../proxmox/adoption/pmxcfs_database.ts";
@@ -23,6 +23,7 @@ import { installedDialect } from "../../proxmox/ha_files/dialect.ts";
 import { HOST_STEPS, hostObstacles, type PveHost, pveVersion } from "../../proxmox/host/mod.ts";
 import type { Cli } from "../cli.ts";
 import { readSettingsFile } from "../settings_file.ts";
+import { hasWitness } from "../witness/option.ts";
 
 export const PVE_HOST: PveHost = { root: "", settings: SETTINGS_PATH, home: "/root" };
 /** pmxcfs shows its quorum as the owner's permission to write to this link. */
@@ -66,6 +67,7 @@ export async function localFacts(cli: Cli): Promise<HostFacts> {
     isPmxcfsQuorate: pmxcfsQuorum(),
     pmxcfs: pmxcfsFacts(),
     servesProxmox: settings?.proxmox ?? false,
+    hasDrbdTools: hasDrbdTools(),
     isHalted: isHalted(),
     ...await pentadFacts(cli, settings, status),
   };
@@ -114,13 +116,12 @@ async function pentadFacts(
 ): Promise<Pick<HostFacts, "cluster" | "daemon">> {
   if (status === null) return { cluster: storedCluster(settings), daemon: null };
   const here = await cli.client.get<Description>("/v1/join/describe");
-  const witness = await cli.client.get<WitnessState>("/v1/storage/witness").catch(() => null);
   const daemon: DaemonFacts = {
     build: buildName({ version: here.version, build: here.build ?? null }),
     isQuorate: status.quorate,
     resources: status.resources.map(({ id }) => id),
     online: status.nodes.filter(({ state }) => isOnline(state)).map(({ name }) => name),
-    hasWitness: (witness?.place ?? witness?.disk ?? null) !== null,
+    hasWitness: await hasWitness(cli),
   };
   const members = here.nodes.map(({ name, links, peer }) => {
     const { id = 0, role } = status.nodes.find((node) => node.name === name) ?? {};

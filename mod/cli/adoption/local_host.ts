@@ -9,6 +9,7 @@ import { formatAddress } from "../../host/linux/net/address.ts";
 import { outputOf } from "../../host/linux/system/command.ts";
 import { KNOWN_HOSTS, namesOf, withHost } from "../../join/mod.ts";
 import { COROSYNC_CONF } from "../../proxmox/adoption/corosync_conf.ts";
+import { installDrbdTools } from "../../proxmox/adoption/drbd_tools.ts";
 import type { Host, PmxcfsContent, Snapshot } from "../../proxmox/adoption/host.ts";
 import { readPentadDatabase } from "../../proxmox/adoption/pentad_database.ts";
 import {
@@ -26,6 +27,7 @@ import { untilDone } from "../client/outcome.ts";
 import { editTreeFile } from "../client/tree_file.ts";
 import { OTHER_LINK_PORT, PACKAGE_MARK, packagedPlaces, placesBelow } from "../install/places.ts";
 import { ownHostKeys } from "../join/own_keys.ts";
+import { setWitness } from "../witness/option.ts";
 import * as daemon from "./daemon_calls.ts";
 import { localFacts, localSettings, localStatus, nodeName, PVE_HOST } from "./local_facts.ts";
 
@@ -53,6 +55,7 @@ export function localHost(cli: Cli): Host {
     writePmxcfs: (content) => Promise.try(writePmxcfs, content),
     readAuthkey: () => Promise.try(bytesAt, AUTHKEY),
     install: (links) => install(cli, links),
+    installDrbdTools,
     async init(name) {
       await daemon.post(cli, "/v1/init", { name });
     },
@@ -61,7 +64,7 @@ export function localHost(cli: Cli): Host {
       await daemon.post(cli, "/v1/join", { ticket, disk: null });
     },
     untilWhole: (nodes) => daemon.untilWhole(cli, nodes),
-    setWitness: (witness) => daemon.setWitness(cli, witness),
+    setWitness: (witness) => setWitness(cli, witness),
     enterMaintenance: (nodes) => daemon.enterMaintenance(cli, nodes),
     confirmDead: (names) => daemon.confirmDead(cli, names),
     setMode: (mode) => daemon.setMode(cli, mode),

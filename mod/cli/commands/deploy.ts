@@ -35,6 +35,16 @@ export function deployCommand(cli: Cli): CommandUnknownOpts {
       "with --replace: the device, volume group or directory for HOST's copy of a disk; default: " +
         "where the dead member kept it",
     )
+    .addOption(
+      new Option(
+        "--witness <place>",
+        "also set the witness, as pentad storage witness set does; root@HOST installs it there",
+      ).conflicts("installOnly"),
+    )
+    .option(
+      "--witness-fingerprint <sha256>",
+      "with --witness root@HOST: fingerprint of its SSH key",
+    )
     .option("--install-only", "only install the program, without joining")
     .option(
       "--remote-pentad <command>",
@@ -60,6 +70,8 @@ export function deployCommand(cli: Cli): CommandUnknownOpts {
         places: placesOf(options.place ?? [], options.replace ?? false),
         installOnly: options.installOnly ?? false,
         replacesServices: options.acceptRisk !== undefined,
+        witness: options.witness,
+        witnessFingerprint: options.witnessFingerprint,
         dryRun: options.dryRun ?? false,
       })
     );

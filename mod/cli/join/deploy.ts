@@ -15,13 +15,21 @@ import type { Cli } from "../cli.ts";
 import { tellThirdVote } from "../output/third_vote.ts";
 import { withRemedy } from "../remedy.ts";
 import { versionOf } from "../install/program_file.ts";
+import {
+  awaitWitnessVote,
+  readWitnessOption,
+  setWitness,
+  type WantedWitness,
+  type WitnessOptions,
+} from "../witness/option.ts";
+import { confirmPlan } from "./plan_question.ts";
 import { Replacement } from "./replacement.ts";
 import { LOGIN_STEPS } from "./steps.ts";
-import { deployFault, mustHaveFile, runThere, withCopy } from "./far_program.ts";
+import { deployFault, mustFitMachine, mustHaveFile, runThere, withCopy } from "./far_program.ts";
 import { type JoinOrder, JoinWork } from "./work.ts";
 
 /** The options of `pentad deploy`. */
-export interface DeployOrder extends JoinOrder {
+export interface DeployOrder extends JoinOrder, WitnessOptions {
   readonly name: string | null;
   readonly address: string | null;
   /**
@@ -48,22 +56,21 @@ interface Step {
 }
 
 /** The steps that a cluster which serves Proxmox VE adds to a deployment. */
-type ProxmoxSteps = Readonly<Record<"check" | "beforeJoin" | "afterJoin", readonly Step[]>>;
-const NO_STEPS: ProxmoxSteps = { check: [], beforeJoin: [], afterJoin: [] };
+type ProxmoxSteps = Readonly<
+  Record<"check" | "equip" | "beforeJoin" | "afterJoin", readonly Step[]>
+>;
+const NO_STEPS: ProxmoxSteps = { check: [], equip: [], beforeJoin: [], afterJoin: [] };
 
 /** Runs all steps of a deployment; with `dryRun`, runs only the checks and lists the changes. */
 export async function deploy(cli: Cli, order: DeployOrder): Promise<void> {
+  using witness = await readWitnessOption(cli, order);
   const work = new JoinWork(cli, order);
   try {
-    const looks = LOGIN_STEPS.map(({ name, does, run }) => ({ name, does, run: () => run(work) }));
-    const proxmox = isHandedOver() && !order.installOnly
-      ? (await import("../adoption/joining.ts")).joiningSteps(work, order)
-      : NO_STEPS;
-    const far = new FarHost(work, order, proxmox);
-    const steps: readonly Step[] = [...looks, ...far.looks(), ...far.changes()];
+    const { checks, changes } = await agreeOnSteps(work, order, witness);
+    const steps = [...checks, ...changes];
     const done: { step: string; note: string }[] = [];
     for (const [at, step] of steps.entries()) {
-      const would = order.dryRun && at >= looks.length + far.looks().length;
+      const would = order.dryRun && at >= checks.length;
       const note = would ? `would ${step.does}` : await step.run();
       done.push({ step: step.name, note });
       cli.print.note(`[${at + 1}/${steps.length}] ${step.name}: ${note}`);
@@ -81,6 +88,67 @@ export async function deploy(cli: Cli, order: DeployOrder): Promise<void> {
   } finally {
     work.close();
   }
+}
+
+/** Returns the steps. At a terminal, it shows them first, and throws unless the user agrees. */
+async function agreeOnSteps(
+  work: JoinWork,
+  order: DeployOrder,
+  witness: WantedWitness | null,
+): Promise<Readonly<Record<"checks" | "changes", readonly Step[]>>> {
+  let hasAgreed = order.replacesServices ?? false;
+  const proxmox = isHandedOver() && !order.installOnly
+    ? await import("../adoption/joining.ts")
+    : null;
+  const far = new FarHost(
+    work,
+    order,
+    proxmox?.joiningSteps(work, order, () => hasAgreed) ?? NO_STEPS,
+  );
+  const third = listWitnessSteps(work, order, witness);
+  const login = LOGIN_STEPS.map(({ name, does, run }) => ({ name, does, run: () => run(work) }));
+  // Both logins come first, so that no prompt for a password follows a long wait.
+  const checks = [...login, ...third.check, ...far.looks()];
+  const changes = [...third.set, ...far.changes(), ...third.vote];
+  if (order.dryRun) return { checks, changes };
+
+  const risks = hasAgreed ? [] : proxmox?.listJoiningRisks(order.replace) ?? [];
+  const logins = [work, ...witness?.remote ? [witness.remote.login] : []];
+  if (await confirmPlan(work.cli, { steps: [...checks, ...changes], risks, logins })) {
+    hasAgreed = true;
+  }
+  return { checks, changes };
+}
+
+/** The witness is set before the host joins, while a failure costs nothing. */
+function listWitnessSteps(
+  work: JoinWork,
+  order: DeployOrder,
+  witness: WantedWitness | null,
+): Readonly<Record<"check" | "set" | "vote", readonly Step[]>> {
+  const { cli } = work;
+  const remote = witness?.remote ?? null;
+  return {
+    check: remote === null ? [] : [{
+      name: "witness-host",
+      does: "log in to the witness's machine, and check it",
+      run: () => remote.check(work),
+    }],
+    set: witness === null ? [] : [{
+      name: "witness",
+      does: witness.does,
+      async run() {
+        await setWitness(cli, await witness.provide());
+        return "the cluster has a witness";
+      },
+    }],
+    vote: order.witness === undefined ? [] : [{
+      name: "vote",
+      does: "wait until the witness votes",
+      run: async () =>
+        await awaitWitnessVote(cli) ? "the witness votes" : "it votes only in a pair",
+    }],
+  };
 }
 
 /** A host that joins with a ticket would not serve Proxmox VE. */
@@ -115,7 +183,7 @@ class FarHost {
     const machine = {
       name: "machine",
       does: "check its operating system and processor type",
-      run: () => this.#machine(),
+      run: () => mustFitMachine(this.#work),
     };
     const replacement = this.#replacement;
     if (replacement === null) return [machine, ...this.#proxmox.check];
@@ -128,7 +196,8 @@ class FarHost {
 
   changes(): readonly Step[] {
     const install = {
-      ...{ name: "install", does: "copy this program there, and install it" },
+      name: "install",
+      does: `copy this program to "${this.#order.target.host}", and install it`,
       run: () => this.#install(),
     };
     if (this.#order.installOnly) return [install];
@@ -137,6 +206,7 @@ class FarHost {
       does: "wait until its daemon answers",
       run: () => this.#daemon(),
     };
+    const { equip } = this.#proxmox;
     const join = [
       ...this.#proxmox.beforeJoin,
       {
@@ -148,7 +218,7 @@ class FarHost {
       ...this.#proxmox.afterJoin,
     ];
     const replacement = this.#replacement;
-    if (replacement === null) return [install, daemon, ...join];
+    if (replacement === null) return [install, daemon, ...equip, ...join];
     const prepare = {
       name: "databases",
       does: "configure its database servers like those of this host",
@@ -169,20 +239,11 @@ class FarHost {
       does: "report what it lacks for the protected services",
       run: () => replacement.untilInspected(),
     };
-    return [install, daemon, prepare, replace, ...join, fill, inspect];
+    return [install, daemon, ...equip, prepare, replace, ...join, fill, inspect];
   }
 
   #run(words: readonly string[], input?: Uint8Array): Promise<string> {
     return runThere(this.#work, words, input);
-  }
-
-  async #machine(): Promise<string> {
-    const kind = await this.#run(["uname", "-sm"]);
-    const wanted = `Linux ${Deno.build.arch}`;
-    if (kind !== wanted) {
-      throw deployFault(`the host is "${kind}", but this program is built for "${wanted}"`);
-    }
-    return kind;
   }
 
   /**

@@ -3,6 +3,7 @@ import { decodeText, toHex } from "../../base/codec/bytes.ts";
 import { sha256 } from "../../base/codec/seal.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
+import { withRemedy } from "../remedy.ts";
 import { type JoinWork, refusalIn } from "./work.ts";
 
 /**
@@ -29,6 +30,15 @@ export async function runThere(
 export function mustHaveFile({ wiring: { file } }: Cli): string {
   if (file !== null) return file;
   throw new ProblemError("install.no-file", "this pentad is running from source");
+}
+
+/** Returns the other host's system and processor type. Throws if this program cannot run there. */
+export async function mustFitMachine(work: JoinWork, remedy?: string): Promise<string> {
+  const kind = await runThere(work, ["uname", "-sm"]);
+  const wanted = `Linux ${Deno.build.arch}`;
+  if (kind === wanted) return kind;
+  const why = `"${work.order.target.host}" is "${kind}", but this program is built for "${wanted}"`;
+  throw withRemedy(deployFault(why), remedy);
 }
 
 /** Copies an executable to the other host, and removes it again when `use` has finished. */

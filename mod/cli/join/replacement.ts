@@ -9,6 +9,7 @@ import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
 import { workerVariables } from "../../base/shell/data_worker.ts";
 import { isThere } from "../../explain/mod.ts";
+import { isHandedOver } from "../../host/linux/fs/pmxcfs.ts";
 import type { ProgramResult } from "../../host/linux/net/ssh.ts";
 import { commandOf } from "../../host/linux/system/command.ts";
 import { type Description, hasMember, readDescription } from "../../join/mod.ts";
@@ -98,9 +99,10 @@ export class Replacement {
     const needs = this.#needs.filter(({ kind }) => kind !== "database");
     if (needs.length === 0) return [];
 
+    const asked = needs.map((need) => ({ ...need, getsTools: isHandedOver() }));
     const output = await withCopy(this.#work, mustHaveFile(this.#cli), (path) => {
       const words = ["env", `PENTAD_CACHE=${path}.cache`, path, "successor-check"];
-      return runThere(this.#work, words, encodeText(JSON.stringify(needs)));
+      return runThere(this.#work, words, encodeText(JSON.stringify(asked)));
     });
     const refusals: readonly (string | null)[] = JSON.parse(lastLine(output));
     return needs.flatMap((need, at) => refusals[at] ? `for ${titleOf(need)}, ${refusals[at]}` : []);

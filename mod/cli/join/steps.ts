@@ -167,7 +167,20 @@ export const STEPS: readonly Step[] = [
   },
 ];
 
-async function pinHostKey({ cli, order, pinned }: JoinWork): Promise<string> {
+async function pinHostKey(work: JoinWork): Promise<string> {
+  const { key, isTrusted } = await findHostKey(work);
+  if (!isTrusted) await askForKey(work, fingerprintOf(key));
+  const { host, port } = work.order.target;
+  const name = port === null ? host : `[${host}]:${port}`;
+  Deno.writeTextFileSync(work.pinned, `${knownHostsLine([name], key)}\n`, { mode: 0o600 });
+  return `${key.type} ${fingerprintOf(key)}`;
+}
+
+/** Returns the other host's key, and whether the user or the cluster has vouched for it. */
+export async function findHostKey(
+  { cli, order, acceptedKey }: JoinWork,
+): Promise<{ readonly key: PublicKey; readonly isTrusted: boolean }> {
+  if (acceptedKey !== null) return { key: acceptedKey, isTrusted: true };
   const { target, fingerprint } = order;
   const keys = readHostKeys(await scanHostKeys(target));
   const [shown] = keys;
@@ -180,14 +193,8 @@ async function pinHostKey({ cli, order, pinned }: JoinWork): Promise<string> {
     const why = `expected host key ${fingerprint}, but "${target.host}" has ${has}`;
     throw new ProblemError("join.host-key", why);
   }
-  const known = fingerprint === null ? await knownKey(cli, target, keys) : undefined;
-  if (fingerprint === null && known === undefined) {
-    await askForKey(cli, target.host, fingerprintOf(shown));
-  }
-  const key = told ?? known ?? shown;
-  const name = target.port === null ? target.host : `[${target.host}]:${target.port}`;
-  Deno.writeTextFileSync(pinned, `${knownHostsLine([name], key)}\n`, { mode: 0o600 });
-  return `${key.type} ${fingerprintOf(key)}`;
+  const trusted = told ?? await knownKey(cli, target, keys);
+  return { key: trusted ?? shown, isTrusted: trusted !== undefined };
 }
 
 /**
@@ -205,11 +212,12 @@ async function knownKey(
   return keys.find((key) => isKnownKey(text, host, key));
 }
 
-async function askForKey(cli: JoinWork["cli"], host: string, shown: string): Promise<void> {
+async function askForKey({ cli, order }: JoinWork, shown: string): Promise<void> {
+  const { target: { host }, fingerprintOption = "--fingerprint" } = order;
   if (!cli.io.inputTerminal) {
     const why =
       `the host key of "${host}" is ${shown}; cannot prompt without a terminal, so confirm it ` +
-      `with --fingerprint ${shown}`;
+      `with ${fingerprintOption} ${shown}`;
     throw new ProblemError("join.host-key", why);
   }
   cli.io.err(`The key of "${host}" is ${shown}.\n`);

@@ -9,7 +9,7 @@ import { type ProblemCode, ProblemError, PROBLEMS } from "../../base/problem/pro
 import { isThere } from "../../host/linux/fs/files.ts";
 import { ownDirectory } from "../../host/linux/fs/private_directory.ts";
 import { inputOf, Ssh, type SshTarget } from "../../host/linux/net/ssh.ts";
-import { type Description, readDescription } from "../../join/mod.ts";
+import { type Description, type PublicKey, readDescription } from "../../join/mod.ts";
 import type { Cli } from "../cli.ts";
 import { patiently } from "./patience.ts";
 
@@ -18,6 +18,8 @@ export interface JoinOrder {
   readonly target: SshTarget;
   /** Fingerprint (`SHA256:…`) of one of the other host's keys; null to ask the user. */
   readonly fingerprint: string | null;
+  /** The option that gives it, if that is not `--fingerprint`. */
+  readonly fingerprintOption?: string;
   /** The command that runs pentad on the other host, as separate words. */
   readonly remotePentad: readonly string[];
   readonly disk: string | null;
@@ -35,6 +37,8 @@ export class JoinWork {
    * command has its own, because several may be working on different hosts at once.
    */
   readonly folder: string;
+  /** The host's key, if it was accepted together with a plan. */
+  acceptedKey: PublicKey | null = null;
   readonly #onSignal = ENDINGS.map((name) => [name, () => this.#endBy(name)] as const);
   #ssh: Ssh | null = null;
   #here: Description | null = null;

@@ -28,9 +28,12 @@ export async function runSuccessorCheck(): Promise<number> {
   return 0;
 }
 
-/** Throws unless the host can meet `need`, which is one of `all`. */
+/**
+ * Throws unless the host can meet `need`, which is one of `all`. With `getsTools`, a later
+ * step installs drbd-utils.
+ */
 export async function checkNeed(
-  need: HostNeed,
+  need: HostNeed & { readonly getsTools?: boolean },
   all: readonly HostNeed[],
   shell: ShellPrefix = ["sh", "-c"],
 ): Promise<void> {
@@ -55,7 +58,7 @@ export async function checkNeed(
     throw new Error(`${messageOf(error)}; --place ${name}=PLACE chooses another place`);
   });
   await run("drbdadm", "--version").catch((error) => {
-    throw new Error(`${messageOf(error)}: install the package drbd-utils`);
+    if (!need.getsTools) throw new Error(`${messageOf(error)}: install the package drbd-utils`);
   });
   const lack = await loadModule();
   if (lack !== null) throw new Error(`${lack.what}; ${lack.remedy}`);

@@ -13,7 +13,7 @@ import { sha256 } from "../../base/codec/seal.ts";
 import { randomBytes } from "../linux/system/random.ts";
 import { inMemory } from "../linux/fs/lease_thread.ts";
 
-const BOOT_ID = "/proc/sys/kernel/random/boot_id";
+export const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 const MARK_BYTES = 16;
 
 /** Returns 32 hex digits, the same for all programs on this host until its next boot. */

@@ -5,7 +5,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { hostStep, type HostStepName } from "../host/mod.ts";
 import { hostFaults, isRetiring, isTouched, refuse, taskFaults } from "./checks.ts";
 import { clusterNameIn, COROSYNC_CONF, corosyncNodes } from "./corosync_conf.ts";
-import type { Host, WitnessRequest } from "./host.ts";
+import type { Host, PlannedWitness } from "./host.ts";
 import { maintainedNodes, pendingCommands, unrest } from "./manager_state.ts";
 import { type Merge, withCluster, withJoiner } from "./merged_tree.ts";
 import { namesOf, newestOf, type Node, onEach, type Procedure, type Step } from "./survey.ts";
@@ -16,13 +16,14 @@ export const REPLACED = "pentad will replace corosync, pmxcfs and the HA manager
   "guests keep running, but /etc/pve and the web interface pause during the switch, and from " +
   "then on they depend on pentad";
 const NO_WITNESS = "two hosts without a witness cannot take over from each other: if one fails, " +
-  "its guests stay down, and /etc/pve becomes read-only on the other. To avoid that, run pentad " +
-  "witness install and pentad witness ticket on a third machine, and pass the ticket with --witness";
+  "its guests stay down, and /etc/pve becomes read-only on the other. To avoid that, add " +
+  "--witness root@HOST, with any small third machine";
+export const DRBD_TOOLS = "install drbd-utils with apt, for the replicated storage";
 
 /** Checks the hosts, and returns what remains to be done. Throws if they are not fit. */
 export async function planAdoption(
   survey: Survey,
-  witness: WitnessRequest | null,
+  witness: PlannedWitness | null,
 ): Promise<Procedure> {
   refuse(hostFaults(survey));
   const { nodes, isAdopted } = survey;
@@ -51,7 +52,7 @@ interface Plan extends Survey {
   readonly founder: Node;
   /** The cluster's tree in pmxcfs; empty once it is adopted. */
   readonly pmxcfs: Tree;
-  readonly witness: WitnessRequest | null;
+  readonly witness: PlannedWitness | null;
 }
 
 /** pentad's tree with all that pmxcfs still holds. */
@@ -89,7 +90,12 @@ function preparation(plan: Plan): readonly Step[] {
       ),
     ]
     : onEach(halted, { name: "wake", does: "start pentad again" }, ({ host }) => host.wake());
+  // A failure is only reported: guests on shared storage need no DRBD, and a host may have no mirror.
+  const equip = async ({ host }: Node) => await host.installDrbdTools() ?? undefined;
+  // Once Proxmox VE's services have begun to stop, nothing may wait for a mirror.
+  const unequipped = nodes.filter((node) => !node.hasDrbdTools && !isTouched(node));
   return [
+    ...onEach(unequipped, { name: "drbd", does: DRBD_TOOLS }, equip),
     ...onEach(
       withPmxcfs,
       { name: "backup", does: "back up config.db, and verify the copy" },
@@ -130,9 +136,11 @@ function formation({ nodes, members, founder, pmxcfs, witness }: Plan): readonly
     ),
     // An adopted cluster may be unable to form until its repair is complete.
     ...nodes.every(({ servesProxmox }) => servesProxmox) ? [] : [untilWhole(founder, nodes)],
-    ...witness === null
-      ? []
-      : [{ name: "witness", does: "set the witness", run: () => cluster.setWitness(witness) }],
+    ...witness === null ? [] : [{
+      name: "witness",
+      does: witness.does,
+      run: async () => await cluster.setWitness(await witness.provide()),
+    }],
   ];
 }
 

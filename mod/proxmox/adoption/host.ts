@@ -50,6 +50,7 @@ export interface HostFacts {
   readonly pmxcfs: { readonly version: number; readonly nodes: readonly string[] | null } | null;
   /** The setting `proxmox`. */
   readonly servesProxmox: boolean;
+  readonly hasDrbdTools: boolean;
   /** True if the way back keeps pentad's daemon from starting. */
   readonly isHalted: boolean;
   readonly cluster: {
@@ -77,6 +78,13 @@ export interface PmxcfsContent {
 /** A place for the witness, as the API takes it. */
 export type WitnessRequest = { readonly place: unknown } | { readonly disks: readonly string[] };
 
+export interface PlannedWitness {
+  /** Its line in the plan. */
+  readonly does: string;
+  /** Installs the witness if necessary. */
+  provide(): Promise<WitnessRequest>;
+}
+
 export interface GuestReturn {
   readonly plan: readonly string[];
   readonly mustStop: boolean;
@@ -97,6 +105,8 @@ export interface Host {
 
   /** Installs pentad beside pmxcfs, with a heartbeat link at each address, and starts it. */
   install(links: readonly string[]): Promise<void>;
+  /** Returns null on success, and otherwise the cause and the remedy. */
+  installDrbdTools(): Promise<string | null>;
   init(cluster: string): Promise<void>;
   newTicket(node: string): Promise<string>;
   join(ticket: string): Promise<void>;

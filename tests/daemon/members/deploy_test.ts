@@ -37,7 +37,7 @@ Deno.test(
         machines.run(0, PENTAD, "deploy", hosts.address(1), ...fingerprint, ...named, ...more);
       const plan = await deploy("--dry-run");
       assert.equal(plan.code, 10, plan.err);
-      assert.match(plan.err, /install: would copy this program there/);
+      assert.match(plan.err, /install: would copy this program to "/);
       assert.equal((await machines.run(1, "test", "-e", PENTAD)).code, 1, "nothing was changed");
 
       // No init system runs here: the test itself must start the daemon.

@@ -21,11 +21,11 @@ import { provideMinimalImage } from "../../../scripts/lab/debian/image.ts";
 import { bootMachines, findHost, MACHINE_NAMES } from "../../../scripts/lab/debian/machines.ts";
 import type { Lab } from "../../../scripts/lab/lab.ts";
 import { labMissing } from "../../../scripts/lab/missing.ts";
+import { typeCommand } from "../../daemon/terminal.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { buildPackage } from "../../twin/packages.ts";
 import { BEGIN_SECONDS } from "../forming.ts";
 import { LabNode } from "../lab_node.ts";
-import { typeCommand } from "./terminal.ts";
 
 const README = Deno.readTextFileSync(new URL("../../../README.md", import.meta.url));
 const LINES = README.split("```")[1]?.trim().split("\n") ?? [];
@@ -91,7 +91,8 @@ export async function typeLine(lab: Lab, line: string): Promise<string> {
   log(line);
   // Without the trial move that `protect` offers, the drill is the standby's first start.
   const answer = (question: string) => question.includes("a move there and back") ? "no" : "yes";
-  const { code, screen } = await typeCommand(findHost(lab, name), command, answer);
+  const terminal = [...findHost(lab, name).remote.toSpliced(-1, 0, "-tt"), "--"];
+  const { code, screen } = await typeCommand(terminal, command, answer);
   console.log(screen);
   assert.ok(code === 0 || (code === 3 && reportsOnlySlowStarts(screen)), `${line}: exit ${code}`);
   return screen;

@@ -9,7 +9,11 @@ function hasCode(code: string): (error: ProblemError) => boolean {
 }
 
 Deno.test("a step runs only with the consent for its own direction, and never in a dry run", async () => {
-  const cli = { print: { note() {} }, exit: EXIT.ok } as unknown as Cli;
+  const cli = {
+    io: { inputTerminal: false },
+    print: { note() {} },
+    exit: EXIT.ok,
+  } as unknown as Cli;
   let runs = 0;
   const steps = [{ name: "step", does: "act", run: () => Promise.resolve(void runs++) }];
   const procedure = { steps, notes: [], risk: "a risk" };

@@ -16,7 +16,8 @@ const MAINTENANCE = { "ha/manager_status": '{"node_request":{"b":{"maintenance":
 async function plan(model: Model, direction: Direction, from = "a"): Promise<Procedure> {
   const found = await survey(model.hostsFrom(from));
   const dead = model.machines.filter(({ isDead }) => isDead).map(({ name }) => name);
-  const witness = found.nodes.length === 2 ? { disks: ["witness"] } : null;
+  const provide = () => Promise.resolve({ disks: ["witness"] });
+  const witness = found.nodes.length === 2 ? { does: "set the witness", provide } : null;
   return direction === "adopt" ? planAdoption(found, witness) : planRevert(found, dead);
 }
 

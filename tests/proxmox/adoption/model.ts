@@ -160,6 +160,7 @@ export class Model {
         machine.isInstalled = true;
         machine.isRunning = !machine.isHalted;
       },
+      installDrbdTools: () => "there is no mirror",
       init: () => {
         const cluster = { id: `cluster ${++this.#clusters}`, members: [], hasWitness: false };
         this.#admit(machine, { cluster, version: 1, tree: treeOf({ "priv/cluster-key": "" }) });
@@ -227,6 +228,7 @@ export class Model {
       isPmxcfsQuorate: runsPmxcfs(machine) ? this.isWritable(machine) : null,
       pmxcfs: { version: machine.pmxcfs.version, nodes: corosyncNames(machine) },
       servesProxmox: machine.serves,
+      hasDrbdTools: false,
       isHalted: machine.isHalted,
       cluster: pentad && { id: pentad.cluster.id, name: "prod", members: [...members] },
       daemon: !machine.isRunning ? null : {

@@ -34,6 +34,10 @@ export function adoptCommand(cli: Cli): CommandUnknownOpts {
       ).choices(["leave-behind", "replace-services"] as const),
     )
     .option("--witness <place>", "on Proxmox VE: the witness, as for pentad storage witness set")
+    .option(
+      "--witness-fingerprint <sha256>",
+      "with --witness root@HOST: fingerprint of its SSH key",
+    )
     .option("--revert", "on Proxmox VE: return the present /etc/pve, HA and the watchdog to it")
     .option("--dead <node...>", "with --revert: go on without these hosts, which must stay off")
     .action(async (paths, options) => {
@@ -41,7 +45,7 @@ export function adoptCommand(cli: Cli): CommandUnknownOpts {
       if (paths.length === 1 && isPmxcfsFolder(paths[0] ?? "") && hasPmxcfs()) {
         return await (await import("../../adoption/command.ts")).adoptProxmox(cli, options);
       }
-      if ((witness ?? revert ?? dead) !== undefined) {
+      if ((witness ?? options.witnessFingerprint ?? revert ?? dead) !== undefined) {
         const why = "--witness, --revert and --dead are only for /etc/pve on a Proxmox VE host";
         throw new ProblemError("cli.usage", why);
       }

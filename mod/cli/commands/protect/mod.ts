@@ -180,9 +180,10 @@ async function agreeAndRun(
   return await runUnlessInterrupted<Outcome>(cli, { ...call, input }, {});
 }
 
+/** Asks whether to test a move. For a guest, that is what Migrate in Proxmox VE does. */
 async function wantsProof(cli: Cli, id: string): Promise<boolean> {
-  const cost = id.startsWith("vm:") ? "" : ", which restarts the service twice";
-  const question = `Test it with a move there and back${cost}?`;
+  if (GUEST_ID.test(id)) return false;
+  const question = "Test it with a move there and back, which restarts the service twice?";
   return cli.io.inputTerminal && await agrees(cli, question);
 }
 

@@ -9,7 +9,9 @@ import type {
 import { EXIT } from "../../../base/problem/problem.ts";
 import type { StatusDocument } from "../../../node/view.ts";
 import type { Cli } from "../../cli.ts";
+import { confirmPlan } from "../../join/plan_question.ts";
 import { safeText } from "../../output/print.ts";
+import { RemoteWitness } from "../../witness/remote.ts";
 import { placeOf } from "./witness_place.ts";
 
 const ADDRESS = "/v1/storage/witness";
@@ -51,14 +53,19 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
     .description("set the witness: another host, a directory, a bucket or shared disks")
     .argument(
       "<place...>",
-      "a ticket from pentad witness ticket (-: read it from standard input, which hides it " +
+      "root@HOST, which installs the witness there over SSH; " +
+        "a ticket from pentad witness ticket (-: read it from standard input, which hides it " +
         "from other users); a directory that both nodes mount; s3://BUCKET/OBJECT; or a shared " +
         "disk by path or uuid (several, if they were labelled together)",
     )
+    .option("--fingerprint <sha256>", "with root@HOST: fingerprint of its SSH key")
     .option("--endpoint <url>", "object store URL; default: Amazon S3 in the bucket's region")
     .option("--region <name>", "the bucket's region", "us-east-1")
     .option("--dry-run", DRY_RUN)
-    .action(async (words, { dryRun = false, ...bucket }) => {
+    .action(async (words, { dryRun = false, fingerprint = null, ...bucket }) => {
+      const key = { fingerprint, fingerprintOption: "--fingerprint" };
+      using remote = RemoteWitness.parse(cli, words.join(" "), key);
+      if (remote !== null) return await installAndSettle(cli, remote, dryRun);
       const place = await placeOf(words, { ...bucket, env: cli.io.env, stdin: cli.io.stdin });
       if (place === null) await change(cli, { disks: words, commit: !dryRun });
       else await settle(cli, { place, commit: !dryRun });
@@ -70,6 +77,21 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
     "manage the witness: the third vote of a two-node cluster",
   )
     .addCommand(show).addCommand(set).addCommand(remove);
+}
+
+async function installAndSettle(cli: Cli, remote: RemoteWitness, dryRun: boolean): Promise<void> {
+  // This also fails, before anything is installed, on a host that is in no cluster.
+  const { place, disk } = await cli.client.get<WitnessState>(ADDRESS);
+  if (!dryRun) await confirmPlan(cli, { steps: [remote], risks: [], logins: [remote.login] });
+  cli.print.note(await remote.check());
+  if (!dryRun) return await settle(cli, { place: await remote.install(), commit: true });
+
+  cli.exit = EXIT.changes;
+  cli.print.note(`dry run: would ${remote.does}`);
+  if (cli.print.format !== "json") return;
+  const after = `witness:${remote.login.order.target.host}`;
+  const planned: PlaceChange = { before: place ?? disk, after, changeMs: null, warnings: [] };
+  cli.print.json({ schema: "pentad.witness-place/1", ...planned, committed: false, counts: false });
 }
 
 /**

@@ -57,7 +57,7 @@ export async function placeOf(
     : null;
 }
 
-function ticketOf(text: string): WitnessPlace {
+export function ticketOf(text: string): WitnessPlace {
   // Remove whitespace from the pasted witness ticket: a mail program may have added line breaks.
   const ticket = text.replace(/\s+/g, "");
   if (ticket === "") throw badTicket("is empty");

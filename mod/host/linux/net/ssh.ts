@@ -34,6 +34,8 @@ const CONNECT_SECONDS = 10;
 const ALIVE_SECONDS = 5;
 /** A master connection stays open this long after its last use. */
 const PERSIST_SECONDS = 60;
+/** The same at a terminal, where a new connection might ask for the password again. */
+const INTERACTIVE_PERSIST_SECONDS = 1800;
 const COPY_SILENCE_SECONDS = 30;
 
 /** The Debian package that provides each program. */
@@ -142,7 +144,10 @@ export class Ssh {
       // The control socket's path is relative to its private directory, because a socket path is
       // limited to 107 bytes (unix(7)).
       ...option("ControlPath", crypto.randomUUID()),
-      ...option("ControlPersist", String(PERSIST_SECONDS)),
+      ...option(
+        "ControlPersist",
+        String(interactive ? INTERACTIVE_PERSIST_SECONDS : PERSIST_SECONDS),
+      ),
     ];
   }
 

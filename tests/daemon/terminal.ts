@@ -1,21 +1,23 @@
-/** Root's terminal on a lab host. @module */
+/** Root's terminal on a test host. @module */
 import { stripVTControlCharacters } from "node:util";
-import type { LabHost } from "../../../scripts/lab/host.ts";
 
-/** The last line, if it is a question from pentad or apt. */
-const QUESTION = /.*\[(?:yes\/no|Y\/n)\] $/;
+/** The last line, if it is a question from pentad, apt or ssh. */
+const QUESTION = /.*(?:\[(?:yes\/no|Y\/n)\]|'s password:) $/;
 /** A command that takes this long hangs. Copying a whole server takes about five minutes. */
 const LIMIT_MS = 20 * 60_000;
 
-/** Runs a command, and answers its questions. Returns its exit code and what it has printed. */
+/**
+ * Runs a command, and answers its questions. Returns its exit code and what it has printed. `terminal`
+ * are the words that run a shell command at a terminal.
+ */
 export async function typeCommand(
-  host: LabHost,
+  terminal: readonly string[],
   command: string,
-  answer: (question: string) => "yes" | "no",
+  answer: (question: string) => string,
 ): Promise<{ code: number; screen: string }> {
-  const [program = "", ...args] = host.remote.toSpliced(-1, 0, "-tt");
+  const [program = "", ...args] = terminal;
   const child = new Deno.Command(program, {
-    args: [...args, "--", `stty cols 160; ${command}`],
+    args: [...args, `stty cols 160; ${command}`],
     env: { TERM: "dumb" },
     stdin: "piped",
     stdout: "piped",
