@@ -13,4 +13,5 @@ export type VolumeCall =
   | { readonly verb: "snapshot"; readonly snapshot: string; readonly local?: boolean }
   | { readonly verb: "rollback"; readonly snapshot: string; readonly dry_run?: boolean }
   | { readonly verb: "delete-snapshot"; readonly snapshot: string }
+  | { readonly verb: "prepare-clone" }
   | { readonly verb: "delete" };

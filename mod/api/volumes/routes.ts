@@ -1,6 +1,12 @@
 /** The routes of the storage plugin for Proxmox VE. Creating a volume is an operation. @module */
 import * as z from "zod";
-import { DEVICE_PREFIX, nameDevice, PHASES, VOLUME_NAME } from "../../base/volumes/volume.ts";
+import {
+  BASE_SNAPSHOT,
+  DEVICE_PREFIX,
+  nameDevice,
+  PHASES,
+  VOLUME_NAME,
+} from "../../base/volumes/volume.ts";
 import { listMissing } from "../../base/volumes/snapshot.ts";
 import { readDisk } from "../../operations/disks/stored.ts";
 import { listVolumes } from "../../operations/volumes/stored.ts";
@@ -103,6 +109,11 @@ export const volumeRoutes: readonly Route[] = [
         description: "Before or after the guest's memory",
       }),
     }),
+  ),
+  declareCall(
+    "prepare-clone",
+    `Gives a template's volume the snapshot ${BASE_SNAPSHOT}`,
+    () => ({}),
   ),
   ...snapshotRoutes,
   restoreRoute,

@@ -9,6 +9,7 @@ import { VOLUMES_FOLDER } from "../tree_paths.ts";
 import { isBetween, isDiskName } from "../cluster/replicated_disk.ts";
 import { isNode, isSize, matches, SECTOR_BYTES } from "./fields.ts";
 import { isSnapshot, type Snapshot, SNAPSHOT_ID } from "./snapshot.ts";
+import { isDevicePath } from "../cluster/disk_place.ts";
 
 export { SECTOR_BYTES, VOLUMES_FOLDER };
 
@@ -23,6 +24,8 @@ export const STORAGE_TYPE = "pentad";
 /** The ID tells the type, so a guest's definition alone says which volumes are pentad's. */
 export const STORAGE_ID = /^pentad(?:-[\w.-]{1,64})?$/;
 export const VOLUME_NAME = /^(?:vm|base)-(\d{1,9})-[\w.-]{1,80}$/;
+/** The snapshot from which a template is cloned. Proxmox VE gives no snapshot such a name. */
+export const BASE_SNAPSHOT = "__base__";
 
 export const PHASES = ["wanted", "expected", "sending", "held", "sent"] as const;
 const DEVICE_NAME = /^\w[\w.-]{0,110}$/;
@@ -40,6 +43,14 @@ export interface Claim {
   readonly vmid?: number | undefined;
 }
 
+/** The snapshot whose blocks a clone shares. */
+export interface CloneOrigin {
+  /** Its ID. */
+  readonly snapshot: string;
+  /** The origin's device on each node that makes a clone. The other node copies the data. */
+  readonly places: Readonly<Record<string, string>>;
+}
+
 export interface Volume {
   /** Its label: the name that Proxmox VE knows, such as `vm-100-disk-0`. */
   readonly name: string;
@@ -47,6 +58,8 @@ export interface Volume {
   readonly device?: string | undefined;
   /** When it was created, in milliseconds since 1970; older versions leave it out. */
   readonly createdAt?: number | undefined;
+  /** Present while a clone is being created. */
+  readonly origin?: CloneOrigin | undefined;
   readonly storage: string;
   /** The exact size that the guest sees. The disk may be larger. */
   readonly bytes: number;
@@ -96,14 +109,21 @@ export function printVolume(volume: Volume): Uint8Array {
 
 function isVolume(value: unknown): value is Volume {
   const { name, storage, bytes, snapshots, claim, rollback, residue, remains } = Object(value);
-  const { device = name, createdAt = 0 } = Object(value);
+  const { device = name, createdAt = 0, origin } = Object(value);
   return matches(name, VOLUME_NAME) && matches(storage, STORAGE_ID) && isSize(bytes) &&
     matches(device, DEVICE_NAME) && isBetween(createdAt, 0) &&
+    (origin === undefined || isOrigin(origin)) &&
     Array.isArray(snapshots) && snapshots.every(isSnapshot) &&
     (residue === undefined || isSize(residue)) &&
     (claim === null || isClaim(claim)) &&
     (rollback === null || matches(rollback, SNAPSHOT_ID)) &&
     (remains === null || Object.values(remains).every((place) => typeof place === "string"));
+}
+
+function isOrigin(value: unknown): value is CloneOrigin {
+  const { snapshot, places } = Object(value);
+  return matches(snapshot, SNAPSHOT_ID) && places instanceof Object &&
+    Object.values(places).every((place) => typeof place === "string" && isDevicePath(place));
 }
 
 function isClaim(value: unknown): value is Claim {

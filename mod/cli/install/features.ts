@@ -356,7 +356,8 @@ export const FEATURES: readonly Feature[] = [
   },
   {
     name: "volume-labels",
-    what: "volumes of templates, and volumes whose names were changed or used before",
+    what:
+      "volumes of templates and linked clones, and volumes whose names were changed or used before",
     remedy: "move them to another storage in Proxmox VE",
     uses: (cluster) => recordsIn(cluster, VOLUMES_FOLDER, (record) => "device" in record),
   },

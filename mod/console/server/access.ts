@@ -138,6 +138,7 @@ const CLOSED = `
   GET /v1/config-export
   GET /v1/config-events
   POST /v1/config-members/{name}/rename
+  POST /v1/volumes/{name}/prepare-clone
   POST /v1/config-readdress
   POST /v1/config-force-single
   POST /v1/backups

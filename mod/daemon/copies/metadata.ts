@@ -42,6 +42,8 @@ export interface CopyDevice {
   readonly isOverwritten: boolean;
   /** The size of the device. */
   readonly bytes: number;
+  /** True if this host has just cloned it, so that it has data, but no metadata. */
+  readonly isFreshClone?: boolean;
   /** Why the device is too small for the disk; null if it is not. */
   readonly shortage: string | null;
 }
@@ -65,20 +67,21 @@ export async function provideMetadata(
   if (isKnown(identity, marker) && found.uuid !== null && found.uuid !== identity.uuid) {
     throw notEmpty(device, found, "holds another DRBD disk, not this copy");
   }
+  const isBlank = found.isBlank || copy.isFreshClone === true;
   // drbdadm may erase the seal.
-  parts.onSeal(found.isBlank ? null : await readSeal({ name, device, places }));
+  parts.onSeal(isBlank ? null : await readSeal({ name, device, places }));
   if (!isOverwritten) {
     // Without an identity, reuse DRBD metadata on the device if this host created it, or if the disk
     // is not new and this host has no record of a copy, as after a reinstallation.
     const { made } = marker;
     const mayBeOurs = identity !== null || made === place || (made === "" && !disk.isNew);
     if (mayBeOurs && (await run("drbdadm", "apply-al", name)).code === 0) return;
-    if (!found.isBlank) throw notEmpty(device, found, "is not empty");
+    if (!isBlank) throw notEmpty(device, found, "is not empty");
     const isExpected = disk.current.length === 0 || disk.current.includes(self);
     if (!disk.isNew && isExpected) throw empty(device);
   }
   if (shortage !== null) throw new Error(shortage);
-  const mayGo = found.isBlank ||
+  const mayGo = isBlank ||
     (disk.current.length > 0 && await hasWholePeer(name, parts) && await parts.giveUpCopy());
   if (!mayGo) throw new NotYetError();
   const former = identity?.uuid ?? "";

@@ -9,7 +9,7 @@ const ENDED = /^Command '.*' terminated with exit code \d+$/;
 /** Sets `$lv_config` to the settings of {@link LVM_FUNCTION}. */
 const LVM_CONFIG = String.raw`  lv_filter='"r|^/dev/drbd|", "r|^/dev/block/147:|"'
   for lv_below in /sys/block/drbd*/slaves/*; do
-    [ ! -e "$lv_below" ] || lv_filter="$lv_filter, \"r|^/dev/$(basename "$lv_below")\$|\""
+    [ ! -e "$lv_below" ] || lv_filter="$lv_filter, \"r|^/dev/${"${lv_below##*/}"}\$|\""
   done
   lv_own=$(lvmconfig devices/global_filter 2> /dev/null | sed 's/^[^=]*=\[\{0,1\}//; s/]$//')
   [ -z "$lv_own" ] || lv_filter="$lv_filter, $lv_own"

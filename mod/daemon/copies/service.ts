@@ -100,6 +100,8 @@ export class ReplicatedDisks {
   #poolsDueAt = 0;
   /** Serializes the work on this host's disks. */
   #lane: Promise<void> = Promise.resolve();
+  /** The disks that wait in the lane. One setup serves all changes that precede it. */
+  readonly #queued = new Set<string>();
   #events: Deno.ChildProcess | null = null;
   #watcher: Deno.FsWatcher | null = null;
   #timer: ReturnType<typeof setInterval> | undefined;
@@ -226,6 +228,8 @@ export class ReplicatedDisks {
 
   #enqueue(name: string): void {
     this.#wake(name);
+    if (this.#queued.has(name)) return;
+    this.#queued.add(name);
     this.#lane = this.#lane.then(() => this.#settle(name)).catch((error) => this.#fail(error));
   }
 
@@ -234,6 +238,7 @@ export class ReplicatedDisks {
    * describes.
    */
   async #settle(name: string): Promise<void> {
+    this.#queued.delete(name);
     if (this.#isClosed || this.#isSealed) return;
     if (this.#parts.runtime.node.ha.pause.isAbandoning(name)) {
       return void this.#unfinished.add(name);
@@ -298,6 +303,7 @@ export class ReplicatedDisks {
       const reason = `the copy on ${self} is being overwritten`;
       return this.#records.change(name, { version, disk: next, reason });
     };
+    const newVolume = disk.isNew ? readVolume(this.#parts.runtime.node.config, name) : null;
     return await setUpCopy(name, disk, {
       places: this.#places,
       hosts: this.#hosts,
@@ -307,8 +313,8 @@ export class ReplicatedDisks {
       isRetry: this.#failed.has(name),
       backoff: this.#backoff,
       isVolume: this.#parts.member.entry(volumePath(name)) !== null,
-      mayFill: disk.isNew &&
-        readVolume(this.#parts.runtime.node.config, name)?.isReplacement === true,
+      mayFill: newVolume?.isReplacement === true,
+      origin: newVolume?.origin,
       giveUpCopy,
       onSeal: (boot) => this.#records.seals.noteSeal(name, boot),
     });

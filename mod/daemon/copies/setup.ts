@@ -32,6 +32,7 @@ import { type CopyDevice, empty, isKnown, LostCopyError, provideMetadata } from 
 import { deviceIn, hostsIn, pairIn, pairOf, resourceText, secretIn } from "./resource_file.ts";
 import { limitDiscards, tuneForPool } from "./thin_pools.ts";
 import {
+  cloneVolume,
   closeVolume,
   deleteVolume,
   makeVolume,
@@ -41,6 +42,8 @@ import {
   planVolume,
   remakeVolume,
 } from "./volumes.ts";
+import { nameSnapshot } from "./managers/manager.ts";
+import type { CloneOrigin } from "../../base/volumes/volume.ts";
 
 const FILES = "/etc/drbd.d";
 /** Suffix for the backup of a resource file that existed before pentad; DRBD reads only `*.res`. */
@@ -114,6 +117,8 @@ export interface CopyParts extends GrowthParts {
   readonly backoff: AttachBackoff;
   /** True if the copy may be created in a pool that is nearly full. */
   readonly mayFill: boolean;
+  /** Present if the disk is new, and starts with the data of a snapshot. */
+  readonly origin?: CloneOrigin | undefined;
 }
 
 /** A copy that is set up. */
@@ -161,13 +166,18 @@ export async function setUpCopy(
   if (pool !== undefined) await limitDiscards(device);
   const tuning = pool === undefined ? disk.tuning : tuneForPool(disk.tuning);
   await attach(name, { disk: { ...disk, tuning }, copy, old, parts });
+  const lacksOrigin = parts.origin !== undefined && parts.origin.places[self] === undefined;
   const named = copy.identity?.path ? device : place;
   const marker = await readMarker(parts.places, name);
   const identity = isKnown(copy.identity, marker) ? copy.identity : await identityOf(named, device);
   return {
     place,
     identity: identity &&
-      { ...identity, pool, isZeroed: pool && marker.goes === place ? true : undefined },
+      {
+        ...identity,
+        pool,
+        isZeroed: pool && marker.goes === place && !lacksOrigin ? true : undefined,
+      },
     ...await advanceGrowth(name, disk, { copy, parts }),
   };
 }
@@ -271,7 +281,7 @@ async function volumeOf(
   disk: ReplicatedDisk,
   parts: CopyParts,
 ): Promise<CopyDevice> {
-  const { places, self, mayFill } = parts;
+  const { places, self, mayFill, origin } = parts;
   const { size, isNew } = disk;
   const wish = disk.devices[self] ?? "";
   const isMade = !isToBeMade(wish);
@@ -287,11 +297,15 @@ async function volumeOf(
     replaced,
     metadataEnd: made === place || made === "" ? metadataEnd : 0,
   });
-  if (!isMade) await makeVolume(place, size ?? 0, wish);
+  const source = origin?.places[self];
+  // DRBD gets the device only after the marker names it, so until then the work can be repeated.
+  const isFreshClone = origin !== undefined && source !== undefined && !isMade && made !== place;
+  if (isFreshClone) await cloneVolume(place, nameSnapshot(source, origin.snapshot));
+  else if (!isMade && source === undefined) await makeVolume(place, size ?? 0, wish);
   const identity = disk.identities[self] ?? null;
   const located = await locate(place, identity);
   const isOverwritten = disk.overwritten.includes(self);
-  if ((isOverwritten || isNew) && size !== null) {
+  if ((isOverwritten || isNew) && size !== null && source === undefined) {
     await remakeVolume(name, place, size, findPools(disk)[self]);
   }
   if (located === null && !isOverwritten) {
@@ -304,7 +318,14 @@ async function volumeOf(
   const device = await (isInDoubt ? openUnlessLost : openVolume)(located ?? place);
   const room = await enlargeDevice(name, disk, { place: located ?? place, device, parts });
   // Another device that has taken over the name is used only if it is empty.
-  return { place, device, identity, isOverwritten: isOverwritten && located !== null, ...room };
+  return {
+    place,
+    device,
+    identity,
+    isOverwritten: isOverwritten && located !== null,
+    isFreshClone,
+    ...room,
+  };
 }
 
 /**
@@ -322,7 +343,7 @@ async function openUnlessLost(place: string): Promise<string> {
 /**
  * Declares this node's copy authoritative, so that DRBD copies it to the other node. Use this only
  * for a new disk with two empty copies, because DRBD does not ask pentad for permission here. If
- * both copies are new files or thin volumes, they contain only zeros, so nothing is copied.
+ * both copies are new files or thin volumes, they contain only zeros or the same snapshot, so nothing is copied.
  */
 export async function beginFirstSync(name: string, disk: ReplicatedDisk | null): Promise<void> {
   const areNew = disk !== null && disk.size !== null && disk.unverified.length === 0;

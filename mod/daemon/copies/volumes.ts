@@ -24,7 +24,7 @@ import { openEntry, openPath, type PathHandle } from "../../host/linux/fs/resolv
 import { readableValue } from "../../host/linux/fs/readable.ts";
 import { signatureOf } from "./identity.ts";
 import { LVM } from "./managers/lvm.ts";
-import type { ThinPool } from "./managers/manager.ts";
+import type { SnapshotName, ThinPool } from "./managers/manager.ts";
 import { ZFS } from "./managers/zfs.ts";
 import { must, runLvm } from "./programs.ts";
 import { chooseManager, findPool, findPoolUse, listPools, whyPoolUnfit } from "./thin_pools.ts";
@@ -73,7 +73,7 @@ export async function planVolume(
 ): Promise<string> {
   if (begun !== "") return begun;
   const bytes = volumeBytes(size);
-  const groups = wish.startsWith("/") ? [] : await volumeGroups();
+  const groups = wish.startsWith("/") || decodePool(wish) !== null ? [] : await volumeGroups();
   const pool = await choosePool(wish, groups, bytes);
   const why = pool && whyPoolUnfit(mayFill ? { ...pool, percent: 0 } : pool);
   if (why) throw new Error(why);
@@ -109,14 +109,15 @@ async function choosePool(
 ): Promise<ThinPool | undefined> {
   const wanted = groups.filter(({ name }) => wish === ANYWHERE || name === wish);
   if (wanted.some(({ free }) => free >= bytes)) return undefined;
-  const pools = groups.length === 0 ? [] : await LVM.listPools();
+  const named = decodePool(wish);
+  // A host with ZFS may lack LVM.
+  const pools = groups.length === 0 && named === null ? [] : await LVM.listPools().catch(() => []);
   if (wanted.length > 0 || wish === ANYWHERE || wish.startsWith("/")) {
     return pools.find((each) =>
       wanted.some(({ name }) => name === each.group) && each.free >= bytes &&
       whyPoolUnfit(each) === null
     );
   }
-  const named = decodePool(wish);
   const isNamed = ({ name }: ThinPool) => name === named || encodePool(name) === wish;
   const all = pools.some(isNamed) ? pools : [...pools, ...await ZFS.listPools()];
   const pool = all.find(isNamed);
@@ -214,9 +215,17 @@ export async function makeVolume(path: string, size: number, wish = ANYWHERE): P
     await offThread(path, () => Deno.chmod(file.pinned, 0o600));
   } else if (!await isOwnVolume(path)) {
     const [, , group = ""] = path.split("/");
-    const pool = await choosePool(wish === ANYWHERE ? group : wish, await volumeGroups(), bytes);
+    const pool = decodePool(wish) ??
+      (await choosePool(wish === ANYWHERE ? group : wish, await volumeGroups(), bytes))?.name;
     await chooseManager(path).create(path, bytes, pool);
   }
+}
+
+/** Like {@link makeVolume}, but with a snapshot's data. Erases the DRBD metadata that comes with it. */
+export async function cloneVolume(path: string, snapshot: SnapshotName): Promise<void> {
+  if (!await isOwnVolume(path)) await chooseManager(path).snapshots.clone(snapshot, path);
+  const metadataStart = usableBytes(await bytesOf(await openVolume(path)));
+  await must("blkdiscard", "--force", "--zeroout", "--offset", String(metadataStart), path);
 }
 
 /** Creates the volume at `place` again if pentad created it, and it is gone. */

@@ -9,6 +9,7 @@ import { expectGuest, isLockedForMigration, reportProgress } from "./migration.t
 import { acquire } from "./ownership.ts";
 import { removeVolume } from "./removal.ts";
 import { checkRollback, finishRollback, openSnapshot, rollBack } from "./snapshots.ts";
+import { provideBaseSnapshot } from "./base_snapshot.ts";
 
 /** `guest_snapshots.ts` serves the calls that may concern several volumes. */
 export async function serveCall(
@@ -31,6 +32,10 @@ export async function serveCall(
     case "resize":
       await activate(volume);
       return await resize(volume, call.size_bytes);
+    case "prepare-clone":
+      if (!isBase(label)) throw volume.unready("only a template or a snapshot can be cloned");
+      await activate(volume);
+      return await provideBaseSnapshot(volume);
     case "rollback":
       return void await (call.dry_run ? checkRollback : rollBack)(volume, call.snapshot);
     case "delete":

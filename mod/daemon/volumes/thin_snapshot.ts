@@ -1,7 +1,12 @@
 /** A snapshot of this host's copy of a volume, in its thin pool. @module */
 import { formatBytes } from "../../base/size.ts";
 import { outputOf } from "../../host/linux/system/command.ts";
-import type { SnapshotManager, SnapshotName, ThinPool } from "../copies/managers/manager.ts";
+import {
+  nameSnapshot,
+  type SnapshotManager,
+  type SnapshotName,
+  type ThinPool,
+} from "../copies/managers/manager.ts";
 import { chooseManager, findPool } from "../copies/thin_pools.ts";
 import type { Extent } from "./mappings.ts";
 
@@ -31,7 +36,7 @@ export class ThinSnapshot {
   readonly #manager: SnapshotManager;
 
   constructor(origin: string, id: string) {
-    this.#name = { origin, id, path: `${origin}_${id}` };
+    this.#name = nameSnapshot(origin, id);
     this.#manager = chooseManager(origin).snapshots;
   }
 

@@ -1,6 +1,6 @@
 /** `disk add`: the nodes set up their copies, and the resource starts once they have. Pure. @module */
 import * as z from "zod";
-import { diskPath } from "../../base/cluster/replicated_disk.ts";
+import { diskPath, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { isSetUp, scheduledPath } from "../../base/cluster/scheduled_copy.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Asking } from "../calls.ts";
@@ -127,9 +127,17 @@ function awaitCopies(name: string, { files, isOverdue }: Cluster): Wait | null {
   const fault = whyNoCopy(disk);
   if (fault !== null) throw new ProblemError("storage.no-copy", fault);
   if (!isOverdue) return { wait: `waiting for ${disk.nodes.join(" and ")} to set up their copies` };
-  const why = "at least one node did not set up its copy in time; both need this version of " +
-    "pentad, and must reach each other on TCP ports 5420 and above";
-  throw new ProblemError("storage.no-copy", why);
+  throw new ProblemError("storage.no-copy", explainDelay(disk));
+}
+
+function explainDelay({ nodes, identities, relocating, port }: ReplicatedDisk): string {
+  const late = nodes.filter((node) => !identities[node] && !relocating.includes(node));
+  if (late.length > 0) {
+    return `${late.join(" and ")} did not set up a copy in time; look there for a high load, ` +
+      "a slow disk, or a daemon that is stopped or too old";
+  }
+  return "the copies were set up, but DRBD did not start them in time; unless the hosts are " +
+    `overloaded, check that they reach each other on TCP port ${port}`;
 }
 
 function finish({ name, isScheduled, hasResource }: NewDisk, cluster: Cluster): Finish<Added> {

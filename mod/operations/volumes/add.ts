@@ -11,10 +11,13 @@ import {
 import { ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../node/votes.ts";
 import { beginDisk, type NewDisk, startDisk, undoDisk } from "../disks/add.ts";
-import { diskIn, membersOf, nodeName, writeDisk } from "../disks/stored.ts";
-import { type Cluster, operation } from "../operation.ts";
+import { diskIn, membersOf, nodeName, usage, writeDisk } from "../disks/stored.ts";
+import { type Cluster, type Finish, operation } from "../operation.ts";
 import { isBase } from "../../base/volumes/labels.ts";
 import { chooseIdentity, requireFreeLabel, requireLabels } from "./identity.ts";
+import { SNAPSHOT_NAME } from "../../base/volumes/snapshot.ts";
+import { findOrigin, type InitialContent } from "./origin.ts";
+import { readVolume } from "./stored.ts";
 
 const MIB = 1024 ** 2;
 
@@ -22,11 +25,15 @@ export const VOLUME_ADD = operation({
   name: "volume add",
   method: "POST",
   path: "/v1/volumes",
-  summary: "Creates an empty volume for a storage of Proxmox VE",
+  summary: "Creates an empty volume, or a clone, for a storage of Proxmox VE",
   input: () => ({
     name: z.string().regex(VOLUME_NAME),
     storage: z.string().regex(STORAGE_ID),
-    size_bytes: volumeSize(),
+    size_bytes: volumeSize().optional(),
+    clone_of: z.strictObject({
+      volume: z.string().regex(VOLUME_NAME),
+      snapshot: z.string().regex(SNAPSHOT_NAME),
+    }).optional().meta({ description: "In place of a size: the snapshot whose blocks it shares" }),
     pool: z.string().regex(POOL_NAME).max(120).meta({
       description: "A thin pool such as pve/data, or a ZFS dataset",
     }),
@@ -36,32 +43,50 @@ export const VOLUME_ADD = operation({
     }),
   }),
   result: () => z.strictObject({ disk: z.string() }),
-  problems: ["cli.usage", "storage.disk-exists", "storage.no-copy", "storage.volume-unready"],
+  problems: [
+    "cli.usage",
+    "storage.disk-exists",
+    "storage.no-copy",
+    "storage.no-volume",
+    "storage.volume-unready",
+  ],
   // Proxmox VE gives up after a minute.
   timeoutS: 50,
   subject: ({ name }) => name,
   locks: ({ name }) => [`disk ${name}`],
-  *begin({ name, storage, size_bytes: bytes, pool, nodes, replacement }, cluster) {
+  *begin({ name, storage, size_bytes, pool, nodes, replacement, clone_of: source }, cluster) {
     const pair = nodes ?? membersOf(cluster);
     const away = findAbsentNode(pair, storage, cluster);
-    requireFreeLabel(cluster.files, name);
-    const { disk, device } = chooseIdentity(cluster.files, name);
-    if (device !== name || isBase(name)) requireLabels(cluster, `using the name ${name} now`);
+    const present = pair.filter((node) => node !== away);
+    const { bytes, diskBytes, holders, origin } = source === undefined
+      ? planEmpty(size_bytes, present)
+      : findOrigin(cluster.files, { ...source, storage }, present);
 
-    const size = `${Math.ceil(bytes / MIB)}M`;
-    const state = yield* beginDisk(
-      { name: disk, size, from: encodePoolStrictly(pool), nodes: pair, resource: false },
-      cluster,
-    );
-    if (away !== undefined) {
-      // A restore has deleted the former volumes by now. The other node fills its copy when it returns.
-      const current = pair.filter((node) => node !== away);
-      const alone = { current, relocating: [away], flaws: { [away]: "incomplete" } } as const;
+    requireFreeLabel(cluster.files, name);
+    // What a slow node has left of an earlier attempt must not pass for a clone, nor a clone for empty.
+    const stem = origin ? `${name}.${cluster.now.toString(36)}` : name;
+    const { disk, device } = chooseIdentity(cluster.files, stem);
+    const isPlain = device === name && !isBase(name);
+    if (!isPlain) requireLabels(cluster, origin ? "a linked clone" : `using the name ${name} now`);
+
+    const from = encodePoolStrictly(pool);
+    const definition = { name: disk, size: String(diskBytes), from, nodes: pair, resource: false };
+    const state = yield* beginDisk(definition, cluster);
+    const late = pair.find((node) => !holders.includes(node));
+    if (late !== undefined) {
+      // That node fills its copy as a replaced host does.
+      const alone = {
+        current: holders,
+        relocating: [late],
+        flaws: { [late]: "incomplete" },
+      } as const;
       writeDisk(cluster.files, disk, { ...diskIn(cluster.files, disk), ...alone });
     }
+
     const volume = {
       name,
-      device: device === name ? undefined : device,
+      device: isPlain ? undefined : device,
+      origin,
       createdAt: cluster.now,
       storage,
       bytes,
@@ -77,16 +102,28 @@ export const VOLUME_ADD = operation({
   steps: {
     next(added: NewDisk, cluster) {
       const step = diskIn(cluster.files, added.name).isNew ? startDisk(added, cluster) : null;
-      return step !== null && "wait" in step ? step : { result: { disk: added.name } };
+      return step !== null && "wait" in step ? step : finish(added, cluster);
     },
     undo(added, cluster) {
       const step = undoDisk(added, cluster);
-      if ("result" in step) return { result: { disk: added.name } };
+      if ("result" in step) return finish(added, cluster);
       cluster.files.remove(volumePath(added.name));
       return step;
     },
   },
 });
+
+function planEmpty(bytes: number | undefined, holders: readonly string[]): InitialContent {
+  if (bytes === undefined) throw usage("specify size_bytes or clone_of");
+  return { bytes, diskBytes: Math.ceil(bytes / MIB) * MIB, holders };
+}
+
+/** From now on, a clone does not depend on its origin. */
+function finish({ name: disk }: NewDisk, { files }: Cluster): Finish<{ disk: string }> {
+  const volume = readVolume(files, disk);
+  if (volume?.origin) files.write(volumePath(disk), printVolume({ ...volume, origin: undefined }));
+  return { result: { disk } };
+}
 
 /** Throws unless there are two nodes, and one of them is up. */
 function findAbsentNode(

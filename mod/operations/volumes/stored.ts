@@ -28,6 +28,7 @@ export const VOLUME_KIND: RecordKind<Volume> = {
     ...volume,
     snapshots: volume.snapshots.filter(({ state }) => state === "complete"),
     claim: null,
+    origin: undefined,
     rollback: null,
     residue: undefined,
     isRestored: true,

@@ -5,7 +5,13 @@
  * @module
  */
 import { POOL_NAME } from "../../base/cluster/disk_place.ts";
-import { DEVICE_PREFIX, STORAGE_ID, STORAGE_TYPE, VOLUME_NAME } from "../../base/volumes/volume.ts";
+import {
+  BASE_SNAPSHOT,
+  DEVICE_PREFIX,
+  STORAGE_ID,
+  STORAGE_TYPE,
+  VOLUME_NAME,
+} from "../../base/volumes/volume.ts";
 import { MIGRATION_DIRECTORY, PLUGIN_PACKAGE } from "../guests/migration_calls.ts";
 import { MOVE_GUARD } from "./move_guard.ts";
 import { PATHS } from "./plugin_paths.ts";
@@ -140,8 +146,8 @@ sub status {
 
 sub volume_has_feature {
     my ($class, $config, $feature, $id, $volume, $snapshot) = @_;
-    my @features = $snapshot ? qw(copy)
-        : ($class->parse_volname($volume))[5] ? qw(copy sparseinit)
+    my @features = $snapshot ? qw(clone copy)
+        : ($class->parse_volname($volume))[5] ? qw(clone copy sparseinit)
         : qw(copy rename snapshot sparseinit template);
     return (grep { $_ eq $feature } @features) ? 1 : undef;
 }
@@ -185,15 +191,11 @@ sub find_free_diskname {
     return "vm-$vmid-disk-$number";
 }
 
-sub alloc_image {
-    my ($class, $id, $config, $vmid, $format, $volume, $kib) = @_;
-    die "this storage has only the format raw\n" if $format ne 'raw';
-    $volume ||= $class->find_free_diskname($id, $config, $vmid);
-    die "the name must start with vm-$vmid-\n" if ($class->parse_volname($volume))[1] !~ /^vm-$vmid-/;
+sub add_volume {
+    my ($id, $config, %fields) = @_;
     my $operation = request('POST', 'volumes', {
-        name => $volume,
+        %fields,
         storage => $id,
-        size_bytes => 512 * POSIX::ceil(2 * $kib),
         pool => name_pool($config),
         $is_replacing ? (replacement => \1) : (),
         $config->{nodes} ? (nodes => [sort keys %{ $config->{nodes} }]) : (),
@@ -203,7 +205,24 @@ sub alloc_image {
         $operation = request('GET', "operations/$operation->{id}");
     }
     fail($operation->{problem}) if $operation->{problem};
+}
+
+sub alloc_image {
+    my ($class, $id, $config, $vmid, $format, $volume, $kib) = @_;
+    die "this storage has only the format raw\n" if $format ne 'raw';
+    $volume ||= $class->find_free_diskname($id, $config, $vmid);
+    die "the name must start with vm-$vmid-\n" if ($class->parse_volname($volume))[1] !~ /^vm-$vmid-/;
+    add_volume($id, $config, name => $volume, size_bytes => 512 * POSIX::ceil(2 * $kib));
     $is_new{$volume} = 1;
+    return $volume;
+}
+
+sub clone_image {
+    my ($class, $config, $id, $origin, $vmid, $snapshot) = @_;
+    call($origin, 'prepare-clone') if !$snapshot;
+    my $volume = $class->find_free_diskname($id, $config, $vmid);
+    my $source = { volume => $origin, snapshot => $snapshot || '${BASE_SNAPSHOT}' };
+    add_volume($id, $config, name => $volume, clone_of => $source);
     return $volume;
 }
 

@@ -25,6 +25,7 @@ import {
   judgePromotion,
   judgeResync,
 } from "./judge.ts";
+import { isToBeMade } from "../../base/cluster/disk_place.ts";
 
 /**
  * How long pentad waits for DRBD to make progress before it retries a connection or a request, or
@@ -226,7 +227,9 @@ export class CopyDecisions<Question extends CopyQuestion> {
     yield* this.#mend(name, { state, disk });
     yield* this.#report(name, { state, disk });
     if (isOwnedByOther(disk, self)) return;
-    const isEmpty = isBlank(state) || isBlankAlone(state, disk, self);
+    // Until both nodes have reported their devices, it is unknown whether anything must be copied.
+    const isEmpty = (isBlank(state) && !Object.values(disk.devices).some(isToBeMade)) ||
+      isBlankAlone(state, disk, self);
     if (isEmpty && disk.isNew && disk.current.join() === self && isSizeSettled(disk)) {
       // Without the peer, only the record tells a new copy from one that is half synchronized.
       if (!state.isReached) yield { step: "barrier", name };

@@ -15,7 +15,16 @@ import { cutDuring, DEVICE, LabStorage, VOLUME } from "./storage.ts";
 const NAME = "volumes have one writer, and their copies and snapshots stay equal";
 const missing = labMissing() ?? programsMissing("drbdadm", "systemctl", "lvs", "thin_delta");
 const MIB = 1024 ** 2;
-const STEPS = [allocate, rollBackElsewhere, migrate, fillPool, cutInSnapshot, cutInRollback, free];
+const STEPS = [
+  allocate,
+  rollBackElsewhere,
+  migrate,
+  cloneTemplate,
+  fillPool,
+  cutInSnapshot,
+  cutInRollback,
+  free,
+];
 
 Deno.test({
   name: NAME,
@@ -45,8 +54,9 @@ async function allocate(storage: LabStorage, first: LabNode, second: LabNode): P
     528 * 1024,
   );
   await storage.call(first, "free_image", long);
-  assert.deepEqual(await storage.call(second, "list_images"), [
-    [{ volid: `pentad:${VOLUME}`, format: "raw", size: 16 * MIB, vmid: 100 }],
+  const images = (await storage.call(second, "list_images")).flat().map(Object);
+  assert.deepEqual(images.map((each) => ({ ...each, ctime: each.ctime > 0 })), [
+    { volid: `pentad:${VOLUME}`, format: "raw", size: 16 * MIB, vmid: 100, ctime: true },
   ]);
   const [total, , used] = await storage.call(first, "status");
   assert.ok(total === 100 * MIB && Number(used) < MIB);
@@ -71,34 +81,35 @@ async function rollBackElsewhere(
   await storage.expectCopies(before);
 }
 
-/** Each `sleep` stands for a QEMU that has the volume open. */
+/** Each `sleep` stands for a QEMU that has the volume open. VM 200 has borrowed it. */
 async function migrate(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
   const { site } = storage;
   const open =
     `exec 3<> ${DEVICE}; sleep infinity < /dev/null > /dev/null 2>&1 & echo $! > /run/guest.pid`;
+  const define = `printf "lock: migrate\\nscsi0: pentad:${VOLUME}\\n" | pentad config set`;
   const write = `dd if=/dev/urandom of=${DEVICE} bs=4k count=1 oflag=direct`;
   await site.run(
     first,
     "for each in nodes nodes/h1 nodes/h2 nodes/h1/qemu-server nodes/h2/qemu-server; do " +
-      "pentad config mkdir $each; done; echo | pentad config set nodes/h1/qemu-server/100.conf",
+      `pentad config mkdir $each; done; ${define} nodes/h1/qemu-server/200.conf`,
   );
   const before = await storage.write(first, 0, 1);
   await site.run(first, open);
   await assert.rejects(
     storage.call(second, "activate_volume", VOLUME),
-    /in use on h1.*pentad protect vm:100/,
+    /in use on h1.*pentad protect vm:200/,
   );
-  await site.run(second, `mkdir ${MIGRATION_DIRECTORY}; touch ${MIGRATION_DIRECTORY}/100.ticket.1`);
+  await site.run(second, `mkdir ${MIGRATION_DIRECTORY}; touch ${MIGRATION_DIRECTORY}/200.ticket.1`);
   await storage.call(second, "activate_volume", VOLUME);
   await site.run(second, `rm -r ${MIGRATION_DIRECTORY}; ${open}`);
   assert.equal(await storage.sum(second), before);
   await assert.rejects(site.run(second, write));
   const last = await storage.write(first, 0, 1);
-  await storage.sendMemory(first);
+  await storage.sendMemory(first, 200);
   const waiting = storage.sum(second);
   await site.run(
     first,
-    "pentad config rm nodes/h1/qemu-server/100.conf; echo | pentad config set nodes/h2/qemu-server/100.conf",
+    `pentad config rm nodes/h1/qemu-server/200.conf; ${define} nodes/h2/qemu-server/200.conf`,
   );
   assert.equal(await waiting, last);
   await site.run(second, write);
@@ -106,12 +117,33 @@ async function migrate(storage: LabStorage, first: LabNode, second: LabNode): Pr
   const after = await storage.sum(second);
   for (const node of site.nodes) {
     const kill =
-      `set +e; id=100; ${VOLUME_FUNCTIONS}unblock_volumes; kill $(cat /run/guest.pid); release_volumes`;
+      `set +e; id=200; ${VOLUME_FUNCTIONS}unblock_volumes; kill $(cat /run/guest.pid); release_volumes`;
     await site.run(node, kill);
   }
   assert.equal((await site.run(second, "drbdsetup role 200")).out.trim(), "Secondary/Secondary");
-  await site.run(first, "pentad config rm nodes/h2/qemu-server/100.conf");
+  await site.run(first, "pentad config rm nodes/h2/qemu-server/200.conf");
   await storage.expectCopies(after);
+}
+
+/** DRBD must not copy a clone, and yet both hosts have its data, also once the template is gone. */
+async function cloneTemplate(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
+  const { site } = storage;
+  const base = "base-300-disk-0";
+  await storage.call(first, "alloc_image", 300, "raw", "", 4096);
+  const device = await storage.open(first, "vm-300-disk-0");
+  await site.run(first, `mkfs.ext4 -q ${device}`);
+  const sum = await storage.sum(first, device);
+  assert.deepEqual(await storage.call(first, "create_base", "vm-300-disk-0"), [base]);
+  assert.deepEqual(await storage.call(first, "clone_image", base, 301), ["vm-301-disk-0"]);
+  assert.equal((await site.run(first, `blockdev --getro ${device}`)).out.trim(), "1");
+  await storage.call(first, "free_image", base);
+
+  assert.equal(await storage.sum(first, await storage.open(first, "vm-301-disk-0")), sum);
+  const renamed = await storage.call(first, "rename_volume", "vm-301-disk-0", 300);
+  assert.deepEqual(renamed, ["pentad:vm-300-disk-0"]);
+  assert.equal(await storage.sum(second, await storage.open(second, "vm-300-disk-0")), sum);
+  assert.match((await site.run(second, "grep -A1 ^202: /proc/drbd")).out, / ns:0 nr:0 /);
+  await storage.call(second, "free_image", "vm-300-disk-0");
 }
 
 async function fillPool(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
@@ -149,6 +181,8 @@ async function cutInSnapshot(storage: LabStorage, first: LabNode, second: LabNod
   const { site } = storage;
   const before = await storage.write(first, 0, 1);
   await storage.call(first, "volume_snapshot", VOLUME, "good");
+  const late = "vm-100-disk-1";
+  await storage.call(first, "alloc_image", 100, "raw", late, 1024);
   await cutDuring(site, second, "lvm", () => storage.call(first, "volume_snapshot", VOLUME, "cut"));
   await storage.write(first, 2, 2);
   await assert.rejects(
@@ -158,10 +192,13 @@ async function cutInSnapshot(storage: LabStorage, first: LabNode, second: LabNod
   await storage.call(first, "volume_snapshot", VOLUME, "vzdump");
   await storage.call(first, "volume_snapshot_delete", VOLUME, "vzdump");
   await storage.call(first, "volume_snapshot_rollback", VOLUME, "good");
-  const late = "vm-100-disk-1";
-  await storage.call(first, "alloc_image", 100, "raw", late, 1024);
-  await storage.call(first, "activate_volume", late);
-  await site.run(first, `echo alone | dd of=${DEVICE_PREFIX}${late} conv=fsync`);
+  // The label passes to a clone while h2 still has the former volume.
+  await storage.call(first, "free_image", late);
+  assert.deepEqual(await storage.call(first, "clone_image", VOLUME, 100, "good"), [late]);
+  const clone = await storage.open(first, late);
+  assert.equal(await storage.sum(first, clone), before);
+  await site.run(first, `echo alone | dd of=${clone} conv=fsync`);
+  const changed = await storage.sum(first, clone);
   await site.whole();
   await storage.expectCopies(before);
   await until(
@@ -169,8 +206,7 @@ async function cutInSnapshot(storage: LabStorage, first: LabNode, second: LabNod
     BEGIN_SECONDS,
     async () => (await first.ask("GET", `/v1/disks/${late}`)).current.length === 2,
   );
-  await storage.call(second, "activate_volume", late);
-  assert.equal((await site.run(second, `head -c 5 ${DEVICE_PREFIX}${late}`)).out, "alone");
+  assert.equal(await storage.sum(second, await storage.open(second, late)), changed);
   await storage.call(second, "free_image", late);
 }
 
@@ -206,6 +242,6 @@ async function free(storage: LabStorage, first: LabNode): Promise<void> {
   );
   for (const node of storage.site.nodes) {
     const { out } = await storage.site.run(node, "lvs; dmsetup ls; losetup; ls /etc/drbd.d");
-    assert.doesNotMatch(out, /vm-+100|dm-\d/);
+    assert.doesNotMatch(out, /vm-+\d|dm-\d/);
   }
 }

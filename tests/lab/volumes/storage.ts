@@ -13,7 +13,7 @@ export const DEVICE = `${DEVICE_PREFIX}${VOLUME}`;
 
 const PERL = "perl -T -I /lab/perl /lab/plugin.pl";
 /** Proxmox VE passes the settings first to these methods, and the ID first to the others. */
-const CONFIG_FIRST = /^volume_/;
+const CONFIG_FIRST = /^(volume_|clone_image|rename_volume)/;
 
 export class LabStorage {
   readonly site: Site;
@@ -50,9 +50,14 @@ lvcreate --type thin-pool -L ${poolMiB}M -n data pve; sync`;
     return JSON.parse((await this.site.run(node, `${PERL} ${method} ${storage} ${words}`)).out);
   }
 
+  /** Activates a volume, and returns its device. */
+  async open(node: LabNode, volume: string): Promise<string> {
+    return String(await this.call(node, "map_volume", volume));
+  }
+
   /** Takes both steps that the plugin adds to the task of a live migration. */
-  async sendMemory(source: LabNode): Promise<void> {
-    await this.site.run(source, `${PERL} begin_migration 100`);
+  async sendMemory(source: LabNode, vmid: number): Promise<void> {
+    await this.site.run(source, `${PERL} begin_migration ${vmid}`);
   }
 
   /** Writes random data to the volume, and returns the checksum of all of it. */

@@ -22,7 +22,7 @@ export const LVM: VolumeManager = {
     const [, , group = "", volume = ""] = path.split("/");
     const wiped = ["--yes", "--wipesignatures", "y", "--addtag", TAG];
     const where = pool
-      ? ["--virtualsize", `${bytes}b`, "--thin", pool.name]
+      ? ["--virtualsize", `${bytes}b`, "--thin", pool]
       : ["--size", `${bytes}b`, group];
     await mustLvm("lvcreate", ...wiped, "--name", volume, ...where);
   },
@@ -44,6 +44,11 @@ export const LVM: VolumeManager = {
       );
     },
     take: takeSnapshots,
+    async clone(snapshot, path) {
+      const name = path.slice(path.lastIndexOf("/") + 1);
+      const usable = ["--permission", "rw", "--setactivationskip", "n", "--addtag", TAG];
+      await mustLvm("lvcreate", "--snapshot", ...usable, "--name", name, snapshot.path);
+    },
     async open({ path }) {
       await mustLvm("lvchange", "--activate", "y", "--ignoreactivationskip", path);
     },

@@ -25,7 +25,7 @@ export interface VolumeManager {
   measureRoom(pool: string, volumes: readonly string[]): Promise<PoolRoom | null>;
   /** True if pentad has created the volume. */
   isOwn(path: string): Promise<boolean>;
-  create(path: string, bytes: number, pool: ThinPool | undefined): Promise<void>;
+  create(path: string, bytes: number, pool: string | undefined): Promise<void>;
   /** Makes its device appear. */
   activate(path: string): Promise<void>;
   extend(path: string, bytes: number): Promise<void>;
@@ -45,6 +45,8 @@ export interface SnapshotManager {
   listIds(origin: string): Promise<readonly string[]>;
   /** Uses as few processes as it can. After a failure, some of the snapshots may exist. */
   take(snapshots: readonly SnapshotName[]): Promise<void>;
+  /** Creates a writable volume at `path` that shares its blocks, and outlives it. */
+  clone(snapshot: SnapshotName, path: string): Promise<void>;
   open(snapshot: SnapshotName): Promise<void>;
   remove(snapshot: SnapshotName): Promise<void>;
   /** True if a block that no snapshot shares takes no room when it is overwritten. */
@@ -56,6 +58,10 @@ export interface SnapshotManager {
    * if the snapshot is known to be empty there, `hole` if the origin is, and otherwise `data`.
    */
   readonly rangesScript: string;
+}
+
+export function nameSnapshot(origin: string, id: string): SnapshotName {
+  return { origin, id, path: `${origin}_${id}` };
 }
 
 export function roundToLevel(percent: number): number {

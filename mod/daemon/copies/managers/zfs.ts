@@ -116,6 +116,7 @@ export const ZFS: VolumeManager = {
       // A snapshot that has clones disappears with the last of them.
       await must("zfs", "destroy", "-d", `${toName(origin)}@${id}`);
     },
+    clone,
     writesInPlace: false,
     measureScript: MEASURE,
     rangesScript: RANGES,
@@ -150,7 +151,7 @@ async function chooseProperties(path: string): Promise<readonly string[]> {
   ];
 }
 
-export async function clone({ origin, id }: SnapshotName, path: string): Promise<void> {
+async function clone({ origin, id }: SnapshotName, path: string): Promise<void> {
   const options = formatOptions(...await chooseProperties(path));
   await must("zfs", "clone", ...options, `${toName(origin)}@${id}`, toName(path));
   await ZFS.activate(path);
