@@ -22,7 +22,7 @@ export interface CopyIdentity {
   readonly path: string | null;
   /** Present for a thin volume that pentad has created. */
   readonly pool?: PoolUse | undefined;
-  /** Set while a disk is new, if its thin volume was created for it, and so has only zeros. */
+  /** Set while a disk is new, if its thin volume was created for it, with zeros or as the clone it asks for. */
   readonly isZeroed?: true | undefined;
 }
 
