@@ -11,6 +11,7 @@ export interface AcceptedDifference {
 export const ACCEPTED_DIFFERENCES: readonly AcceptedDifference[] = [
   { topic: "cache mode" },
   { topic: "size" },
+  { topic: "Move Storage" },
   {
     topic: "live migration outside HA",
     refusal: { steps: /^vm migrate-outside-ha:/, text: "Only a guest in HA can migrate live" },

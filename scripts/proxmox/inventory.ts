@@ -105,7 +105,7 @@ function listPlain(
     const name = backing.path.slice(folder.length);
     const prefix = folder + (poolKind === "zfs" ? `${name}@` : `snap_${name}_`);
     const snapshots = backings.filter(({ path }) => path.startsWith(prefix))
-      .map(({ path }) => path.slice(prefix.length)).filter((each) => each !== "__base__");
+      .map(({ path }) => path.slice(prefix.length));
     return {
       id: `${id}:${name}`,
       vmid: findVmid(name),

@@ -11,12 +11,16 @@ export type Ledger = Readonly<Record<string, Content>>;
 /** LVM rounds each size up to a multiple of this. */
 const EXTENT_BYTES = 4 * 1024 ** 2;
 const ALLOCATION_RATIO_MAX = 1.2;
+/** The move of a running drive leaves out zeros only in pieces of this size. */
+const MOVED_BYTES = 256 * 1024;
 /** DRBD's metadata, and what is left of it after a growth. */
 const METADATA_BYTES = 512 * 1024;
 /** ext4 zeroes its inode tables in the background, and fills its journal as time passes. */
 const FILE_SYSTEM_SHARE = 0.15;
 /** Only the candidate's boot sector counts, in this sector. */
 const COUNTER_OFFSET = "512";
+/** ZFS and pentad make linked clones from a hidden snapshot; LVM needs none. */
+const BASE_SNAPSHOT = "__base__";
 const UNIQUE_LINE = /^(#|(smbios1|vmgenid|meta|snaptime):|$)/;
 
 /** Some commands exit with 0 although their task has failed, so pentad's errors count too. */
@@ -87,7 +91,10 @@ export function checkCopies(
 
 function compareVolumes(twins: Twins<ObservedVolume>): string[] {
   const { reference, candidate } = twins;
-  const found = compareSets("the snapshot", mapSides((side) => twins[side].snapshots));
+  const found = compareSets(
+    "the snapshot",
+    mapSides((side) => twins[side].snapshots.filter((name) => name !== BASE_SNAPSHOT)),
+  );
   if (Math.ceil(candidate.bytes / EXTENT_BYTES) !== Math.ceil(reference.bytes / EXTENT_BYTES)) {
     found.push(`it has ${candidate.bytes} bytes, and its twin ${reference.bytes}`);
   }
@@ -96,7 +103,8 @@ function compareVolumes(twins: Twins<ObservedVolume>): string[] {
   if (model === undefined) return found;
   const overhead = METADATA_BYTES +
     (candidate.format === "files" ? FILE_SYSTEM_SHARE * candidate.bytes : 0);
-  const modelBytes = model.allocated ?? Infinity;
+  const pieces = new Set(Object.keys(model.blocks).map((at) => Math.floor(+at / MOVED_BYTES)));
+  const modelBytes = Math.max(model.allocated ?? Infinity, pieces.size * MOVED_BYTES);
   for (const { node, content, allocated } of candidate.copies) {
     if (candidate.format !== "opaque") {
       const places = findUnequal(model.content, content).filter((key) => key !== COUNTER_OFFSET);
