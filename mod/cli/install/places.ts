@@ -8,6 +8,7 @@ import { MAN_MARK } from "../man/man_mark.ts";
 import { formatHost } from "../../base/address.ts";
 import { isNodeName } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { DRBD_SHUTDOWN_UNITS } from "../../host/linux/system/systemd.ts";
 
 /**
  * The paths of pentad's files. All start with `root`, which is normally "", but is a directory in
@@ -141,6 +142,7 @@ export const UNIT =
   `${UNIT_HEAD}After=network-online.target local-fs.target remote-fs-pre.target remote-fs.target
 After=resource-agents-deps.target dbus.service
 After=multipathd.service blk-availability.service libvirtd.service docker.service
+After=${DRBD_SHUTDOWN_UNITS}
 Wants=network-online.target resource-agents-deps.target
 StartLimitIntervalSec=0
 

@@ -1,5 +1,6 @@
 /** The units that take the place of Proxmox VE's own. `DESIGN.md` explains their order. @module */
 import { HAND_OVER_MARK } from "../../host/linux/fs/pmxcfs.ts";
+import { DRBD_SHUTDOWN_UNITS } from "../../host/linux/system/systemd.ts";
 import { SIGNALS, SIGNALS_FOLDER, TREE } from "./paths.ts";
 
 /** A command line for a unit, in which systemd expands nothing. */
@@ -44,6 +45,7 @@ export const MASK_NOTE = `${HAND_OVER_MARK}
 export const PENTAD_DROP_IN = `${HAND_OVER_MARK}
 [Unit]
 After=network-online.target local-fs.target dbus.service multipathd.service open-iscsi.service
+After=${DRBD_SHUTDOWN_UNITS}
 Wants=pve-cluster.service pve-ha-lrm.service
 
 [Service]

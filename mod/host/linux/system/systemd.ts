@@ -81,3 +81,7 @@ export class ServiceNotifier {
     this.#way.send(encodeText(text));
   }
 }
+
+/** At shutdown, these units of drbd-utils take all disks down, so pentad must have stopped before. */
+export const DRBD_SHUTDOWN_UNITS =
+  "drbd-graceful-shutdown.service drbd-graceful-disconnect.service drbd-graceful-down.service";
