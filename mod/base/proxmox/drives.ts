@@ -5,6 +5,8 @@ export const GUEST_ID = /^(vm|ct):([1-9]\d{0,8})$/;
 export const CLOUD_INIT = /[:/](vm-\d+-)?cloudinit(\.\w+)?$/;
 /** It copies each page before the write, so a guest cannot change it between the two copies. */
 export const CACHE_MODE = "cache=writethrough";
+/** Cached drives on such block devices have hung with io_uring, so Proxmox VE avoids it on LVM too. */
+export const AIO_MODE = "aio=threads";
 
 const DRIVE_LINE =
   /^((?:ide|sata|scsi|virtio|efidisk|tpmstate|mp|unused)\d+|rootfs|vmstate):\s*(\S.*)$/;

@@ -673,8 +673,9 @@ export const HA: Explanations = {
   "ha.cache-mode": [
     "with none or directsync, a page that the guest changes during a write can differ between " +
     "the copies; with unsafe, a takeover loses confirmed writes",
-    "the drive's line sets that mode, or aio=native, which needs it",
-    "set cache=writethrough with the command that pentad status shows, and reboot the guest",
+    "the drive's line sets that mode, or aio=native, which needs it; or the drive was " +
+    "attached or moved while the guest ran",
+    "follow the warning: the line needs cache=writethrough, and the guest a new process",
   ],
   "ha.unused-volume": [
     "a takeover works, but each migration copies that volume, and fails after a takeover",

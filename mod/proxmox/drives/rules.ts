@@ -1,10 +1,12 @@
 /** What the definition of a guest on replicated disks should say. Pure. @module */
 import { STORAGE_ID } from "../../base/volumes/volume.ts";
 import {
+  AIO_MODE,
   CACHE_MODE,
   type Drive,
   findGuestAt,
   findSetting,
+  type GuestPlace,
   isHardDisk,
   isUnused,
   listDrives,
@@ -18,17 +20,37 @@ import { DISK_LINKS } from "../../ha/agents/vm/disk_links.ts";
 import type { DriveFault } from "../../node/view.ts";
 
 /**
- * Returns the definition with the cache mode on its replicated drives; null if nothing is to change.
+ * Returns the definition with the modes that its replicated drives lack; null if nothing is to change.
  * A task that has written a `lock:` line may work from a copy of the definition, so that waits.
  */
 export function addCacheMode(text: string): string | null {
-  const due = listDrives(text).filter((each) => isReplicated(each) && takesCacheMode(each)).map((
-    { line },
-  ) => line);
-  if (due.length === 0 || findSetting(text, "lock") !== null) return null;
-  return text.split("\n").map((line, at) =>
-    due.includes(at) ? `${line.trimEnd()},${CACHE_MODE}` : line
-  ).join("\n");
+  if (findSetting(text, "lock") !== null) return null;
+  const lines = text.split("\n");
+  for (const drive of listCachedDrives(text)) {
+    const missing = [
+      ...propertyIn(drive.value, "aio") === null ? [AIO_MODE] : [],
+      ...takesCacheMode(drive) ? [CACHE_MODE] : [],
+    ];
+    if (missing.length > 0) lines[drive.line] = [lines[drive.line]?.trimEnd(), ...missing].join();
+  }
+  const edited = lines.join("\n");
+  return edited === text ? null : edited;
+}
+
+/** Returns the replicated hard disks whose line has a cached mode, or will get one. */
+export function listCachedDrives(text: string): readonly Drive[] {
+  return listDrives(text).filter((each) =>
+    isReplicated(each) && isHardDisk(each) && findUnfitMode(each) === null
+  );
+}
+
+/** Describes a drive that QEMU opened before its line had the cache mode. */
+export function describeDirectDrive({ id, vmid }: GuestPlace, { key }: Drive): DriveFault {
+  return {
+    code: "ha.cache-mode",
+    what: `${key} of ${id} still uses direct I/O, so its copies can differ`,
+    fix: `migrate the guest, or run qm reboot ${vmid}`,
+  };
 }
 
 export function listDriveFaults(

@@ -1,21 +1,29 @@
 /** Sets the cache mode of replicated drives, finds their faults, and offers the storage. @module */
 // deno-lint-ignore-file no-await-in-loop -- one process at a time, however many guests there are
 import { messageOf } from "../../base/problem/message_of.ts";
-import { findGuestAt } from "../../base/proxmox/drives.ts";
+import { findGuestAt, type GuestPlace } from "../../base/proxmox/drives.ts";
 import { PLUGIN_FILE, STORAGES_FILE, storagesOf } from "../../base/proxmox/storages.ts";
+import {
+  DEVICE_PREFIX,
+  nameDevice,
+  parseVolume,
+  VOLUMES_FOLDER,
+} from "../../base/volumes/volume.ts";
 import { fileText } from "../../ha/mod.ts";
 import { pathExists } from "../../host/linux/fs/off_thread.ts";
 import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
 import { resultOf } from "../../host/linux/system/command.ts";
 import type { DriveFault } from "../../node/view.ts";
 import type { Fact } from "../../streams.ts";
+import { QEMU_FOLDER } from "../guests/presence.ts";
 import type { HostParts } from "../host/service.ts";
 import { tryWithLock } from "./definition_lock.ts";
+import { findDirectDevices } from "./direct_io.ts";
 import { OFFER_FILE, planOffer, updateOffer } from "./offer.ts";
-import { addCacheMode, listDriveFaults } from "./rules.ts";
+import { addCacheMode, describeDirectDrive, listCachedDrives, listDriveFaults } from "./rules.ts";
 
 const FAULTS_MAX = 20;
-const RETRY_MS = { cache: 2000, offer: 60_000 } as const;
+const RETRY_MS = { cache: 2000, process: 5000, offer: 60_000 } as const;
 const PVESM_BOUNDS = { limitMs: 300_000, bytesMax: 1024 } as const;
 
 type Parts = Pick<HostParts, "runtime" | "settings" | "say" | "editText">;
@@ -26,7 +34,11 @@ export class DriveService {
   readonly #faults = new Map<string, readonly DriveFault[]>();
   /** The VMIDs of this node's machines that lack the cache mode, by that path. */
   readonly #due = new Map<string, number>();
+  /** This node's machines whose process may use direct I/O, by that path. */
+  readonly #suspects = new Map<string, GuestPlace>();
+  readonly #processFaults = new Map<string, readonly DriveFault[]>();
   readonly #caching: Chore;
+  readonly #judging: Chore;
   readonly #offering: Chore;
   #storages: ReturnType<typeof storagesOf> | null = null;
   #active: readonly string[] = [];
@@ -38,6 +50,11 @@ export class DriveService {
       RETRY_MS.cache,
       (why) => parts.say(`cannot set a drive's cache mode yet: ${why}`),
     );
+    this.#judging = new Chore(
+      () => this.#judgeProcesses(),
+      RETRY_MS.process,
+      (why) => parts.say(`cannot read a guest's cache mode yet: ${why}`),
+    );
     this.#offering = new Chore(
       () => this.#offerStorage(),
       RETRY_MS.offer,
@@ -46,7 +63,7 @@ export class DriveService {
   }
 
   get faults(): readonly DriveFault[] {
-    return [...this.#faults.values()].flat().slice(0, FAULTS_MAX);
+    return [...this.#faults.values(), ...this.#processFaults.values()].flat().slice(0, FAULTS_MAX);
   }
 
   onStorages(active: readonly string[]): void {
@@ -66,6 +83,7 @@ export class DriveService {
 
   close(): void {
     this.#caching.close();
+    this.#judging.close();
     this.#offering.close();
     this.#due.clear();
   }
@@ -93,8 +111,12 @@ export class DriveService {
     if (!text.includes("pentad")) return;
     const faults = listDriveFaults(path, text, this.#storages ?? new Map());
     if (faults.length > 0) this.#faults.set(path, faults);
-    // Proxmox VE's lock is local, so only the guest's own node can take it.
-    if (guest.node !== this.#parts.settings.name || addCacheMode(text) === null) return;
+
+    // The process and Proxmox VE's lock are on the guest's own node.
+    if (guest.node !== this.#parts.settings.name || guest.kind !== "vm") return;
+    this.#suspects.set(path, guest);
+    this.#judging.request();
+    if (addCacheMode(text) === null) return;
     this.#due.set(path, guest.vmid);
     this.#caching.request();
   }
@@ -106,6 +128,36 @@ export class DriveService {
       await tryWithLock(vmid, () => editText(path, addCacheMode, "the cache mode for replication"));
     }
     return this.#due.size === 0;
+  }
+
+  /** A process gets such a drive only before an edit of its definition, but may end without one. */
+  async #judgeProcesses(): Promise<boolean> {
+    const volumes = this.#mapVolumeDevices();
+    for (const [path, guest] of [...this.#suspects]) {
+      this.#suspects.delete(path);
+      const drives = listCachedDrives(this.#read(path)).filter(({ isPending }) => !isPending);
+      const devices = drives.map(({ source }) => volumes.get(source) ?? source);
+      const direct = await findDirectDevices(`${QEMU_FOLDER}/${guest.vmid}.pid`, devices);
+      if (direct?.length !== 0) this.#suspects.set(path, guest);
+      if (direct === null) continue;
+
+      const faulty = drives.filter((_, at) => direct.includes(devices[at] ?? ""));
+      if (faulty.length === 0) this.#processFaults.delete(path);
+      else this.#processFaults.set(path, faulty.map((drive) => describeDirectDrive(guest, drive)));
+    }
+    return this.#suspects.size === 0;
+  }
+
+  /** Returns the device of each volume, by `STORAGE:LABEL`. */
+  #mapVolumeDevices(): ReadonlyMap<string, string> {
+    const { config } = this.#parts.runtime.node;
+    const devices = new Map<string, string>();
+    for (const { path } of config.list(VOLUMES_FOLDER) ?? []) {
+      const volume = parseVolume(config.read(path) ?? new Uint8Array(0));
+      if (volume?.remains !== null) continue;
+      devices.set(`${volume.storage}:${volume.name}`, DEVICE_PREFIX + nameDevice(volume));
+    }
+    return devices;
   }
 
   async #offerStorage(): Promise<boolean> {

@@ -66,7 +66,7 @@ async function setCacheMode(owner: GuestHost, other: GuestHost): Promise<void> {
   await owner.define("vm:102", "scsi0: pentad:vm-102-disk-0\nscsi1: /dev/pentad/a,cache=none\n");
   await owner.until(
     "it is set",
-    async () => /disk-0,cache=writethrough\n/.test(await owner.must("qm config 102")),
+    async () => /disk-0,aio=threads,cache=writethrough\n/.test(await owner.must("qm config 102")),
   );
   await other.untilStatus("the fault shows", (status) => status.drive_faults?.length === 1);
   assert.match(await run(other, "status", 3), /scsi1 of vm:102 has cache=none/);

@@ -20,9 +20,20 @@ Deno.test("only replicated hard disks without a mode get one", () => {
       "ide2: pentad:vm-1-cloudinit,media=cdrom",
     ]
   ) {
-    const wanted = marked.replaceAll("+", ",cache=writethrough");
+    const wanted = marked.replaceAll("+", ",aio=threads,cache=writethrough");
     assert.equal(addCacheMode(marked.replaceAll("+", "")), wanted === marked ? null : wanted);
     assert.equal(addCacheMode(wanted), null);
+  }
+});
+
+Deno.test("a mode that the line has is kept, and only the other one is added", () => {
+  for (
+    const [has, gets] of [["cache=writeback", "aio=threads"], [
+      "aio=io_uring",
+      "cache=writethrough",
+    ]]
+  ) {
+    assert.equal(addCacheMode(`scsi0: ${VOLUME},${has}`), `scsi0: ${VOLUME},${has},${gets}`);
   }
 });
 

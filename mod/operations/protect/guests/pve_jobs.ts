@@ -1,5 +1,5 @@
 /** The jobs that call Proxmox VE's own code. Pure. @module */
-import { CACHE_MODE, CLOUD_INIT } from "../../../base/proxmox/drives.ts";
+import { AIO_MODE, CACHE_MODE, CLOUD_INIT } from "../../../base/proxmox/drives.ts";
 import type { Script } from "../host_calls.ts";
 import { NOTE } from "../task.ts";
 import type { Guest } from "./guest.ts";
@@ -117,13 +117,14 @@ sub move_volume {
     die "it is no longer $source\n" if $line !~ /(^|[,=])\Q$source\E(,|$)/;
     # Its name is fixed, so a leftover would be in the way.
     free_volume("$storage:vm-$vmid-cloudinit") if $extra{cloudinit};
+    my $modes = ($line =~ /\baio=/ ? '' : '${AIO_MODE},') . '${CACHE_MODE}';
     # Before the move, because version 9 opens the new volume in the mode of the definition.
-    edit_drive($key, sub { $_[0] =~ /\bcache=/ ? $_[0] : "$_[0],${CACHE_MODE}" }) if $extra{cache};
+    edit_drive($key, sub { $_[0] =~ /\bcache=/ ? $_[0] : "$_[0],$modes" }) if $extra{cache};
     run_task('resize_vm', disk => $key, size => $extra{size}) if $extra{size} && $extra{size} > read_size($source);
     my @call = $is_vm ? ('move_vm_disk', disk => $key) : ('move_volume', volume => $key);
     if (!eval { run_task(@call, storage => $storage, delete => 1); 1 }) {
       my $error = $@;
-      eval { edit_drive($key, sub { $_[0] =~ s/,${CACHE_MODE}//r }) } if $extra{cache};
+      eval { edit_drive($key, sub { $_[0] =~ s/,$modes//r }) } if $extra{cache};
       die $error;
     }
     free_replicated_source($source) if $extra{replicated} && !$extra{cloudinit};
