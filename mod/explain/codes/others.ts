@@ -152,9 +152,10 @@ export const OTHERS: Explanations = {
     "an earlier version of pentad let Proxmox VE accept the join, but no member runs corosync",
   ],
   "proxmox.host-changed": [
-    "Proxmox VE's own services could act on the guests, or this host lacks a part that they need",
+    "Proxmox VE's own services could act on the guests, this host lacks a part that they need, " +
+    "or code that pentad relies on has changed",
     "an update of Proxmox VE, or a change to its units or to sshd",
-    "follow the warning; pentad install repairs most of these without stopping a guest",
+    "follow the warning; pentad install repairs units and sshd without stopping a guest",
   ],
   "proxmox.not-under-ha": [
     "if their host fails, these guests stay down until it is back",

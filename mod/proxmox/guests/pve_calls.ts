@@ -7,6 +7,7 @@
  */
 import type { GuestAction } from "../../ha/agents/action.ts";
 import type { OperationResult } from "../../host/ports.ts";
+import { renderRefusal } from "../internals/refusal.ts";
 
 /** Identifies a virtual machine or a container. */
 export type Guest = Pick<GuestAction, "kind" | "vmid">;
@@ -42,7 +43,8 @@ const LOG_LINES = 8;
  * The guest must not inherit pentad's marks, or it could never be left running without pentad. The
  * task still counts as the resource's, by its control group and its parent.
  */
-const CALL = String.raw`use strict;
+function renderCall(refusal: string): string {
+  return String.raw`use strict;
 $| = 1;
 $ENV{PATH} = '${PVE_PATH}';
 my ($module, $method, %parameters) = @ARGV;
@@ -51,6 +53,7 @@ my $status = eval {
   for ('PVE::INotify', 'PVE::ProcFSTools', 'PVE::RPCEnvironment', 'PVE::Tools', $module) {
     require(s{::}{/}gr . '.pm');
   }
+  ${refusal}
   my $environment = PVE::RPCEnvironment->init('ha');
   $environment->init_request();
   $environment->set_user('root@pam');
@@ -69,6 +72,7 @@ my $status = eval {
 } // "$@";
 print "\npve-status: ", $status =~ s/\s+/ /gr, "\n";
 exit($status =~ /^(OK|WARNINGS: \d+)$/ ? 0 : 1);`;
+}
 
 /** Lines of a task's log that report progress, or that only repeat the task's status. */
 const ROUTINE = /^(TASK |task started by |$)/;
@@ -80,7 +84,8 @@ const UNEXPLAINED =
 export function pveCommand(guest: Guest, call: PveCall): readonly string[] {
   const parameters = Object.entries({ vmid: guest.vmid, ...parametersOf(guest, call) });
   const method = call.verb === "migrate" ? "migrate_vm" : `vm_${call.verb}`;
-  return ["perl", "-e", CALL, moduleOf(guest, call), method, ...parameters.flat().map(String)];
+  const program = renderCall(chooseRefusal(guest, call));
+  return ["perl", "-e", program, moduleOf(guest, call), method, ...parameters.flat().map(String)];
 }
 
 /** Returns the environment for {@link pveCommand}; `path` is where Perl is searched for. */
@@ -108,6 +113,17 @@ function linesOf(output: string, label: string): string[] {
   const prefix = `pve-${label}: `;
   const lines = output.split("\n").filter((line) => line.startsWith(prefix));
   return lines.map((line) => line.slice(prefix.length).trim());
+}
+
+/** A guest must not start if nothing could kill it, nor migrate live without supervision. */
+function chooseRefusal({ kind }: Guest, call: PveCall): string {
+  if (call.verb === "start") {
+    return kind === "vm"
+      ? renderRefusal("start a machine", "machinePid", "machineGroup")
+      : renderRefusal("start a container", "containerSocket", "containerGroup");
+  }
+  const isLive = kind === "vm" && call.verb === "migrate" && call.online;
+  return isLive ? renderRefusal("migrate a running machine", "liveMigration") : "";
 }
 
 function moduleOf({ kind }: Guest, { verb }: PveCall): string {

@@ -9,7 +9,7 @@ import { findSelfCommand } from "../../host/linux/data/worker_command.ts";
 import { offThread } from "../../host/linux/fs/off_thread.ts";
 import { resultOf } from "../../host/linux/system/command.ts";
 import type { ProxmoxHostFault } from "../../node/view.ts";
-import { SIGNALS, UNITS_FOLDER } from "./paths.ts";
+import { PACKAGES_FILE, PERL_FOLDER, SIGNALS, UNITS_FOLDER } from "./paths.ts";
 
 export const FAULT_LOOK_MS: Millis = 4000;
 /** Limits on the age of a result, for changes that leave {@link WATCHED} as it is. */
@@ -20,7 +20,8 @@ export const START_MS: Millis = 300_000;
 const UNITS = ["corosync", "pve-cluster", "pve-ha-crm", "pve-ha-lrm", "watchdog-mux"];
 /** A change to one of these starts a check. systemd renews a unit's link with each start. */
 const WATCHED: readonly string[] = [
-  "/var/lib/dpkg/status",
+  PACKAGES_FILE,
+  ...["", "/API2", "/QemuServer", "/Storage/Custom"].map((name) => `${PERL_FOLDER}/PVE${name}`),
   "/etc/ssh/sshd_config.d",
   UNITS_FOLDER,
   // Each daemon-reload renews this directory, and each repair includes one.
@@ -40,7 +41,7 @@ export const LOCAL_PROBE: HostProbe = {
     offThread(path, Deno.lstat).then(({ ino, mtime }) => `${ino} ${mtime?.getTime()}`, () => null),
   async check() {
     const command = ["nice", ...findSelfCommand(), "proxmox-faults"];
-    return JSON.parse((await resultOf(command, { limitMs: 120_000, bytesMax: 65_536 })).out);
+    return JSON.parse((await resultOf(command, { limitMs: 300_000, bytesMax: 65_536 })).out);
   },
 };
 

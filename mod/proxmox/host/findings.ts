@@ -8,6 +8,7 @@ import { hostName } from "../../host/linux/system/host_facts.ts";
 import { systemdRuns } from "../../host/linux/system/systemd.ts";
 import { processNames } from "../../host/linux/watchdog/watchdog_claims.ts";
 import type { ProxmoxHostFault } from "../../node/view.ts";
+import { findBrokenReliances } from "../internals/check.ts";
 import { settingsOf } from "./host_settings.ts";
 import { COROSYNC, CRM, LRM, MUX } from "./masks.ts";
 import { HOST_STEPS } from "./mod.ts";
@@ -35,7 +36,7 @@ const DAMAGE: Readonly<Record<HostStepName, string>> = {
 type Check = (host: PveHost) => readonly Finding[] | Promise<readonly Finding[]>;
 
 /** `pentad check` shows all findings of these, and `pentad status` their failures. */
-const CHECKS: readonly Check[] = [ofVersion, ofSettings, ofSteps];
+const CHECKS: readonly Check[] = [ofVersion, ofSettings, ofSteps, ofReliances];
 
 /** The findings of `pentad check` on a host where pentad serves Proxmox VE, or should. */
 export async function proxmoxFindings(host: PveHost): Promise<Finding[]> {
@@ -123,6 +124,10 @@ async function ofSteps(host: PveHost): Promise<Finding[]> {
   } catch (error) {
     return [ill("warn", CHECK, `the units cannot be checked: ${messageOf(error)}`, "run as root")];
   }
+}
+
+async function ofReliances({ root }: PveHost): Promise<Finding[]> {
+  return (await findBrokenReliances(root)).map(({ what, fix }) => ill("fail", CHECK, what, fix));
 }
 
 function repairFor(step: HostStepName, running: ReadonlySet<string>): string {

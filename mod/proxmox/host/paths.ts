@@ -1,6 +1,8 @@
 /** Paths that the command line, the units and the daemon share. @module */
 
 export const UNITS_FOLDER = "/etc/systemd/system";
+export const PERL_FOLDER = "/usr/share/perl5";
+export const PACKAGES_FILE = "/var/lib/dpkg/status";
 export const TREE = "/etc/pve";
 
 /** The path in the tree to which root's `authorized_keys` links. */

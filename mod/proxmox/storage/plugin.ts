@@ -13,6 +13,7 @@ import {
   VOLUME_NAME,
 } from "../../base/volumes/volume.ts";
 import { MIGRATION_DIRECTORY, PLUGIN_PACKAGE } from "../guests/migration_calls.ts";
+import { quotePerl } from "../internals/probes.ts";
 import { MOVE_GUARD } from "./move_guard.ts";
 import { PATHS } from "./plugin_paths.ts";
 import { SNAPSHOTS } from "./plugin_snapshots.ts";
@@ -213,7 +214,6 @@ sub alloc_image {
     $volume ||= $class->find_free_diskname($id, $config, $vmid);
     die "the name must start with vm-$vmid-\n" if ($class->parse_volname($volume))[1] !~ /^vm-$vmid-/;
     add_volume($id, $config, name => $volume, size_bytes => 512 * POSIX::ceil(2 * $kib));
-    $is_new{$volume} = 1;
     return $volume;
 }
 
@@ -300,7 +300,7 @@ use PVE::INotify;
 use PVE::Tools;
 use Time::Local ();
 
-my $SOCKET = '${socket.replace(/['\\]/g, "\\$&")}';
+my $SOCKET = ${quotePerl(socket)};
 ${CLIENT}${MOVE_GUARD}${RESTORE_GUARD}${DECLARATION}${PATHS}${VOLUMES}${SNAPSHOTS}${STREAMS}
 1;
 `;
