@@ -82,6 +82,15 @@ export const DISK_ROWS: readonly Row[] = [
     refusal: "storage.no-copy",
   },
   {
+    kind: "volume rename",
+    request: ["POST", `/v1/volumes/${VOLUME.name}/rename`, { to: "base-100-disk-0" }],
+    prepare(node) {
+      const { name, storage, size_bytes: bytes } = VOLUME;
+      const unused = { snapshots: [], claim: null, rollback: null, remains: null };
+      node.put(`ha/volumes/${name}`, JSON.stringify({ name, storage, bytes, ...unused }));
+    },
+  },
+  {
     kind: "disk adopt",
     request: ADOPT,
     prepare: withAddresses,
