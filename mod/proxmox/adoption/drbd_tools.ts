@@ -22,7 +22,7 @@ export async function installDrbdTools(): Promise<string | null> {
   // Without a subscription, the enterprise repository fails, but Debian's lists are refreshed.
   await run("apt-get", "update", "-qq");
   // After an interruption, apt refuses to work until this has run.
-  await run("dpkg", "--force-confdef", "--force-confold", "--configure", "--pending");
+  await run("dpkg", "--configure", PACKAGE);
   const { err } = await run(...INSTALL, "-o", "DPkg::Lock::Timeout=120", PACKAGE);
   if (hasDrbdTools()) return null;
 
