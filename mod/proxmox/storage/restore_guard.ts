@@ -14,7 +14,35 @@ my $guarded_calls = 0;
 
 sub guards_restore { return $guarded_calls == 2; }
 
-# Returns the size of the archive, which its data takes at least, and the storages that get this data.
+# Returns how much data the log of vzdump reports, less what its rounding may have added.
+sub parse_backup_log {
+    my ($log) = @_;
+    return $1 if $log =~ /Total bytes written: (\d+)/;
+    my $read = sub {
+        my ($words, $error) = @_;
+        return $log =~ /$words ([\d.]+) ([KMGTP])iB/ ? ($1 + $error) * 1024**index(' KMGTP', $2) : 0;
+    };
+    my $bytes = int($read->('INFO: transferred', -0.005) - $read->('backup is sparse:', 0.005));
+    return $bytes > 0 ? $bytes : 0;
+}
+
+# Returns the least that the data of an archive takes in a pool. A backup server does not tell.
+sub measure_backup {
+    my ($path, $is_pool_compressed) = @_;
+    my ($stem, $compression) = $path =~ /\A(.*)\.(?:vma|tar)\.(zst|gz|lzo|bz2)\z/;
+    return $is_pool_compressed ? 0 : -s $path if !$compression;
+    return -s $path if $is_pool_compressed;
+
+    my $bytes = eval { parse_backup_log(PVE::Tools::file_get_contents("$stem.log")) };
+    return $bytes if $bytes;
+
+    # The web interface gives up after 30 s, so only the beginning of a large archive is counted.
+    my $program = { zst => 'zstd', gz => 'gzip', lzo => 'lzop', bz2 => 'bzip2' }->{$compression};
+    ($bytes) = read_output(['timeout', 15, $program, '-dc', $path], ['wc', '-c']) =~ /(\d+)/;
+    return $bytes > -s $path ? $bytes : -s $path;
+}
+
+# Returns the least that the restore writes to each storage of this type, and those storages.
 sub inspect_restore {
     my ($parameters, $archive) = @_;
     my $environment = PVE::RPCEnvironment::get();
@@ -28,8 +56,12 @@ sub inspect_restore {
     my @targets = @mounts ? map { /(?:^|volume=)([\w.-]+):/ ? $1 : $default // '' } @mounts
         : $default // PVE::Storage::extract_vzdump_config($config, $archive) =~ /^#qmdump#map:[^:]+:[^:]+:([^:]*):/mg;
     my %is_target = map { $_ => 1 } @targets;
-    my $bytes = keys %is_target == 1 && eval { -s PVE::Storage::abs_filesystem_path($config, $archive) };
-    return ($bytes || 0, sort keys %is_target);
+    my @own = grep { /${STORAGE_ID.source}/ } sort keys %is_target;
+    return (0, @own) if !@own || keys %is_target > 1;
+
+    my $is_zfs = $config->{ids}{ $own[0] }{pool};
+    my $bytes = eval { measure_backup(PVE::Storage::abs_filesystem_path($config, $archive), $is_zfs) };
+    return (int($bytes || 0), @own);
 }
 
 # Dies if the call would replace a guest, and then lack the room.
@@ -41,7 +73,7 @@ sub check_restore {
     # Proxmox VE reports a missing permission or a damaged archive itself.
     my ($bytes, @targets) = eval { inspect_restore($parameters, $archive) };
     my %body = (vmid => $parameters->{vmid} + 0, size_bytes => $bytes);
-    request('POST', 'volumes/restore-check', { %body, storage => $_ }) for grep { /${STORAGE_ID.source}/ } @targets;
+    request('POST', 'volumes/restore-check', { %body, storage => $_ }) for @targets;
     return 1;
 }
 

@@ -40,10 +40,28 @@ const CASES = [
   ["ostemplate a force 1 restore 1 storage pentad rootfs 4 mp0 local:8,mp=/a", "pentad replace"],
 ] as const;
 
+/** A log of vzdump, and the MiB of data that it proves. */
+const LOGS = [
+  ["INFO: Total bytes written: 3145728 (3.0MiB, 1MiB/s)", 3],
+  ["INFO: backup is sparse: 512.00 MiB (25%) total zero data\nINFO: transferred 2.00 GiB in", 1531],
+  ["INFO: transferred 64.00 MiB in <1 seconds", 64],
+  ["ERROR: interrupted", 0],
+] as const;
+
 Deno.test({ name: NAME, ignore: isSkipped(NAME, programsMissing("perl")) }, async () => {
   for (const [words, expected] of CASES) {
     const { err } = await outputOf(["perl", "-e", CALL, ...words.split(" ")]);
     assert.equal(err.trim(), expected, words);
+  }
+
+  for (const [log, expected] of LOGS) {
+    const { out } = await outputOf([
+      "perl",
+      "-e",
+      `${RESTORE_GUARD} print parse_backup_log(shift)`,
+      log,
+    ]);
+    assert.equal(Math.round(Number(out) / 1024 ** 2), expected, log);
   }
 });
 
