@@ -18,9 +18,9 @@ import { describeDispute } from "../../storage/mod.ts";
 import type { AttachBackoff } from "./attach_backoff.ts";
 import {
   advanceGrowth,
-  enlargeDevice,
   type GrowthParts,
   type GrowthReport,
+  prepareDevice,
 } from "./growth/growth.ts";
 import { answersPath } from "./helper.ts";
 import { identityOf, locate, signatureOf } from "./identity.ts";
@@ -316,7 +316,7 @@ async function volumeOf(
   }
   const isInDoubt = disk.current.length === 0 && !isOverwritten && metadataEnd === 0;
   const device = await (isInDoubt ? openUnlessLost : openVolume)(located ?? place);
-  const room = await enlargeDevice(name, disk, { place: located ?? place, device, parts });
+  const room = await prepareDevice(name, disk, { copy: { place, device }, parts });
   // Another device that has taken over the name is used only if it is empty.
   return {
     place,

@@ -33,6 +33,8 @@ export class GuestSnapshots {
   readonly #joining = new Map<string, Promise<void>>();
   /** The copy of each volume whose snapshots were last compared with the record. */
   readonly #surveyed = new WeakMap<LocalVolume, string>();
+  /** The latest survey. After a start, hundreds may be due, so they run one at a time. */
+  #survey = Promise.resolve();
 
   constructor(volumes: VolumeRegistry) {
     this.#volumes = volumes;
@@ -94,7 +96,7 @@ export class GuestSnapshots {
     if (copy === null) return;
     // A snapshot that is being taken must not wait for a survey that has nothing to find.
     if (volume.record.snapshots.some(({ state }) => state === "complete")) {
-      await markLacking(volume);
+      await (this.#survey = this.#survey.catch(() => {}).then(() => markLacking(volume)));
     }
     this.#surveyed.set(volume, copy);
   }

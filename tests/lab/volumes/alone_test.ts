@@ -132,14 +132,14 @@ async function growDuringResync(
   await storage.expectCopies(sum);
 }
 
-/** The old copy grows before DRBD has it, and must keep its metadata. */
+/** DRBD is connected without the old copy, which must keep its metadata. */
 async function growDetached(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
   const { site } = storage;
   const readUuid = async () => (await site.run(second, `blkid -p /dev/${COPY}`)).out;
   const uuid = await readUuid();
   await site.run(second, "mount --bind /bin/false $(command -v drbdadm); drbdsetup detach 200");
   const sum = await grow(storage, first, 72);
-  await awaitOutput(site, second, `lvs ${COPY}`, /76\.00m/);
+  await awaitOutput(site, second, "dmesg", /size = 76 MB/);
   await site.run(second, "umount -l $(command -v drbdadm)");
   await storage.expectCopies(sum);
   assert.equal(await readUuid(), uuid);

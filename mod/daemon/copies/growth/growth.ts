@@ -1,4 +1,5 @@
 /** Enlarges this host's copy of a disk or a volume to the size in its record. @module */
+import { isFilePath } from "../../../base/cluster/disk_place.ts";
 import { GROWTH_FAULT, type ReplicatedDisk } from "../../../base/cluster/replicated_disk.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
 import { isThere, smallText } from "../../../host/linux/fs/files.ts";
@@ -32,59 +33,56 @@ export interface GrowthReport {
   readonly isComplete: boolean;
 }
 
-/**
- * Enlarges the device if necessary, and leaves it fit to be attached. Never throws for lack of
- * room, because a copy that cannot grow is as good as before.
- */
-export async function enlargeDevice(
-  name: string,
-  disk: ReplicatedDisk,
-  { place, device, parts }: Pick<CopyDevice, "place" | "device"> & { readonly parts: GrowthParts },
-): Promise<Pick<CopyDevice, "bytes" | "shortage">> {
-  const { places } = parts;
-  const copy = { name, device, places };
-  const lead = findLeadingBytes(disk, parts);
-  const needed = Math.max(disk.size ?? 0, usableBytes(lead));
-  const marker = await readMarker(places, name);
-  let bytes = await bytesOf(device);
-  const isShort = usableBytes(bytes) < needed;
-  if (!isShort && marker.metadataEnd === 0) return { bytes, shortage: null };
+type DeviceRoom = Pick<CopyDevice, "bytes" | "shortage">;
 
-  // DRBD looks for its metadata at the end of the device, and the power may fail before it is there.
-  const isInPlace = await hasSuperblock(copy);
-  const metadataEnd = !isInPlace ? marker.metadataEnd : isShort ? bytes : 0;
-  await writeMarker(places, name, { ...marker, metadataEnd });
-
-  let failure = "";
-  if (isShort) {
-    await growVolume(place, disk.size ?? 0, lead).catch((error) =>
-      failure = `: ${messageOf(error)}`
-    );
-    await openVolume(place);
-    bytes = await bytesOf(device);
-  }
-
-  // DRBD moves the metadata of an attached device itself. Its events may lag behind an attachment.
-  const isDetached = readableNames(`/sys/block/drbd${disk.minor}/slaves`).length === 0 &&
-    ["", "Diskless"].includes(parts.state()?.own ?? "");
-  const isDisplaced = metadataEnd > 0 && metadataEnd < bytes;
-  if (isDetached && isDisplaced && await hasSuperblock({ ...copy, end: metadataEnd })) {
-    const resize = chooseResize(disk, { ...parts, deviceBytes: bytes, state: null });
-    const isGrown = resize?.mode === "behind" && resize.isClean;
-    await moveMetadata(copy, { from: metadataEnd, to: bytes, isGrown });
-  }
-
-  const fits = usableBytes(bytes) >= needed;
-  return { bytes, shortage: fits ? null : `${tooSmall(place, bytes, needed)}${failure}` };
+interface GrowthSubject<Copy = Pick<CopyDevice, "place" | "device">> {
+  readonly copy: Copy;
+  readonly parts: GrowthParts;
 }
 
-/** Has DRBD use the enlarged device if it can by now, and answers a request to grow. */
+/**
+ * Makes a device fit to be attached. One that has a copy is enlarged only afterwards, so that DRBD
+ * moves the metadata itself.
+ */
+export async function prepareDevice(
+  name: string,
+  disk: ReplicatedDisk,
+  { copy, parts }: GrowthSubject,
+): Promise<DeviceRoom> {
+  const local = { name, device: copy.device, places: parts.places };
+  let room = await measureDevice(disk, { copy, parts });
+  if (room.shortage !== null) {
+    const isKept = !disk.isNew && !disk.overwritten.includes(parts.self) &&
+      await hasSuperblock(local);
+    if (!isKept) room = await enlargeDevice(name, disk, { copy: { ...copy, ...room }, parts });
+    // Without a device, DRBD has taken on the peer's size, and would refuse a smaller one.
+    else if (diskBytes(disk.minor) > usableBytes(room.bytes)) await run("drbdsetup", "down", name);
+  }
+
+  const marker = await readMarker(parts.places, name);
+  const end = marker.metadataEnd;
+  if (end === 0 || end >= room.bytes) return room;
+  // DRBD's events may lag behind an attachment.
+  const isDetached = readableNames(`/sys/block/drbd${disk.minor}/slaves`).length === 0 &&
+    ["", "Diskless"].includes(parts.state()?.own ?? "");
+  if (await hasSuperblock(local)) {
+    await writeMarker(parts.places, name, { ...marker, metadataEnd: 0 });
+  } else if (isDetached && await hasSuperblock({ ...local, end })) {
+    await moveMetadata(local, { from: end, to: room.bytes });
+  }
+  return room;
+}
+
+/** Enlarges an attached copy as far as it can by now, and answers a request to grow. */
 export async function advanceGrowth(
   name: string,
   disk: ReplicatedDisk,
-  { copy, parts }: { readonly copy: CopyDevice; readonly parts: GrowthParts },
+  { copy, parts }: GrowthSubject<CopyDevice>,
 ): Promise<GrowthReport> {
-  const { place, device, bytes, shortage } = copy;
+  const { place, device } = copy;
+  const { bytes, shortage } = copy.shortage === null
+    ? copy
+    : await enlargeDevice(name, disk, { copy, parts });
   const isGrowing = isShortOfSize(disk);
   const isReady = isGrowing && shortage === null;
   const resize = chooseResize(disk, { ...parts, deviceBytes: bytes, state: parts.state() });
@@ -100,6 +98,42 @@ export async function advanceGrowth(
     fault: obstacle === null ? null : `${GROWTH_FAULT}${obstacle}`,
     isComplete: obstacle === null && !isGrowing,
   };
+}
+
+async function measureDevice(
+  disk: ReplicatedDisk,
+  { copy, parts }: GrowthSubject,
+): Promise<DeviceRoom> {
+  const needed = Math.max(disk.size ?? 0, usableBytes(findLeadingBytes(disk, parts)));
+  const bytes = await bytesOf(copy.device);
+  return {
+    bytes,
+    shortage: usableBytes(bytes) < needed ? tooSmall(copy.place, bytes, needed) : null,
+  };
+}
+
+/** Never throws for lack of room, because a copy that cannot grow is as good as before. */
+async function enlargeDevice(
+  name: string,
+  disk: ReplicatedDisk,
+  { copy, parts }: GrowthSubject<Pick<CopyDevice, "place" | "device" | "bytes">>,
+): Promise<DeviceRoom> {
+  const { place, device, bytes } = copy;
+  const { places } = parts;
+  const lead = findLeadingBytes(disk, parts);
+  // DRBD looks for its metadata at the end of the device, and the power may fail before it is there.
+  if (await hasSuperblock({ name, device, places })) {
+    await writeMarker(places, name, { ...await readMarker(places, name), metadataEnd: bytes });
+  }
+  // A connection that began now would copy all of the new part.
+  if (lead > bytes && !parts.state()?.isPrimary) await run("drbdadm", "disconnect", name);
+
+  // The data takes at least all of the former device, so the new metadata never overwrites the old.
+  const failure = await growVolume(place, Math.max(disk.size ?? 0, bytes), lead)
+    .then(() => "", (error) => `: ${messageOf(error)}`);
+  if (isFilePath(place)) await openVolume(place);
+  const room = await measureDevice(disk, { copy, parts });
+  return { ...room, shortage: room.shortage && `${room.shortage}${failure}` };
 }
 
 /** Whatever DRBD refuses is tried again with the next setup. */
