@@ -9,6 +9,7 @@ import type { ProxmoxStatus } from "../node/view.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Change, Fact } from "../streams.ts";
 import { DriveService } from "./drives/service.ts";
+import { DestroyedServers, type SweepParts } from "./guests/destroyed_servers.ts";
 import type { Dialect } from "./ha_files/dialect.ts";
 import { type HostParts, HostService } from "./host/service.ts";
 import { IpcThread, PMXCFS_PLACE } from "./ipc/ipc_thread.ts";
@@ -21,7 +22,8 @@ export { installedDialect } from "./ha_files/dialect.ts";
 export { ProxmoxMerger } from "./ha_files/merger.ts";
 
 /** What the service needs from the daemon. */
-export interface ProxmoxParts extends Pick<HostParts, "drain" | "editText"> {
+export interface ProxmoxParts
+  extends Pick<HostParts, "drain" | "editText">, Pick<SweepParts, "tree" | "commit"> {
   readonly runtime: NodeRuntime;
   readonly settings: Settings;
   readonly dialect: Dialect;
@@ -35,6 +37,7 @@ export class ProxmoxService {
   readonly #ipc: IpcThread;
   readonly #readiness: ReadinessService;
   readonly #host: HostService;
+  readonly #servers: DestroyedServers;
   #unmanaged: readonly string[] = [];
 
   constructor(parts: ProxmoxParts) {
@@ -42,6 +45,7 @@ export class ProxmoxService {
     this.drives = new DriveService(parts);
     this.#readiness = new ReadinessService(runtime);
     this.#host = new HostService(parts);
+    this.#servers = new DestroyedServers(parts);
     this.#ipc = new IpcThread({
       place: PMXCFS_PLACE,
       dialect,
@@ -86,6 +90,7 @@ export class ProxmoxService {
     this.drives.onFact(fact);
     this.#readiness.onFact(fact);
     this.#host.onFact(fact);
+    this.#servers.onFact(fact);
   }
 
   /** Called with each frame of the HA stream. */

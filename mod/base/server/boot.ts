@@ -21,6 +21,8 @@ export interface ServerBoot {
   readonly staticNetwork?: StaticNetwork;
   /** If this is set, it has no user namespace, so its root is the host's root. */
   readonly isPrivileged?: true;
+  /** If this is set, Proxmox VE runs it, and `root` is a scratch directory of the host. */
+  readonly vmid?: number;
 }
 
 /** What replaces a network configuration that fits only the former machine. */
@@ -44,6 +46,9 @@ export interface ServerLinks {
   /** The peer of the uplink, if the parent is a bridge. */
   readonly bridgePort: string;
 }
+
+/** This is stricter than the kernel, because the name goes into a unit file. */
+export const INNER_INTERFACE = /^(?!lo$)[A-Za-z][\w.-]{0,14}$/;
 
 /** The programs that a host needs, each with its Debian package. */
 export const SERVER_PROGRAMS = {
@@ -93,6 +98,20 @@ export function deriveMac(name: string, address: string): string {
 /** Returns the host's command that runs `command` as root of the server in this unit. */
 export function enterCommand(unit: string, command: readonly string[]): [string, ...string[]] {
   return ["/bin/sh", "-c", ENTER, unit, ...command];
+}
+
+/** Returns the commands that configure a server's interface; none if it does that itself. */
+export function listAddressCommands(server: ServerBoot): string[][] {
+  if (server.staticNetwork === undefined) return [];
+  const { prefix, gateway } = server.staticNetwork;
+  const device = ["dev", server.innerInterface];
+  const options = server.address.includes(":") ? ["nodad"] : ["broadcast", "+"];
+
+  return [
+    ["ip", "link", "set", ...device, "up"],
+    ["ip", "address", "add", `${server.address}/${prefix}`, ...options, ...device],
+    ...gateway ? [["ip", "route", "replace", "default", "via", gateway, ...device, "onlink"]] : [],
+  ];
 }
 
 function hashToHex(text: string): string {

@@ -16,5 +16,5 @@ export interface ComparisonVerbs {
   "try-server"(request: Comparison): void;
   /** Fails if the server that runs on this host differs from the source. */
   "compare-server"(request: Comparison): void;
-  "is-server-running"(request: { name: string }): boolean;
+  "is-server-running"(request: Pick<ServerBoot, "name" | "vmid">): boolean;
 }

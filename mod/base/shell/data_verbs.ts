@@ -5,6 +5,7 @@
  * @module
  */
 import type { ComparisonVerbs } from "../server/comparison_verbs.ts";
+import type { GuestServerVerbs } from "../server/guest.ts";
 import type { SourceVerbs } from "../server/source/verbs.ts";
 import type { ServerStart } from "../server/boot.ts";
 import type {
@@ -53,7 +54,7 @@ export interface DatabaseDirectory {
 }
 
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
-export interface DataVerbs extends SourceVerbs, ComparisonVerbs {
+export interface DataVerbs extends SourceVerbs, ComparisonVerbs, GuestServerVerbs {
   "start-server"(request: ServerStart): number;
   "format-disk"(request: { device: string; inodes: number }): void;
   "grow-file-system"(request: { root: string; device: string }): void;
@@ -90,7 +91,11 @@ export type DataVerb = keyof DataVerbs;
 export type DataRequest<Verb extends DataVerb> = Readonly<Parameters<DataVerbs[Verb]>[0]>;
 export type DataResult<Verb extends DataVerb> = ReturnType<DataVerbs[Verb]>;
 
-export type ServerVerb = keyof SourceVerbs | keyof ComparisonVerbs | "start-server";
+export type ServerVerb =
+  | keyof SourceVerbs
+  | keyof ComparisonVerbs
+  | keyof GuestServerVerbs
+  | "start-server";
 
 /** A verb with its request. */
 export type WorkerCall = {
@@ -98,6 +103,8 @@ export type WorkerCall = {
     readonly verb: Verb;
     readonly request: DataRequest<Verb>;
     readonly env?: Readonly<Record<string, string>>;
+    /** If true, the worker has a mount namespace of its own, so its mounts end with it. */
+    readonly hasOwnMounts?: boolean;
   };
 }[DataVerb];
 

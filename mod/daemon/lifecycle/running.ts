@@ -161,6 +161,13 @@ function proxmoxOf(
     drain: async () => drain(runtime, await whyStopped()),
     editText: (path, edit, reason) =>
       editFile({ runtime, member }, { path, edit: inText(edit), reason }),
+    tree: {
+      entry: (path) => member.entry(path),
+      read: (path) => runtime.node.config.read(path),
+      list: (folder) => (runtime.node.config.list(folder) ?? []).map(({ path }) => path),
+    },
+    commit: async (draft, reason) =>
+      (await member.change({ ...draft.transaction(), author: "root", reason })).ok,
   });
 }
 

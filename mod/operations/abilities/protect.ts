@@ -4,7 +4,7 @@ import { ask, type Asking } from "../calls.ts";
 import { newDisk, placeOf } from "../disks/new_disk.ts";
 import { allDisks } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
-import { isWaived, type Plan } from "../protect/plan.ts";
+import { isGuestServer, isWaived, type Plan } from "../protect/plan.ts";
 import { recipeOf } from "../protect/recipes.ts";
 import { listFlows } from "./ports.ts";
 import { formatFinding, reportBlocked, runTrials } from "./trials.ts";
@@ -24,7 +24,9 @@ export function* tryPlan(
   const flows = listPorts(plan, cluster).flatMap((port) =>
     listFlows("replication", { ...ends, port }, members)
   );
-  const volume = disk && { from: placeOf(request.place ?? ANYWHERE, true), size: disk.size };
+  const volume = disk === null || isGuestServer(plan)
+    ? null
+    : { from: placeOf(request.place ?? ANYWHERE, true), size: disk.size };
   const fenced = (yield* ask("fenceDeviceStates")).map(({ node }) => node);
   const needs = status.nodes.filter(({ name }) => name === source || name === standby).map((
     { name, armed },

@@ -43,8 +43,9 @@ export function describeOutlook(
   }
   const steps = [...lacks.filter(({ choices }) => choices), ...mergeRemedies(gaps)];
 
-  // A container cannot run the kernel's NFS server.
-  const isPossible = !isServer(plan.request) && plan.recipe !== "nfs";
+  // A container cannot run the kernel's NFS server, nor Proxmox VE.
+  const isPossible = !isServer(plan.request) && plan.recipe !== "nfs" &&
+    !cluster.status.serves_proxmox;
   return isPossible && callsForWholeServer(steps)
     ? [...lines, recommendServer(plan, cluster)]
     : lines;

@@ -20,6 +20,7 @@ import { partsOfService } from "./group/members.ts";
 import { readRecovery } from "./group/recovery.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import { type Plan, readUnitLayout } from "./plan.ts";
+import { listGuestServers } from "./record.ts";
 import { isPrivileged } from "./server/plan.ts";
 
 const UNITS = [["G", 1024 ** 3], ["M", 1024 ** 2]] as const;
@@ -68,6 +69,7 @@ export function planServices(file: GivenFile, comparison: Comparison): void {
   for (const [name, given] of file.services) {
     const item = { section: "services", name } as const;
     const plan = listLivePlans(files).find(({ service }) => service.name === name);
+    if (plan === undefined && listGuestServers(files, name).length > 0) continue;
     const before = plan && describeService(plan, files);
     for (const key of plan ? listParts(plan, files) : []) comparison.implied.add(key);
     const wanted = entryOf(comparison.reveal(item, Object(given), before));

@@ -221,6 +221,11 @@ export function isServer({ service }: Pick<ProtectRequest, "service">): boolean 
   return service.startsWith("server:");
 }
 
+/** Returns true for a server that is a container of Proxmox VE, whose storage provides its disk. */
+export function isGuestServer({ service }: Pick<Plan, "service">): boolean {
+  return Object(service.details).guest !== undefined;
+}
+
 export function isWaived(key: string, { waive = [] }: ProtectRequest): boolean {
   return waive.some((waiver) => matchesWaiver(key, waiver));
 }

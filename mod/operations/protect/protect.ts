@@ -40,8 +40,8 @@ import {
 import { type Outcome, outcomeOf, outcomeSchema, protectLines } from "./plan_text.ts";
 import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
-import { removeRecord, writeRecord } from "./record.ts";
-import { checkServerOptions } from "./server/request.ts";
+import { listGuestServers, removeRecord, writeRecord } from "./record.ts";
+import { checkServerOptions, mustAskForSame } from "./server/request.ts";
 import { beginRollback, type Rollback, rollBack } from "./server/rollback.ts";
 import { survey } from "./survey.ts";
 import type { DONE, Task } from "./task.ts";
@@ -187,6 +187,11 @@ export const PROTECT = operation({
     const others = listLivePlans(cluster.files);
     const same = findPlan(others, request);
     checkServerOptions({ ...request, service: same?.request.service ?? request.service });
+    const [guest] = same === undefined ? listGuestServers(cluster.files, request.service) : [];
+    if (guest !== undefined) {
+      mustAskForSame(guest, request);
+      return keep(guest, cluster);
+    }
     if (proof !== undefined) {
       if (same === undefined) throw cannotProtect(`${request.service} is not protected`);
       if (!isPlanOnly) recordProof(same, proof, cluster);

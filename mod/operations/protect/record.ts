@@ -8,10 +8,11 @@ import {
   printRequirements,
   requirementsPath,
 } from "../../base/requirements/record.ts";
+import { locateWayBack } from "../../base/server/guest.ts";
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import { locateSkewRecord } from "../../base/updates/skew_record.ts";
 import type { Draft } from "../draft.ts";
-import { applyChange, parsePlans, type Plan, printPlans } from "./plan.ts";
+import { applyChange, isGuestServer, parsePlans, type Plan, printPlans } from "./plan.ts";
 import { forgetHeirs, releaseJobs } from "../jobs/release.ts";
 
 export { PROTECTED_FILE };
@@ -39,7 +40,21 @@ export function isRecorded(files: Draft, { service }: Plan): boolean {
   return plansIn(files).some((each) => each.service.name === service.name);
 }
 
+/** Returns the plan of the guest that `server:NAME` or `NAME` has become, if there is one. */
+export function listGuestServers(files: Draft, given: string): readonly Plan[] {
+  const name = /^(?:server:)?([\w-]{1,64})$/.exec(given)?.[1];
+  if (name === undefined) return [];
+  const path = locateWayBack(name, "plan");
+  const plans = parsePlans(files.text(path));
+  if (plans !== null) return plans;
+  throw new ProblemError("ha.bad-file", `"${path}" is damaged; restore it with pentad config undo`);
+}
+
+/** A server in Proxmox VE has a file of its own, because all else treats it as an ordinary guest. */
 export function writeRecord(files: Draft, plan: Plan): void {
+  if (isGuestServer(plan)) {
+    return files.write(locateWayBack(plan.service.name, "plan"), printPlans([applyChange(plan)]));
+  }
   writePlans(files, [...othersThan(plan, files), applyChange(plan)]);
   forgetHeirs(files, plan.request.jobs ?? []);
 }
@@ -66,7 +81,7 @@ export function restartInspection(files: Draft, { service, request, owners = [] 
 
 /** Removes the record of a service, and gives its jobs to `heir`. */
 export function removeRecord(files: Draft, plan: Plan, heir: string | null = plan.source): void {
-  if (!isRecorded(files, plan)) return;
+  if (isGuestServer(plan) || !isRecorded(files, plan)) return;
   const recorded = plansIn(files).find(({ service }) => service.name === plan.service.name);
   releaseJobs(files, recorded?.request.jobs ?? [], { heir, service: plan.service.name });
   writePlans(files, othersThan(plan, files));

@@ -8,7 +8,7 @@ import { inspectDirectory } from "./directories.ts";
 import type { Lack } from "./host_calls.ts";
 import { checkNeeds, type Needs, reportAbsent } from "./needs.ts";
 import { judgeUsers, listUsers } from "./other_users.ts";
-import { type HostFacts, pickRouting, type Plan, type UnitFacts } from "./plan.ts";
+import { type HostFacts, isGuestServer, pickRouting, type Plan, type UnitFacts } from "./plan.ts";
 import { handsAddressOver } from "./server/source_node.ts";
 import { lookForLines } from "./task.ts";
 
@@ -61,7 +61,7 @@ export function* survey(
       ...judgeUsers(yield* listUsers(data, { units: plan.service.units }), "protect").lacks,
     );
   }
-  if (plan.before !== undefined) {
+  if (plan.before !== undefined || isGuestServer(plan)) {
     return { facts: { units, directories, settings, volume: null }, lacks };
   }
   const volume = yield* volumeOf(plan);

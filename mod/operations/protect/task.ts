@@ -39,6 +39,8 @@ export interface Task {
   readonly runsOn?: string;
   /** Like `node`, for whichever node runs this resource at the time. */
   readonly follows?: string;
+  /** Like `node`, for one that depends on the state of the cluster. */
+  findNode?(cluster: Cluster): string;
   /** Throws if the task would be refused. Called before anything changes; its writes are dropped. */
   check?(cluster: Cluster): void;
   run(cluster: Cluster): Stepping<TaskStep>;

@@ -130,8 +130,8 @@ export function handOver(
   return isThere(state) ? { node } : { wait: `waiting for ${node}, which is ${state}` };
 }
 
-function follow({ follows }: Task, cluster: Cluster): ReturnType<typeof handOver> {
-  if (follows === undefined) return null;
+function follow({ follows, findNode }: Task, cluster: Cluster): ReturnType<typeof handOver> {
+  if (follows === undefined) return handOver(findNode?.(cluster), cluster);
   const { state, node } = cluster.status.resources.find(({ id }) => id === follows) ?? {};
   return state === "started" && node
     ? handOver(node, cluster)

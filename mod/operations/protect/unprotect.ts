@@ -20,9 +20,11 @@ import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/s
 import { listLivePlans, listOrphans } from "./outline.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
 import { mustPass } from "./preflight.ts";
-import { type Plan, PROTECT_LOCK } from "./plan.ts";
+import { isGuestServer, type Plan, PROTECT_LOCK } from "./plan.ts";
 import { recipeOf } from "./recipes.ts";
-import { mustBeManaged, removeRecord } from "./record.ts";
+import { listGuestServers, mustBeManaged, removeRecord } from "./record.ts";
+import type { ServerPlan } from "./server/plan.ts";
+import { planGuestReturn } from "./server/proxmox/planning.ts";
 import type { DONE, Task } from "./task.ts";
 import {
   checkTasks,
@@ -112,6 +114,8 @@ function planFor(given: string, cluster: Cluster): Plan {
   const plan = plans.find(({ service }) => [service.name, service.resource].includes(given)) ??
     plans.find(({ request, service }) => [request.service, service.units[0]].includes(given));
   if (plan === undefined) {
+    const [guest] = listGuestServers(cluster.files, given);
+    if (guest !== undefined) return planGuestReturn(guest as ServerPlan, cluster);
     const names = plans.map(({ service }) => service.name).join(", ") || "none";
     throw refusal(`"${given}" is not among the services that pentad protect has set up: ${names}`);
   }
@@ -151,7 +155,7 @@ function planRescue(plan: Plan, { files, status }: Cluster): Plan {
 }
 
 function* inspect(plan: Plan): Asking<Plan> {
-  if (plan.isOrphaned) return plan;
+  if (plan.isOrphaned || isGuestServer(plan)) return plan;
   const preflight = recipeOf(plan).inspectWayBack?.(plan);
   const notes = [
     ...preflight === undefined ? [] : mustPass(yield* preflight, "unprotect"),

@@ -1,6 +1,7 @@
 /** What pmxcfs gets back: pentad's tree without pentad's own files. Pure. @module */
 import { encodeText } from "../../base/codec/bytes.ts";
 import { nodeId } from "../../base/id.ts";
+import { findServerAt } from "../../base/server/guest.ts";
 import { parseStatus, STATUS_FILE } from "../../ha/mod.ts";
 import { extractOriginal } from "../cluster_page/member_list.ts";
 import { toProxmox } from "../ha_files/conversion.ts";
@@ -14,7 +15,7 @@ import { filtered, readerOf, textIn, type Tree } from "./tree.ts";
 const PROXMOX_HA_FILES = [...HA_DEFINITIONS, "ha/fence.cfg"];
 /** pentad's keys and passwords. */
 const OWN_SECRETS =
-  /^priv\/(cluster-key|fence-devices\.cfg|former-clusters|notification_failures|pending-cluster-file|secret-places|witness\.json)/;
+  /^priv\/(cluster-key|fence-devices\.cfg|former-clusters|notification_failures|pending-cluster-file|pentad-server-|secret-places|witness\.json)/;
 
 /**
  * `hosts` are the nodes of the future Proxmox VE cluster. `lost` lists what it cannot keep of
@@ -47,7 +48,10 @@ export function returnedTree(
   const maintained = members.filter(({ id }) => decisions?.nodes.get(nodeId(id))?.maintenance)
     .map(({ name }) => name);
   const state = resumedState(tree, { nodes: hosts.map(({ name }) => name), maintained });
-  return { tree: new Map([...tree, ...state]), lost };
+  const servers = [...pentad.keys()].flatMap((path) => findServerAt(path) ?? []).map((name) =>
+    `the way back of server:${name}, whose source stays parked; to take it, first run pentad unprotect ${name}`
+  );
+  return { tree: new Map([...tree, ...state]), lost: [...lost, ...servers] };
 }
 
 function isOwn(path: string): boolean {

@@ -121,6 +121,16 @@ export const RELIANCES = {
     consequence: "a container may not be killed in time when this host loses its lease",
     probes: [expectCode("LXC", "the control group lxc/VMID", /dir\.container = lxc\/\$vmid/)],
   },
+  /** `host/linux/server/proxmox/container.ts` */
+  serverCopies: {
+    consequence: "protect and unprotect of a whole server may fail",
+    probes: [
+      ...expectFunctions("LXC", "parse_id_maps format_disk vm_start vm_stop destroy_lxc_container"),
+      ...expectFunctions("LXC::Config", "parse_volume"),
+      ...expectFunctions("Storage", "vdisk_list vdisk_alloc activate_volumes path"),
+      ...expectFunctions("RPCEnvironment", "setup_default_cli_env"),
+    ],
+  },
   /** `guests/migration_calls.ts` */
   liveMigration: {
     consequence: "live migrations from this host are refused",

@@ -20,6 +20,14 @@ const ACCIDENTS: Readonly<Record<string, (world: ServerWorld, by: Name) => unkno
     pair[by].request("DELETE", `/v1/operations/${openOperations(pair.node)[0]?.id}`),
 };
 
+const PROXMOX_ACCIDENTS: typeof ACCIDENTS = {
+  ...ACCIDENTS,
+  "somebody presses Start": (world) => {
+    world.proxmox?.pressStart();
+    world.manage();
+  },
+};
+
 /** The request, the tasks that fail, and how `protect` ends if nothing else happens. */
 const COURSES = [
   ["protect and unprotect", REMOTE, [], "done"],
@@ -28,24 +36,41 @@ const COURSES = [
   ["a failed comparison", REMOTE, [COMPARISON], "undone"],
   ["a failed comparison, on a node", OWN_HOST, [COMPARISON], "undone"],
   ["a failed way back", REMOTE, [COMPARISON, LAST_COPY_BACK], "failed"],
+  ["on Proxmox VE, there and back", REMOTE, [], "done"],
+  ["on Proxmox VE, the last copy fails", REMOTE, ["copying the last changes"], "undone"],
+  ["on Proxmox VE, the comparison fails", REMOTE, [COMPARISON], "undone"],
 ] as const;
 
 function expectServing(world: ServerWorld, side: string, where = ""): void {
   promised(world.wrongs.size === 0, `${where}: ${[...world.wrongs]}`);
   assert.deepEqual(world.serving, [side], where);
+  if (world.proxmox === null || side === "server") return;
+
+  const { node } = world.pair;
+  world.proxmox.pressStart();
+  promised(!world.proxmox.isRunning, `${where}: the container starts beside its source`);
+  assert.doesNotMatch(world.proxmox.definition, /^(net0|lock: create)/m, where);
+  assert.doesNotMatch(
+    `${[...node.tree.keys()]} ${node.text(RESOURCES_FILE)}`,
+    /office|ct: 100/,
+    where,
+  );
 }
 
 for (const [name, request, failing, usual] of COURSES) {
+  const hasProxmox = name.startsWith("on Proxmox VE");
+  const accidents = hasProxmox ? PROXMOX_ACCIDENTS : ACCIDENTS;
   const run = async (accident: string, moment: number) => {
-    using world = new ServerWorld();
+    using world = new ServerWorld(hasProxmox);
     const where = `${accident} at moment ${moment}`;
     let moments = 0;
     world.failing = failing;
     world.onMoment = (by, task) => {
       // Until its first failure, a course is the same as the first one.
       const isNew = moments > 0 || request !== REMOTE && world.isParked ||
+        failing.length === 0 && world.proxmox?.owner !== undefined ||
         task === (failing.at(0) ?? "preparing office");
-      if (isNew && ++moments === moment) ACCIDENTS[accident]?.(world, by);
+      if (isNew && ++moments === moment) accidents[accident]?.(world, by);
     };
 
     const { status, why } = await world.request("/v1/protect", request);
@@ -63,7 +88,7 @@ for (const [name, request, failing, usual] of COURSES) {
     const moments = await run("nothing", 0);
     assert.ok(moments > 0);
     for (let moment = 1; moment <= moments; moment++) {
-      await Promise.all(Object.keys(ACCIDENTS).map((accident) => run(accident, moment)));
+      await Promise.all(Object.keys(accidents).map((accident) => run(accident, moment)));
     }
   });
 }

@@ -12,6 +12,7 @@ import { openOperations, readOperation } from "../../../mod/operations/journal.t
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
 import { diskOn, putDisk } from "../disks/world.ts";
 import { type Name, Pair, setNode } from "../interrupted/pair.ts";
+import { PlayedProxmox } from "./played_proxmox.ts";
 import { withHosts } from "./world.ts";
 
 export const SURVEY: SourceSurvey = {
@@ -20,6 +21,8 @@ export const SURVEY: SourceSurvey = {
   bytes: 2e9,
   files: 40_000,
   highestId: 65_534,
+  memoryBytes: 2e9,
+  optionalDevices: [],
   network: {
     interface: "ens18",
     mac: "02:00:00:00:00:03",
@@ -44,6 +47,7 @@ export class ServerWorld {
   readonly pair = new Pair();
   /** The promises that have been broken. */
   readonly wrongs = new Set<string>();
+  readonly proxmox: PlayedProxmox | null;
   survey = SURVEY;
   nodeAddresses = NODE_ADDRESSES;
   /** The tasks whose calls fail halfway. */
@@ -61,9 +65,10 @@ export class ServerWorld {
   readonly #writes = { confirmed: 0, source: 0, server: TORN };
   #enrollment: SourceRequest | null = null;
 
-  constructor() {
+  constructor(hasProxmox = false) {
     const { pair, pair: { node } } = this;
     withHosts(node);
+    this.proxmox = hasProxmox ? new PlayedProxmox(node) : null;
     for (const name of ["nodeA", "nodeB"]) setNode(node, name, { version: "0.4.0" });
 
     node.checkAddress = ({ properties: { address = "" } }) => {
@@ -88,7 +93,7 @@ export class ServerWorld {
   }
 
   get serving(): readonly ("source" | "server")[] {
-    const isRunning = this.pair.node.document.resources
+    const isRunning = this.proxmox?.isRunning ?? this.pair.node.document.resources
       .some(({ id, state }) => id === "server:office" && state === "started");
     return [...this.isParked ? [] : ["source"] as const, ...isRunning ? ["server"] as const : []];
   }
@@ -109,6 +114,11 @@ export class ServerWorld {
   /** Puts the resources into their wanted states, on a live host that their rule allows. */
   manage(): void {
     const { node } = this.pair;
+    if (this.proxmox !== null) {
+      this.proxmox.manage();
+      return this.#serve();
+    }
+
     if (node.read(diskPath("office")) !== null && diskOn(node, "office")?.isNew) {
       putDisk(node, { isNew: false, current: ["nodeA", "nodeB"], at: 1 }, "office");
     }
@@ -153,20 +163,24 @@ export class ServerWorld {
     );
   }
 
-  #answer({ verb, request }: WorkerCall): unknown {
+  #answer({ verb, request, env }: WorkerCall): unknown {
     if (verb === "survey-source" && request.login === null) {
       return { ...this.survey, network: { ...this.survey.network, addresses: this.nodeAddresses } };
     }
     if (verb === "survey-source") return this.survey;
+    if (verb === "find-bridge") return this.proxmox?.bridges[env?.HOSTNAME as Name];
+    if (verb === "measure-storage") return this.proxmox?.room;
     return verb === "is-server-running" ? this.serving.includes("server") : [];
   }
 
   /** Returns the exit status. */
   #run({ verb, request, env }: WorkerCall, task: string): number {
     const host = env?.HOSTNAME as Name;
+    if (verb === "destroy-guest") this.proxmox?.destroy();
     if (!/-(source|server)$/.test(verb)) return 0;
+    const hasFiles = () => this.proxmox?.canRun(verb, host) ?? host === this.holder;
     const isCut = () =>
-      host !== this.holder || !this.#isOn(host) || (verb.endsWith("source") && this.outage-- > 0);
+      !hasFiles() || !this.#isOn(host) || (verb.endsWith("source") && this.outage-- > 0);
     const to = verb === "copy-to-source" ? "source" : "server";
     const from = to === "source" ? "server" : "source";
     if (isCut()) return TRY_AGAIN;

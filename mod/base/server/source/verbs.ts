@@ -6,6 +6,7 @@
  * @module
  */
 import type { CopyPass } from "../../shell/data_worker.ts";
+import type { ServerBoot } from "../boot.ts";
 
 /** An SSH login as root. Null stands for the node on which the worker runs. */
 export type SourceLogin = { readonly host: string; readonly port: number | null } | null;
@@ -57,6 +58,9 @@ export interface SourceSurvey {
   readonly files: number;
   /** The highest user or group ID that owns a file. */
   readonly highestId: number;
+  readonly memoryBytes: number;
+  /** Those of `/dev/net/tun` and `/dev/fuse` that its services have open. */
+  readonly optionalDevices: readonly string[];
   readonly network: SourceNetwork;
   readonly workload: Workload;
   readonly obstacles: readonly Obstacle[];
@@ -64,16 +68,23 @@ export interface SourceSurvey {
   readonly notes: readonly string[];
 }
 
-/** `root` is where the server's disk is mounted. A node's verbs must run on that node. */
+/** Where a server's files are. */
+export interface ServerFiles {
+  /** The mount point of its disk, unless `boot` has a VMID. */
+  readonly root: string;
+  readonly boot?: ServerBoot;
+}
+
+/** A node's verbs must run on that node. */
 export interface SourceVerbs {
   /** Changes nothing. */
   "survey-source"(request: SourceRequest): SourceSurvey;
   /** Lets whichever host has the disk reach the machine, with or without its address. */
-  "enroll-source"(request: SourceRequest & { root: string }): void;
-  "copy-from-source"(request: { root: string; pass: CopyPass }): void;
+  "enroll-source"(request: SourceRequest & ServerFiles): void;
+  "copy-from-source"(request: ServerFiles & { pass: CopyPass }): void;
   /** Returns once the machine has stopped serving, and would not serve after a reboot either. */
-  "park-source"(request: { root: string }): void;
-  "copy-to-source"(request: { root: string; pass: CopyPass }): void;
+  "park-source"(request: ServerFiles): void;
+  "copy-to-source"(request: ServerFiles & { pass: CopyPass }): void;
   /** Makes the machine serve again, and undoes the enrollment. It cannot be parked afterwards. */
-  "unpark-source"(request: { root: string }): void;
+  "unpark-source"(request: ServerFiles): void;
 }

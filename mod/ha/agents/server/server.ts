@@ -1,7 +1,12 @@
 /** Reads the definition of a whole server. Pure. @module */
 import { parseIp } from "../../../base/ip.ts";
 import { MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
-import { deriveMac, type ServerBoot, type StaticNetwork } from "../../../base/server/boot.ts";
+import {
+  deriveMac,
+  INNER_INTERFACE,
+  type ServerBoot,
+  type StaticNetwork,
+} from "../../../base/server/boot.ts";
 import type { IpAction } from "../action.ts";
 import { ipKind } from "../ip/kind.ts";
 import type { WrittenProperties } from "../resource_kind.ts";
@@ -20,8 +25,6 @@ declare module "../action.ts" {
 }
 
 const UNICAST_MAC = /^(?!(00:){5}00)[0-9a-f][02468ace](:[0-9a-f]{2}){5}$/;
-/** This is stricter than the kernel, because the name goes into a unit file. */
-const INNER_INTERFACE = /^(?!lo$)[A-Za-z][\w.-]{0,14}$/;
 
 /** Parses the resource `server:name`, or returns an error message. */
 export function readServer(name: string, properties: WrittenProperties): ServerAction | string {

@@ -30,9 +30,10 @@ export interface Invocation {
 }
 
 /** Returns how to start the worker for a call. */
-export function prepareWorkerCall({ verb, request, env }: WorkerCall): Invocation {
+export function prepareWorkerCall({ verb, request, env, hasOwnMounts }: WorkerCall): Invocation {
+  const wrapper = hasOwnMounts ? ["unshare", "--mount", "--propagation=slave"] : [];
   return {
-    command: [...findSelfCommand(), "data-worker", "call", verb],
+    command: [...wrapper, ...findSelfCommand(), "data-worker", "call", verb],
     env: { LC_ALL: "C", ...env, [REQUEST_VARIABLE]: JSON.stringify(request) },
   };
 }

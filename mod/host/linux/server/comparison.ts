@@ -2,6 +2,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf } from "../../../base/problem/message_of.ts";
 import { matchesWaiver } from "../../../base/requirements/record.ts";
+import type { ServerBoot } from "../../../base/server/boot.ts";
+import { isGuest } from "../../../base/server/guest.ts";
 import type { Comparison } from "../../../base/server/comparison_verbs.ts";
 import { filtersInput, LIST_RULES } from "../../../base/server/source/firewall.ts";
 import { compareWorkload, type WorkloadDifference } from "../../../base/server/source/workload.ts";
@@ -9,10 +11,13 @@ import { TRY_AGAIN } from "../../../base/shell/data_worker.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { DataWorkerError } from "../data/worker_call.ts";
+import { findRunningGuest } from "./proxmox/container.ts";
 import { findRunningServer, type ServerRunner } from "./run/container.ts";
 import { findReservedAttributes } from "./run/reserved_attributes.ts";
 import { withTrialBoot } from "./run/trial.ts";
 import { readServerState } from "./source/server_state.ts";
+import { Enrollment } from "./source/enrollment.ts";
+import { announce } from "./source/unpark.ts";
 
 const POLL_MS = 2000;
 const BOOT_MS = 10 * 60_000;
@@ -45,12 +50,25 @@ export async function tryServer(comparison: Comparison): Promise<void> {
 
 /** Throws if the server that runs on this host differs from the source. */
 export async function compareServer(comparison: Comparison): Promise<void> {
-  const { name } = comparison.boot;
-  const run = await findRunningServer(name);
-  if (run === null) throw new DataWorkerError(`server:${name} does not run`, TRY_AGAIN);
+  const { boot } = comparison;
+  const run = await findRunner(boot);
+  if (run === null) throw new DataWorkerError(`server:${boot.name} does not run`, TRY_AGAIN);
+
+  // Proxmox VE does not announce the address of a container.
+  if (isGuest(boot)) {
+    const enrollment = await Enrollment.open({ root: boot.root, boot });
+    await announce(enrollment, enrollment.record.network.addresses, boot.mac);
+  }
 
   const failure = await awaitWorkload(run, comparison);
   if (failure !== null) throw new Error(failure);
+}
+
+/** Returns how to run commands in a server; null if it does not run on this host. */
+export function findRunner(
+  { name, vmid }: Pick<ServerBoot, "name" | "vmid">,
+): Promise<ServerRunner | null> {
+  return vmid === undefined ? findRunningServer(name) : findRunningGuest(vmid);
 }
 
 async function mustWriteOwnAttributes({ boot, waived }: Comparison): Promise<void> {

@@ -6,20 +6,29 @@ import { enrollSource } from "./source/enroll.ts";
 import { parkSource } from "./source/park.ts";
 import { surveySource } from "./source/survey.ts";
 import { unparkSource } from "./source/unpark.ts";
-import { compareServer, tryServer } from "./comparison.ts";
-import { findRunningServer, startServer } from "./run/container.ts";
+import { compareServer, findRunner, tryServer } from "./comparison.ts";
+import { startServer } from "./run/container.ts";
 import { checkServerHost } from "./run/host_check.ts";
+import { createGuestRoot, destroyGuest } from "./proxmox/container.ts";
+import { findBridge, measureStorage } from "./proxmox/host_facts.ts";
+import { withRoot } from "./proxmox/root.ts";
 
 export const SERVER_HANDLERS: Pick<VerbHandlers, ServerVerb> = {
   "start-server": startServer,
   "check-server-host": checkServerHost,
-  "try-server": tryServer,
+  "try-server": (request) => withRoot(request.boot, "trial", () => tryServer(request)),
   "compare-server": compareServer,
-  "is-server-running": async ({ name }) => await findRunningServer(name) !== null,
+  "is-server-running": async (server) => await findRunner(server) !== null,
   "survey-source": surveySource,
   "enroll-source": enrollSource,
-  "copy-from-source": copyFromSource,
+  "copy-from-source": (request) =>
+    withRoot(request.boot, `${request.pass}-in`, () => copyFromSource(request)),
   "park-source": parkSource,
-  "copy-to-source": copyToSource,
+  "copy-to-source": (request) =>
+    withRoot(request.boot, `${request.pass}-out`, () => copyToSource(request)),
   "unpark-source": unparkSource,
+  "find-bridge": findBridge,
+  "measure-storage": measureStorage,
+  "create-guest-root": createGuestRoot,
+  "destroy-guest": destroyGuest,
 };

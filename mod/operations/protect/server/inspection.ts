@@ -10,6 +10,7 @@ import { isWaived, type ProtectRequest, type Service } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
 import { askDataWorker } from "../task.ts";
 import { nameSource, type ServerDetails, type ServerPlan } from "./plan.ts";
+import { chooseStorage, planGuest } from "./proxmox/planning.ts";
 import { readLogin, readServerName } from "./request.ts";
 import { checkNotifications, mustSpareAddress } from "./source_node.ts";
 
@@ -21,8 +22,10 @@ const NAMED_MAX = 3;
 /** Returns the service that the source would become. Throws if something is in the way. */
 export function* inspectSource(
   request: ProtectRequest,
-  { status, files }: Cluster,
+  cluster: Cluster,
 ): Asking<Service<ServerDetails>> {
+  const { status, files } = cluster;
+  const storage = status.serves_proxmox ? chooseStorage(request, cluster) : null;
   const name = readServerName(request);
   const login = readLogin(request);
   const old = status.nodes.find(({ version }) => predates(version, FIRST_VERSION));
@@ -43,9 +46,10 @@ export function* inspectSource(
 
   const { fileSystems, network, workload } = survey;
   const sourceNode = login === null ? status.node?.name ?? "" : null;
+  const guest = storage === null ? null : yield* planGuest({ request, survey, storage }, cluster);
   return {
     name,
-    resource: groupId(name),
+    resource: guest ? `ct:${guest.vmid}` : groupId(name),
     units: [],
     packages: [],
     users: [],
@@ -58,7 +62,7 @@ export function* inspectSource(
     notes: listObstacles(survey, request).slice(0, OBSTACLES_MAX).map(({ what }) =>
       `accepted: ${what}`
     ).concat(survey.notes),
-    details: { login, sourceNode, fileSystems, network, workload },
+    details: { login, sourceNode, fileSystems, network, workload, ...guest && { guest } },
   };
 }
 

@@ -1,10 +1,16 @@
 /** The part of a plan that describes a whole server and its source. Pure. @module */
 import { deriveMac, type ServerBoot, type StaticNetwork } from "../../../base/server/boot.ts";
-import type { SourceLogin, SourceNetwork, Workload } from "../../../base/server/source/verbs.ts";
+import type { RootVolume } from "../../../base/server/guest.ts";
+import type {
+  ServerFiles,
+  SourceLogin,
+  SourceNetwork,
+  Workload,
+} from "../../../base/server/source/verbs.ts";
 import { resourceIn } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { type Member, rootOf } from "../group/members.ts";
-import type { Plan } from "../plan.ts";
+import { isGuestServer, type Plan } from "../plan.ts";
 
 export interface ServerDetails {
   readonly login: SourceLogin;
@@ -13,8 +19,19 @@ export interface ServerDetails {
   readonly fileSystems: readonly string[];
   readonly network: SourceNetwork;
   readonly workload: Workload;
-  /** During the last copy back: the version of the resources with which the server has stopped. */
+  /** Present if Proxmox VE runs the server. */
+  readonly guest?: GuestDetails;
+  /** During the last copy back: the version of the definitions with which the server has stopped. */
   readonly stoppedAt?: number | undefined;
+}
+
+/** The container that a server becomes on hosts of Proxmox VE. */
+export interface GuestDetails extends RootVolume {
+  /** The options of `net0` that connect it. */
+  readonly bridge: string;
+  readonly hostname: string;
+  readonly memoryMib: number;
+  readonly devices: readonly string[];
 }
 
 /** As in any plan, `source` is the node that runs the service. The copied machine is in the details. */
@@ -37,7 +54,7 @@ export function keepsLease({ service: { details } }: ServerPlan): boolean {
 
 /** Returns how a host boots the server. A new MAC is safer, because a switch may pin the old one. */
 export function planBoot(plan: ServerPlan): ServerBoot {
-  const { name, details: { network, sourceNode } } = plan.service;
+  const { name, details: { network, sourceNode, guest } } = plan.service;
   const [address = ""] = findServerAddress(plan).split("/");
   const configuresItself = network.isPortable && sourceNode === null;
   return {
@@ -48,7 +65,15 @@ export function planBoot(plan: ServerPlan): ServerBoot {
     innerInterface: network.interface,
     ...!configuresItself && { staticNetwork: planStaticNetwork(plan) },
     ...plan.request.privileged && { isPrivileged: true },
+    // No service has a dot in its name, so no disk is ever mounted there.
+    ...guest && { vmid: guest.vmid, root: `${rootOf(plan)}.copying` },
   };
+}
+
+/** Returns how the data worker finds the server's files. */
+export function locateFiles(plan: ServerPlan): ServerFiles {
+  const boot = planBoot(plan);
+  return { root: boot.root, boot };
 }
 
 /** Returns how the copy is tried. No DHCP server answers there, so pentad sets a leased address. */
@@ -58,6 +83,7 @@ export function planTrialBoot(plan: ServerPlan): ServerBoot {
 
 /** Returns the resource that runs the server. */
 export function planResource(plan: ServerPlan): Member {
+  if (isGuestServer(plan)) return { id: plan.service.resource, properties: {} };
   const { name, mac, innerInterface, staticNetwork } = planBoot(plan);
   const { gateway, dns = [] } = staticNetwork ?? {};
   const properties = {

@@ -4,8 +4,15 @@ import { counted } from "../../../base/text/counted.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { rootOf } from "../group/members.ts";
 import { listLinkLines } from "../link.ts";
-import { isWaived } from "../plan.ts";
-import { findServerAddress, keepsLease, nameSource, planBoot, type ServerPlan } from "./plan.ts";
+import { isGuestServer, isWaived } from "../plan.ts";
+import {
+  findServerAddress,
+  keepsLease,
+  nameSource,
+  planBoot,
+  planResource,
+  type ServerPlan,
+} from "./plan.ts";
 import { handsAddressOver } from "./source_node.ts";
 
 const NAMED_MAX = 30;
@@ -13,23 +20,34 @@ const NAMED_MAX = 30;
 /** Returns the plan of `protect`, as sentences. */
 export function describeProtect(plan: ServerPlan): string[] {
   const { source: host, standby, hosts, disk, service } = plan;
-  const { fileSystems, workload, sourceNode } = service.details;
+  const { fileSystems, workload, sourceNode, guest } = service.details;
   const source = nameSource(plan);
   const { mac, staticNetwork } = planBoot(plan);
   const { files = 0, bytes = 0, size = 0 } = disk ?? {};
-  const places = [host, standby].flatMap((node) =>
-    hosts[node]?.volume ? [`${hosts[node].volume} on ${node}`] : []
-  );
+  const places = guest
+    ? [`${guest.storage}:${guest.volume}`]
+    : [host, standby].flatMap((node) =>
+      hosts[node]?.volume ? [`${hosts[node].volume} on ${node}`] : []
+    );
   const list = (names: readonly string[]) => firstOf(names, NAMED_MAX) || "none";
 
   return [
-    `${source} becomes the container server:${service.name}: ${host} runs it, and ${standby} takes over`,
+    `${source} becomes the container ${
+      planResource(plan).id
+    }: ${host} runs it, and ${standby} takes over`,
     `${counted(files, "file")} (${formatBytes(bytes)}) in ${list(fileSystems)} are copied to ` +
     `a new replicated disk of ${formatBytes(size)}: ${places.join(", ")}`,
     ...listLinkLines(plan),
+    ...guest
+      ? [
+        `Proxmox VE gives it ${guest.memoryMib} MiB of memory and ${guest.bridge}, and edits none of its files`,
+      ]
+      : [],
     isWaived("trial", plan.request)
       ? "accepted: the copy is not tried before the pause"
-      : `while ${source} still serves, the copy is tried on ${standby}, without a network`,
+      : `while ${source} still serves, the copy is tried on ${
+        guest ? host : standby
+      }, without a network`,
     `these units must run: ${list(workload.units)}`,
     `these ports must be open: ${list(workload.ports)}`,
     sourceNode === null
@@ -61,26 +79,33 @@ export function describeProtect(plan: ServerPlan): string[] {
 
 /** Returns the plan of `unprotect`, as sentences. */
 export function describeUnprotect(plan: ServerPlan): string[] {
-  const { name, resource, details } = plan.service;
+  const { resource, details } = plan.service;
   const source = nameSource(plan);
   const address = findServerAddress(plan);
 
   return [
-    `the present files of server:${name} replace those of ${source}, which must be switched on`,
+    `the present files of ${
+      planResource(plan).id
+    } replace those of ${source}, which must be switched on`,
     `files that only ${source} has are deleted; even if the copy fails, its old state is gone`,
-    `${resource} is removed, and ${source} runs its services and jobs again`,
+    `${resource} ${
+      details.guest ? "leaves HA" : "is removed"
+    }, and ${source} runs its services and jobs again`,
     ...details.sourceNode === null ? [`${source} takes the address ${address} back`] : [
       `the server's administrator gains root on ${source}; replaced files are kept in /.pentad-replaced`,
       `from its next boot, ${source} has the server's firewall, which must admit the cluster`,
       `${source} takes the address ${address}, besides its own`,
     ],
-    "the disk is no longer replicated; both hosts keep their volumes",
+    details.guest
+      ? `${resource} keeps its files and snapshots, but is locked, and loses its network`
+      : "the disk is no longer replicated; both hosts keep their volumes",
   ];
 }
 
 /** Says how to save the files of a server and remove it, without its source. */
 export function describeSalvage(plan: ServerPlan): string {
   const { name, resource } = plan.service;
+  if (isGuestServer(plan)) return `if ${nameSource(plan)} is gone for good, ${resource} can stay`;
   const commands = [
     `pentad ha stop server:${name} --wait 600`,
     `tar -cSf /root/${name}.tar --numeric-owner --acls --xattrs -C ${rootOf(plan)}/rootfs .`,

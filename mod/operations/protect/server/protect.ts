@@ -1,15 +1,24 @@
 /** The tasks that turn a machine into a server: steps 1 to 5 of DESIGN.md. Pure. @module */
 import { assert } from "../../../base/assert.ts";
+import type { Comparison } from "../../../base/server/comparison_verbs.ts";
 import type { CopyPass } from "../../../base/shell/data_verbs.ts";
 import { defineResource, editGroup } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { awaitStandby, makeDisk } from "../group/disk_tasks.ts";
-import { rootOf, storageOf, untilStarted } from "../group/members.ts";
+import { storageOf, untilStarted } from "../group/members.ts";
 import { recordService } from "../group/protect.ts";
-import { isWaived } from "../plan.ts";
+import { isGuestServer, isWaived } from "../plan.ts";
 import { DONE, type Task } from "../task.ts";
 import { mustBeAsPlanned } from "./inspection.ts";
-import { nameSource, planBoot, planResource, planTrialBoot, type ServerPlan } from "./plan.ts";
+import {
+  locateFiles,
+  nameSource,
+  planBoot,
+  planResource,
+  planTrialBoot,
+  type ServerPlan,
+} from "./plan.ts";
+import { connectGuest, createGuest, enterHa, guardCopy } from "./proxmox/tasks.ts";
 import { mustReplicateElsewhere } from "./source_node.ts";
 import {
   callBesideDisk,
@@ -24,36 +33,33 @@ import {
 /** Returns the tasks of `protect`. A failure after the point of no return leads to `rollback.ts`. */
 export function listProtectTasks(plan: ServerPlan): Task[] {
   assert(plan.disk !== null, "A server has a disk");
-  const root = rootOf(plan);
+  const files = locateFiles(plan);
   const source = nameSource(plan);
   const copy = (name: string, pass: CopyPass) =>
-    callSource(plan, name, { verb: "copy-from-source", request: { root, pass } });
-  const park = callSource(plan, `parking ${source}`, { verb: "park-source", request: { root } });
+    guardCopy(
+      plan,
+      callSource(plan, name, { verb: "copy-from-source", request: { ...files, pass } }),
+    );
+  const park = callSource(plan, `parking ${source}`, { verb: "park-source", request: files });
   const comparison = {
     boot: planBoot(plan),
     workload: plan.service.details.workload,
     waived: plan.request.waive ?? [],
   };
-  const trial = [
-    moveDisk(plan, plan.standby),
-    callBesideDisk(plan, "trying the copy", {
-      verb: "try-server",
-      request: { ...comparison, boot: planTrialBoot(plan) },
-    }),
-    moveDisk(plan, plan.source),
-  ];
+  const isGuest = isGuestServer(plan);
 
   return [
-    ...makeDisk(plan, plan.disk),
+    ...isGuest ? createGuest(plan) : makeDisk(plan, plan.disk),
     enrollSource(plan),
     copy("copying the files", "live"),
-    awaitStandby(plan),
-    ...isWaived("trial", plan.request) ? [] : trial,
+    ...isGuest ? [] : [awaitStandby(plan)],
+    ...isWaived("trial", plan.request) ? [] : tryCopy(plan, comparison),
     copy("copying what has changed", "live"),
     preparePause(plan),
+    ...isGuest ? [enterHa(plan)] : [],
     { ...park, undo: (cluster) => unpark(plan, cluster) },
     copy("copying the last changes", "last"),
-    defineServer(plan),
+    isGuest ? connectGuest(plan) : defineServer(plan),
     {
       name: "starting the server",
       run: (cluster) => untilStarted(cluster, [planResource(plan).id]),
@@ -65,11 +71,21 @@ export function listProtectTasks(plan: ServerPlan): Task[] {
   ];
 }
 
+function tryCopy(plan: ServerPlan, comparison: Comparison): Task[] {
+  const trial = callBesideDisk(plan, "trying the copy", {
+    verb: "try-server",
+    request: { ...comparison, boot: planTrialBoot(plan) },
+  });
+  // Proxmox VE writes the definition when the trial ends, so a step that had read it would be repeated.
+  if (isGuestServer(plan)) return [{ ...trial, findNode: () => plan.source }];
+  return [moveDisk(plan, plan.standby), trial, moveDisk(plan, plan.source)];
+}
+
 /** The source serves by the time that this is undone, so the undo does not insist. */
 function enrollSource(plan: ServerPlan): Task {
   const source = nameSource(plan);
   const { login } = plan.service.details;
-  const request = { root: rootOf(plan), login, address: plan.address ?? undefined };
+  const request = { ...locateFiles(plan), login, address: plan.address ?? undefined };
   return {
     ...callSource(plan, `preparing ${source}`, { verb: "enroll-source", request }),
     check: () => mustReplicateElsewhere(plan),

@@ -7,13 +7,17 @@ import { inspectSource } from "./inspection.ts";
 import { planBoot, type ServerDetails } from "./plan.ts";
 import { describeProtect, describeUnprotect } from "./plan_text.ts";
 import { listProtectTasks } from "./protect.ts";
+import { checkGuestHost } from "./proxmox/planning.ts";
 import { listUnprotectTasks } from "./unprotect.ts";
 
 export const SERVER_RECIPE = recipe<ServerDetails>({
   name: "server",
   recognizes: (service) => isServer({ service }),
   inspect: inspectSource,
-  inspectHost: (plan) => askDataWorker("check-server-host", planBoot(plan)),
+  *inspectHost(plan) {
+    const lacks = yield* askDataWorker("check-server-host", planBoot(plan));
+    return [...lacks, ...yield* checkGuestHost(plan)];
+  },
   describeAll: (plan, direction) =>
     direction === "protect" ? describeProtect(plan) : describeUnprotect(plan),
   protect: listProtectTasks,

@@ -1,7 +1,8 @@
 /** Checks the options of `protect server:NAME`, before any machine is asked. Pure. @module */
+import { ProblemError } from "../../../base/problem/problem.ts";
 import type { SourceLogin } from "../../../base/server/source/verbs.ts";
 import { checkName, usage } from "../../disks/stored.ts";
-import { isServer, type ProtectRequest } from "../plan.ts";
+import { isServer, type Plan, type ProtectRequest } from "../plan.ts";
 
 /** A host cannot begin with a dash, so ssh never takes it for an option. */
 const LOGIN = /^(?:root@)?(?:(\w[\w.-]*)|\[([\da-f:]+)\])(?::([1-9]\d{0,4}))?$/i;
@@ -28,6 +29,16 @@ export function checkServerOptions(request: ProtectRequest): void {
   if (request.recover_on === "storage") {
     throw usage("a hung host would keep the server's address; leave out --recover-on storage");
   }
+}
+
+/** Throws if a repeated command would change a server that Proxmox VE runs. */
+export function mustAskForSame({ request: first, service }: Plan, request: ProtectRequest): void {
+  const other = (["source", "address", "size", "place", "standby", "link", "privileged"] as const)
+    .find((key) => request[key] && request[key] !== first[key]);
+  if (other === undefined) return;
+  const why = `${first.service} has become ${service.resource}, without this --${other}; ` +
+    "change it in Proxmox VE, or choose another name";
+  throw new ProblemError("ha.exists", why);
 }
 
 /** Returns the NAME of `server:NAME`. */

@@ -7,7 +7,7 @@
  */
 import type { Asking } from "../../calls.ts";
 import { type Advance, type Cluster, UNDONE, type UndoStep } from "../../operation.ts";
-import type { Plan } from "../plan.ts";
+import { isGuestServer, type Plan } from "../plan.ts";
 import type { Task } from "../task.ts";
 import {
   isPastReturn,
@@ -18,6 +18,7 @@ import {
   undoTasks,
 } from "../task_list.ts";
 import { nameSource, planResource, type ServerPlan } from "./plan.ts";
+import { planGuestReturn } from "./proxmox/planning.ts";
 import { isTaskFailure } from "./source_tasks.ts";
 import { listUnprotectTasks } from "./unprotect.ts";
 
@@ -31,10 +32,13 @@ export interface Rollback {
 }
 
 /** Returns the first state of the way back. */
-export function beginRollback(failed: Plan, { note }: Cluster): Advance<Rollback, never> {
+export function beginRollback(failed: Plan, cluster: Cluster): Advance<Rollback, never> {
   const { id } = planResource(failed as ServerPlan);
-  const plan = { ...failed as ServerPlan, started: [id] };
-  note(`clients may have written to ${id}, so ${nameSource(plan)} gets its present files back`);
+  const present = isGuestServer(failed) ? planGuestReturn(failed as ServerPlan, cluster) : failed;
+  const plan = { ...present as ServerPlan, started: [id] };
+  cluster.note(
+    `clients may have written to ${id}, so ${nameSource(plan)} gets its present files back`,
+  );
   return advance({ isRollback: true, plan }, moveTo(listUnprotectTasks(plan)[0] as Task));
 }
 

@@ -1,6 +1,7 @@
 /**
  * Tasks that reach the source. The disk holds the key to it, so they run on whichever host has the
- * disk, and the loss of one host never leaves the source parked for good. Pure.
+ * disk, and the loss of one host never leaves the source parked for good. On Proxmox VE, either host
+ * has the key, but only one ever copies. Pure.
  *
  * @module
  */
@@ -11,9 +12,11 @@ import type { Asking } from "../../calls.ts";
 import { diskIn } from "../../disks/stored.ts";
 import { type Cluster, OverdueError } from "../../operation.ts";
 import { confineDisk } from "../group/disk_tasks.ts";
-import { rootOf, storageOf, untilStarted } from "../group/members.ts";
+import { storageOf, untilStarted } from "../group/members.ts";
+import { isGuestServer } from "../plan.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
-import { nameSource, type ServerPlan } from "./plan.ts";
+import { locateFiles, nameSource, type ServerPlan } from "./plan.ts";
+import { findGuestHost, mustBeOnHost } from "./proxmox/tasks.ts";
 
 /** For so long, a source that does not answer is tried again, where the other side could serve. */
 const PATIENCE_MS = 30_000;
@@ -24,12 +27,19 @@ export function isTaskFailure(error: unknown): error is ProblemError {
     (error instanceof ProblemError && error.problem.code.startsWith("ha."));
 }
 
+/** Returns what makes a task run on the host with the server's files. */
+export function followFiles(plan: ServerPlan): Pick<Task, "follows" | "findNode"> {
+  return isGuestServer(plan)
+    ? { findNode: (cluster) => findGuestHost(plan, cluster) }
+    : { follows: storageOf(plan)[1] };
+}
+
 /** Returns a task that calls the data worker on the host with the disk. Its undo ends that call. */
 export function callBesideDisk(plan: ServerPlan, name: string, call: WorkerCall): Task {
   return {
     name,
-    follows: storageOf(plan)[1],
-    run: (cluster) => runJob(plan, { ...call, name }, cluster),
+    ...followFiles(plan),
+    run: (cluster) => runJob(plan, { ...call, name, hasOwnMounts: isGuestServer(plan) }, cluster),
     undo: (cluster) => runJob(plan, { name: `ending "${name}"`, script: ":", args: [] }, cluster),
   };
 }
@@ -40,6 +50,7 @@ export function callSource(plan: ServerPlan, name: string, call: WorkerCall): Ta
   return {
     ...task,
     run(cluster) {
+      if (isGuestServer(plan)) mustBeOnHost(plan, cluster);
       if (reachesSource(plan, cluster)) return task.run(cluster);
       throw new ProblemError("ha.task-failed", `${name}: the disk has left ${nameSource(plan)}`);
     },
@@ -65,6 +76,7 @@ export function moveDisk(plan: ServerPlan, node: string): Task {
 
 /** Lets either host have the disk. */
 export function releaseDisk(plan: ServerPlan, cluster: Cluster): TaskStep {
+  if (isGuestServer(plan)) return DONE;
   confineDisk(plan, diskIn(cluster.files, plan.service.name).nodes, cluster);
   return DONE;
 }
@@ -77,7 +89,7 @@ export function* releaseSource(plan: ServerPlan, cluster: Cluster): Asking<TaskS
     return { wait: `waiting for the disk to return to ${source}` };
   }
 
-  const call = { verb: "unpark-source", request: { root: rootOf(plan) } } as const;
+  const call = { verb: "unpark-source", request: locateFiles(plan) } as const;
   return yield* runJob(plan, { ...call, name: `releasing ${source}` }, limitPatience(cluster));
 }
 

@@ -6,16 +6,20 @@ import { diskIn } from "../../disks/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
 import { type Cluster, OverdueError, waitOrFail } from "../../operation.ts";
 import { remountDisk, removeDisk } from "../group/disk_tasks.ts";
-import { isWanted, rootOf, stopAll, storageOf, untilGone } from "../group/members.ts";
+import { isWanted, stopAll, storageOf, untilGone } from "../group/members.ts";
 import { dropMembers } from "../group/protect.ts";
 import { mustBeAsMade } from "../group/unprotect.ts";
-import { plansIn, removeRecord, writeRecord } from "../record.ts";
+import { isGuestServer } from "../plan.ts";
+import { listGuestServers, plansIn, removeRecord, writeRecord } from "../record.ts";
 import { askDataWorker, DONE, type Task, type TaskStep } from "../task.ts";
 import { taken } from "../task_list.ts";
-import { nameSource, planResource, type ServerPlan } from "./plan.ts";
+import { locateFiles, nameSource, planBoot, planResource, type ServerPlan } from "./plan.ts";
 import { describeSalvage } from "./plan_text.ts";
+import { mustBeReturnable } from "./proxmox/definition.ts";
+import { forgetSource, mustBeOnHost, retireGuest } from "./proxmox/tasks.ts";
 import {
   callSource,
+  followFiles,
   isTaskFailure,
   limitPatience,
   moveDisk,
@@ -41,10 +45,12 @@ export function listUnprotectTasks(plan: ServerPlan): Task[] {
     removeServer(plan),
     {
       name: `unparking ${nameSource(plan)}`,
-      follows: storageOf(plan)[1],
+      ...followFiles(plan),
       run: (cluster) => unpark(plan, cluster),
     },
-    { name: "removing the disk", run: (cluster) => removeDisk(plan, cluster, true) },
+    isGuestServer(plan)
+      ? { name: "removing the key", run: (cluster) => forgetSource(plan, cluster) }
+      : { name: "removing the disk", run: (cluster) => removeDisk(plan, cluster, true) },
   ];
 }
 
@@ -98,7 +104,7 @@ function endRetries(plan: ServerPlan): Task {
 }
 
 function copyBack(plan: ServerPlan, name: string, pass: CopyPass): Task {
-  const request = { root: rootOf(plan), pass };
+  const request = { ...locateFiles(plan), pass };
   const task = callSource(plan, name, { verb: "copy-to-source", request });
   return {
     ...task,
@@ -119,18 +125,23 @@ function stopServer(plan: ServerPlan): Task {
   const { id } = planResource(plan);
   return {
     name: "stopping the server",
-    follows: storageOf(plan)[1],
-    check: (cluster) => mustBeAsMade(plan, [id], cluster),
+    ...followFiles(plan),
+    check: (cluster) =>
+      isGuestServer(plan) ? mustBeReturnable(plan, cluster) : mustBeAsMade(plan, [id], cluster),
     *run(cluster) {
+      if (isGuestServer(plan)) {
+        mustBeOnHost(plan, cluster);
+        mustBeReturnable(plan, cluster);
+      }
       const isDefined = resourceIn(cluster, id) !== null;
       const step = isDefined ? stopAll(cluster, [id]) : untilGone(cluster, [id]);
       if ("wait" in step) return step;
 
       // The status may lag. Only this host has the server's files, so it knows for certain.
-      if (yield* askDataWorker("is-server-running", { name: plan.service.name })) {
+      if (yield* askDataWorker("is-server-running", planBoot(plan))) {
         return waitOrFail(cluster, `waiting for ${id} to stop`);
       }
-      recordStop(plan, cluster.files.version(RESOURCES_FILE), cluster);
+      recordStop(plan, sumVersions(plan, cluster), cluster);
       return DONE;
     },
     undo(cluster) {
@@ -155,17 +166,25 @@ function removeServer(plan: ServerPlan): Task {
     name: "removing the server",
     isPointOfNoReturn: true,
     run(cluster) {
-      const { files } = cluster;
-      if (findRecord(plan, cluster)?.service.details.stoppedAt !== files.version(RESOURCES_FILE)) {
+      if (findRecord(plan, cluster)?.service.details.stoppedAt !== sumVersions(plan, cluster)) {
         const why = `the resources were edited during the last copy, so ${id} may have run since`;
         throw new ProblemError("ha.task-failed", why);
       }
 
-      dropMembers(plan, [id], cluster);
-      removeRecord(files, plan, null);
+      if (isGuestServer(plan)) retireGuest(plan, cluster);
+      else dropMembers(plan, [id], cluster);
+      removeRecord(cluster.files, plan, null);
       return DONE;
     },
   };
+}
+
+/** Every task of Proxmox VE that changes a container's files also writes its definition. */
+function sumVersions(plan: ServerPlan, cluster: Cluster): number {
+  const definition = isGuestServer(plan)
+    ? cluster.files.version(mustBeOnHost(plan, cluster).path)
+    : 0;
+  return cluster.files.version(RESOURCES_FILE) + definition;
 }
 
 function recordStop(plan: ServerPlan, stoppedAt: number | undefined, cluster: Cluster): void {
@@ -175,8 +194,10 @@ function recordStop(plan: ServerPlan, stoppedAt: number | undefined, cluster: Cl
   writeRecord(cluster.files, { ...record, service: { ...record.service, details } });
 }
 
-function findRecord({ service }: ServerPlan, { files }: Cluster): ServerPlan | undefined {
-  return plansIn(files).find((each) => each.service.name === service.name) as
+function findRecord(plan: ServerPlan, { files }: Cluster): ServerPlan | undefined {
+  const { name } = plan.service;
+  const plans = isGuestServer(plan) ? listGuestServers(files, name) : plansIn(files);
+  return plans.find((each) => each.service.name === name) as
     | ServerPlan
     | undefined;
 }

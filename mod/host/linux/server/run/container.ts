@@ -25,7 +25,7 @@ import { assignStaticAddress, connectServer } from "./network.ts";
  * the IDs that directory services hand out, so both sides can use all of those.
  */
 const ID_COUNT = 0x7800_0000;
-const COMMAND_BOUNDS = { limitMs: 60_000, bytesMax: 4 * 1024 ** 2 };
+export const COMMAND_BOUNDS = { limitMs: 60_000, bytesMax: 4 * 1024 ** 2 };
 
 /** This file on the disk exists while the server's files may contain the writes of a trial boot. */
 export const TRIAL_MANIFEST = "trial-manifest";

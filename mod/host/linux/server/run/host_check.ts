@@ -29,12 +29,14 @@ export interface ServerPlace {
   readonly address: string;
   /** The host's interface; by default the one in the subnet of the address. */
   readonly parent?: string;
+  /** If this is set, Proxmox VE runs the server, with its own programs. */
+  readonly vmid?: number;
 }
 
 /** Returns what this host lacks. A second MAC is tried only if another machine has the address. */
 export async function checkServerHost(server: ServerPlace): Promise<readonly HostObstacle[]> {
   const obstacles: HostObstacle[] = [];
-  for (const [program, name] of Object.entries(SERVER_PROGRAMS)) {
+  for (const [program, name] of Object.entries(server.vmid ? {} : SERVER_PROGRAMS)) {
     if (await startFault({ command: [program], environment: {}, directory: null }) === null) {
       continue;
     }
@@ -51,7 +53,9 @@ export async function checkServerHost(server: ServerPlace): Promise<readonly Hos
   return obstacles.length > 0 ? obstacles : await trySecondMac({ ...server, parent });
 }
 
-async function trySecondMac(server: Required<ServerPlace>): Promise<readonly HostObstacle[]> {
+async function trySecondMac(
+  server: ServerPlace & { parent: string },
+): Promise<readonly HostObstacle[]> {
   const { address, parent } = server;
   // No server has this name, and two hosts that check at once use different MACs.
   const name = `${server.name} on ${Deno.hostname()}`;

@@ -11,13 +11,18 @@
  * @module
  */
 import { formatIp, parseIp, sameNetwork } from "../../../../base/ip.ts";
-import { type ServerBoot, serverLinks, type ServerStart } from "../../../../base/server/boot.ts";
+import {
+  listAddressCommands,
+  type ServerBoot,
+  serverLinks,
+  type ServerStart,
+} from "../../../../base/server/boot.ts";
 import { run } from "../../data/programs.ts";
 import { formatMac } from "../../net/arp_ndp.ts";
 import type { LinkInfo } from "../../net/netlink.ts";
 import { linkOf, readAll } from "../../net/virtual_address.ts";
 
-const ETHERNET_MTU = 1500;
+export const ETHERNET_MTU = 1500;
 const ANY_FRAME = ["u32", "match", "u32", "0", "0"];
 
 /** Gives the server with this `init` process its interface, and then connects that. */
@@ -56,16 +61,9 @@ export async function connectToNothing(
 
 /** Configures the server's interface, unless the server does that itself. */
 export async function assignStaticAddress(server: ServerBoot, init: number): Promise<void> {
-  if (server.staticNetwork === undefined) return;
-  const { prefix, gateway } = server.staticNetwork;
-  const ip = ["nsenter", "--net", `--target=${init}`, "ip"];
-  const device = ["dev", server.innerInterface];
-
-  await run(...ip, "link", "set", ...device, "up");
-  const options = server.address.includes(":") ? ["nodad"] : ["broadcast", "+"];
-  await run(...ip, "address", "add", `${server.address}/${prefix}`, ...options, ...device);
-  if (gateway === undefined) return;
-  await run(...ip, "route", "replace", "default", "via", gateway, ...device, "onlink");
+  for (const command of listAddressCommands(server)) {
+    await run("nsenter", "--net", `--target=${init}`, ...command);
+  }
 }
 
 /** Creates the link that has the server's MAC on the parent's network. It stays down. */

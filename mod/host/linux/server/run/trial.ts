@@ -8,8 +8,10 @@
  * @module
  */
 import type { ServerBoot } from "../../../../base/server/boot.ts";
+import { isGuest } from "../../../../base/server/guest.ts";
 import { encodeRecords, readRecords, run } from "../../data/programs.ts";
 import { outputOf } from "../../system/command.ts";
+import { tryGuest } from "../proxmox/container.ts";
 import {
   bootContainer,
   makeRunner,
@@ -24,12 +26,24 @@ export async function withTrialBoot<Result>(
   server: ServerBoot,
   observe: (runInside: ServerRunner) => Promise<Result>,
 ): Promise<Result> {
-  const unit = `pentad-trial-${server.name}.service`;
-  const tether = `pentad-tether-${server.name}.service`;
   const manifest = `${server.root}/${TRIAL_MANIFEST}`;
   mustHaveNoTrialWrites(server);
   await listFiles(server, manifest);
   await run("sync", "-f", "--", manifest);
+
+  // After an error, the container may still run, so its files stay as they are.
+  const result =
+    await (isGuest(server) ? tryGuest(server.vmid, observe) : tryInUnit(server, observe));
+  await discardWrites(server, manifest);
+  return result;
+}
+
+async function tryInUnit<Result>(
+  server: ServerBoot,
+  observe: (runInside: ServerRunner) => Promise<Result>,
+): Promise<Result> {
+  const unit = `pentad-trial-${server.name}.service`;
+  const tether = `pentad-tether-${server.name}.service`;
 
   // The failed unit of an interrupted trial keeps both names.
   await outputOf(["systemctl", "reset-failed", "--", unit]);
@@ -49,7 +63,6 @@ export async function withTrialBoot<Result>(
     // By their order, the tether stops only when the container has no process left.
     await run("systemctl", "stop", "--", tether);
     await outputOf(["systemctl", "reset-failed", "--", unit]);
-    await discardWrites(server, manifest);
   }
 }
 

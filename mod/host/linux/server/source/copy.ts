@@ -6,6 +6,8 @@ import {
   rebasePaths,
 } from "../../../../base/server/source/file_systems.ts";
 import { INCOMPLETE, PARKED } from "../../../../base/server/source/parking.ts";
+import type { ServerFiles } from "../../../../base/server/source/verbs.ts";
+import { isGuest } from "../../../../base/server/guest.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { CopySandbox, TARGET } from "../../data/copy_sandbox.ts";
 import { reportGrowth } from "../../data/disk_copies.ts";
@@ -13,7 +15,7 @@ import { run } from "../../data/programs.ts";
 import { removeTree } from "../../data/remove_tree.ts";
 import { openDisk } from "../../data/service_disk.ts";
 import { isThere } from "../../fs/files.ts";
-import type { PathHandle } from "../../fs/resolver.ts";
+import { openDirectory, type PathHandle } from "../../fs/resolver.ts";
 import { translateOpaqueMarks } from "../run/opaque_marks.ts";
 import {
   listKernels,
@@ -35,10 +37,10 @@ const ENABLED_UNITS = ["/etc/systemd/system", "/etc/rc*.d", "/var/lib/systemd/li
 
 /** Makes one pass. The last one needs a parked machine. */
 export async function copyFromSource(
-  { root, pass }: DataRequest<"copy-from-source">,
+  { pass, ...server }: DataRequest<"copy-from-source">,
 ): Promise<void> {
-  using disk = await openDisk(root);
-  const enrollment = await Enrollment.open(root);
+  using disk = await openTop(server);
+  const enrollment = await Enrollment.open(server);
   // The server may have run since, so a repetition must not touch its files.
   if (pass === "last" && enrollment.record.phase === "copied") return;
   enrollment.mustBeIn([pass === "live" ? "enrolled" : "parked"], `make a ${pass} copy of`);
@@ -48,7 +50,8 @@ export async function copyFromSource(
 
   // The copy has the machine's setuid programs, which no user of this host may reach.
   await Deno.chmod(disk.pinned, 0o700);
-  using _progress = pass === "live" ? reportGrowth(disk) : null;
+  using rootfs = await disk.openBelow(ROOTFS, 0o755);
+  using _progress = pass === "live" ? reportGrowth(rootfs) : null;
   for (const [index, mount] of layout.fileSystems.entries()) {
     using directory = await disk.openBelow(locateCopy(mount), 0o755);
     const files = { mount, directory, excluded: listExcluded(layout, mount), options: [] };
@@ -56,7 +59,6 @@ export async function copyFromSource(
     await mirrorFileSystem({ ...files, machine, direction: "from-source", pass, stamp });
   }
   if (enrollment.record.access === null) await createHostKeys(disk);
-  using rootfs = await disk.openBelow(ROOTFS);
   await translateOpaqueMarks(rootfs, "container");
   if (pass === "live") return;
 
@@ -66,10 +68,12 @@ export async function copyFromSource(
 }
 
 /** Makes one pass of the way back. The machine cannot be unparked until the last one has ended. */
-export async function copyToSource({ root, pass }: DataRequest<"copy-to-source">): Promise<void> {
-  using disk = await openDisk(root);
+export async function copyToSource(
+  { pass, ...server }: DataRequest<"copy-to-source">,
+): Promise<void> {
+  using disk = await openTop(server);
   using rootfs = await disk.openBelow(ROOTFS);
-  const enrollment = await Enrollment.open(root);
+  const enrollment = await Enrollment.open(server);
   enrollment.mustBeIn(["copied", "returning"], "copy files back to");
   const machine = await enrollment.connect();
   await mustBeParked(machine);
@@ -107,6 +111,11 @@ export async function copyToSource({ root, pass }: DataRequest<"copy-to-source">
   if (pass === "live") return;
   await machine.run(["rm", INCOMPLETE]);
   await machine.run(["sync", PARKED]);
+}
+
+/** Opens the directory that has the server's root. A guest's volume is mounted below it. */
+function openTop({ root, boot }: ServerFiles): Promise<PathHandle> {
+  return isGuest(boot) ? openDirectory(root) : openDisk(root);
 }
 
 function locateCopy(mount: string): string {

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { encodeText } from "../../../../base/codec/bytes.ts";
 import { formatIp } from "../../../../base/ip.ts";
 import { surveyNetwork } from "../../../../base/server/source/network.ts";
 import {
@@ -18,6 +19,7 @@ import {
 import type { SourceLogin } from "../../../../base/server/source/verbs.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { run } from "../../data/programs.ts";
+import { overwrite } from "../../fs/atomic_write.ts";
 import { smallText } from "../../fs/files.ts";
 import { removePath } from "../../fs/off_thread.ts";
 import { formatMac } from "../../net/arp_ndp.ts";
@@ -32,9 +34,9 @@ const ACCESS_WAIT_MS = 30_000;
 
 /** Installs the files for parking, which have no effect yet. */
 export async function enrollSource(
-  { root, login, address }: DataRequest<"enroll-source">,
+  { login, address, ...files }: DataRequest<"enroll-source">,
 ): Promise<void> {
-  const enrollment = await Enrollment.open(root);
+  const enrollment = await Enrollment.open(files);
   if (!enrollment.exists) enrollment.save({ ...await describeSource(login), address });
   enrollment.mustBeIn(["enrolled"], "enroll");
   const { access } = enrollment.record;
@@ -42,7 +44,7 @@ export async function enrollSource(
   const machine = Machine.atLogin(login);
   await mustBeVacant(machine);
 
-  const more = access === null ? {} : await prepareAccess(enrollment.directory, access);
+  const more = access === null ? {} : await prepareAccess(enrollment, access);
   await enrollment.install(machine, { ...renderCommonFiles(), ...more });
   await machine.run(["mkdir", "-p", READY]);
   await machine.run(["sync", "-f", READY]);
@@ -88,7 +90,10 @@ function drawAccessLink(parent: string): AccessLink {
 }
 
 /** Creates the keys of both ends, and returns the files of the machine's end. */
-async function prepareAccess(directory: string, access: AccessLink): Promise<FileSet> {
+async function prepareAccess(
+  { directory, locate }: Enrollment,
+  access: AccessLink,
+): Promise<FileSet> {
   const hostKey = `${directory}/host_key`;
   const clientKey = `${directory}/client_key`;
   for (const path of [hostKey, clientKey]) {
@@ -97,7 +102,8 @@ async function prepareAccess(directory: string, access: AccessLink): Promise<Fil
   }
 
   const keys = { host: smallText(hostKey), client: smallText(`${clientKey}.pub`) };
-  await Deno.writeTextFile(`${directory}/known_hosts`, `source ${smallText(`${hostKey}.pub`)}`);
+  overwrite(locate("known_hosts"), encodeText(`source ${smallText(`${hostKey}.pub`)}`));
+  overwrite(locate("client_key"), await Deno.readFile(clientKey));
   await removePath(hostKey);
   await run("sync", "-f", "--", directory);
   return { ...renderMachineGates(access), ...renderAccess(access, keys) };

@@ -1,18 +1,28 @@
 /**
  * What the cluster knows about a source. It is kept on the server's disk, beside the server's files,
- * so whichever host has the disk can go on, and no key enters the replicated tree.
+ * so whichever host has the disk can go on, and no key enters the replicated tree. A guest of Proxmox
+ * VE could edit whatever is on its volume, so there it is kept among the secrets in /etc/pve.
  *
  * @module
  */
+import { isGuest, locateWayBack, type WayBackFile } from "../../../../base/server/guest.ts";
 import type { AccessLink, FileSet } from "../../../../base/server/source/parking.ts";
-import type { SourceLogin, SourceNetwork } from "../../../../base/server/source/verbs.ts";
+import type {
+  ServerFiles,
+  SourceLogin,
+  SourceNetwork,
+} from "../../../../base/server/source/verbs.ts";
+import { TRY_AGAIN } from "../../../../base/shell/data_worker.ts";
+import { DataWorkerError } from "../../data/worker_call.ts";
 import { removeTree } from "../../data/remove_tree.ts";
 import { run } from "../../data/programs.ts";
 import { openDisk } from "../../data/service_disk.ts";
 import { bytesDurable } from "../../fs/atomic_write.ts";
-import { folderOf, isThere, smallText } from "../../fs/files.ts";
+import { folderOf, infoAt, isThere, smallText } from "../../fs/files.ts";
 import { LinuxAddressPort } from "../../net/virtual_address.ts";
 import { Machine } from "./machine.ts";
+
+const OWNER_MAY_WRITE = 0o200;
 
 /**
  * `parking` and `returning` are recorded before the machine is touched, and the others once their
@@ -42,20 +52,32 @@ export interface SourceRecord {
 }
 
 export class Enrollment {
+  /** Holds the files that only one host needs. */
   readonly directory: string;
+  /** Returns the path of a file that both hosts need. */
+  readonly locate: (file: WayBackFile) => string;
   #record: SourceRecord | null;
 
-  private constructor(directory: string) {
-    const file = `${directory}/record.json`;
+  private constructor(directory: string, locate: Enrollment["locate"]) {
+    const file = locate("record.json");
     this.directory = directory;
+    this.locate = locate;
     this.#record = isThere(file) ? JSON.parse(smallText(file)) : null;
   }
 
-  /** Reads it from the disk that is mounted at `root`. */
-  static async open(root: string): Promise<Enrollment> {
+  /** Reads it. Throws if its place is not mounted, where it would seem not to exist. */
+  static async open({ root, boot }: ServerFiles): Promise<Enrollment> {
+    if (isGuest(boot)) {
+      const locate = (file: WayBackFile) => `/etc/pve/${locateWayBack(boot.name, file)}`;
+      if ((infoAt(locate("plan"))?.mode ?? 0) & OWNER_MAY_WRITE) {
+        return new Enrollment(root, locate);
+      }
+      throw new DataWorkerError(`${locate("plan")} is missing or read-only`, TRY_AGAIN);
+    }
+
     using disk = await openDisk(root);
     using directory = await disk.openBelow("source", 0o700);
-    return new Enrollment(directory.path);
+    return new Enrollment(directory.path, (file) => `${directory.path}/${file}`);
   }
 
   get exists(): boolean {
@@ -64,13 +86,15 @@ export class Enrollment {
 
   get record(): SourceRecord {
     if (this.#record !== null) return this.#record;
-    throw new Error(`${this.directory} does not say from which machine this server came`);
+    throw new Error(
+      `${this.locate("record.json")} does not say from which machine this server came`,
+    );
   }
 
   /** Stores the record durably. */
   save(record: SourceRecord): void {
     const text = JSON.stringify(record, null, 2);
-    bytesDurable(`${this.directory}/record.json`, new TextEncoder().encode(text));
+    bytesDurable(this.locate("record.json"), new TextEncoder().encode(text));
     this.#record = record;
   }
 
@@ -94,15 +118,15 @@ export class Enrollment {
       throw new Error(`this is not the machine ${name} from which the server came`);
     }
 
-    const file = `${this.directory}/ssh_config`;
+    const file = this.locate("ssh_config");
     const lines = [
       `# Opens a shell on the parked machine: ssh -F ${file} source`,
       `HostName ${access.address}%%${this.findInterface()}`,
       "User root",
-      `IdentityFile "${this.directory}/client_key"`,
+      `IdentityFile "${this.locate("client_key")}"`,
       "IdentitiesOnly yes",
       "HostKeyAlias source",
-      `UserKnownHostsFile "${this.directory}/known_hosts"`,
+      `UserKnownHostsFile "${this.locate("known_hosts")}"`,
       "GlobalKnownHostsFile none",
     ];
     await Deno.writeTextFile(file, `${lines.join("\n")}\n`);

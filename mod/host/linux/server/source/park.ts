@@ -43,8 +43,8 @@ const JOB_LIMIT_S = 900;
 const SIGNAL_WAIT_MS = 10_000;
 
 /** Resolves when nothing of the server runs there, and the machine has no address. */
-export async function parkSource({ root }: DataRequest<"park-source">): Promise<void> {
-  const enrollment = await Enrollment.open(root);
+export async function parkSource(files: DataRequest<"park-source">): Promise<void> {
+  const enrollment = await Enrollment.open(files);
   enrollment.mustBeIn(["enrolled", "parking", "parked"], "park");
   const machine = await enrollment.connect();
   if (enrollment.record.phase === "enrolled") await recordUnits(enrollment, machine);

@@ -1,4 +1,5 @@
 /** Finds out what a machine consists of, and what keeps it from becoming a container. @module */
+import { IS_HYPERVISOR } from "../../../../base/server/guest.ts";
 import { filtersInput, LIST_RULES } from "../../../../base/server/source/firewall.ts";
 import { surveyKernelUse } from "../../../../base/server/source/kernel_use.ts";
 import { surveyNetwork } from "../../../../base/server/source/network.ts";
@@ -49,7 +50,8 @@ export async function surveySource(
   const { network, obstacles } = surveyNetwork(await readNetwork(machine, isNode));
   const state = await readServerState(machine.run);
   const ports = isNode ? await readNodePorts(machine) : state.ports;
-  const found = [...layout.obstacles, ...obstacles, ...await findUsedDevices(machine)];
+  const devices = await findUsedDevices(machine);
+  const found = [...layout.obstacles, ...obstacles, ...checkDevices(devices)];
   if (address !== undefined) found.push(...await findNodeObstacles(machine, address));
   if (!state.isBooted) {
     found.push({
@@ -70,6 +72,8 @@ export async function surveySource(
     hostname: safeText((await machine.run(["uname", "--nodename"])).trim()),
     fileSystems: layout.fileSystems.map(safeText),
     ...await measureFiles(machine, layout),
+    memoryBytes: await measureMemory(machine),
+    optionalDevices: ["/dev/net/tun", "/dev/fuse"].filter((path) => devices.has(path)),
     network,
     workload: { ...workload, hasFirewall: filtersInput(await machine.run(LIST_RULES)) },
     notes: [...kernel.notes, ...kept].map(safeText),
@@ -114,6 +118,8 @@ async function mustBeSupported(machine: Machine): Promise<void> {
         "or later, and root's login there must print nothing",
     );
   }
+
+  if (await machine.has("/usr/bin/pveversion")) throw new Error(`${name} ${IS_HYPERVISOR}`);
 
   const theirs = await machine.run(["uname", "--machine"]);
   if (theirs.trim() !== Deno.build.arch) {
@@ -183,7 +189,13 @@ async function measureFiles(
   return { bytes: Math.ceil(bytes), files: Math.ceil(files), highestId };
 }
 
-async function findUsedDevices(machine: Machine): Promise<Obstacle[]> {
+async function measureMemory(machine: Machine): Promise<number> {
+  const text = await machine.run(["cat", "/proc/meminfo"]);
+  return 1024 * Number(/^MemTotal: +(\d{1,11}) kB$/m.exec(text)?.[1] ?? 0);
+}
+
+/** Returns the devices that services have open, each with one such unit. */
+async function findUsedDevices(machine: Machine): Promise<Map<string, string>> {
   const units = await readProcessUnits(machine);
   const descriptors = ["find", "/proc", "-maxdepth", "3", "-path", "/proc/*/fd/*"];
   const { out } = await machine.attempt([
@@ -198,9 +210,13 @@ async function findUsedDevices(machine: Machine): Promise<Obstacle[]> {
   for (const [, pid = "", device = ""] of out.matchAll(/^\/proc\/(\d+)\/fd (\S+)/gm)) {
     const unit = units.get(pid) ?? "init.scope";
     if (isMachineUnit(unit) || /^(init\.scope|session-|user@)/.test(unit)) continue;
-    if (!COMMON_DEVICE.test(device)) users.set(device, unit);
+    users.set(device, unit);
   }
-  return [...users].map(([device, unit]) => ({
+  return users;
+}
+
+function checkDevices(users: ReadonlyMap<string, string>): Obstacle[] {
+  return [...users].filter(([device]) => !COMMON_DEVICE.test(device)).map(([device, unit]) => ({
     key: `device:${device}`,
     what: `${unit} uses ${device}, which a container does not have`,
     remedy: "move that service to another machine, or disable it",

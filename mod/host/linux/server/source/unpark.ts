@@ -43,8 +43,8 @@ const REFRESHES = [
 ];
 
 /** Undoes as much of the enrollment and the parking as has happened. */
-export async function unparkSource({ root }: DataRequest<"unpark-source">): Promise<void> {
-  const enrollment = await Enrollment.open(root);
+export async function unparkSource(files: DataRequest<"unpark-source">): Promise<void> {
+  const enrollment = await Enrollment.open(files);
   if (!enrollment.exists) return;
   const { phase, name, login } = enrollment.record;
   if (phase !== "enrolled" && phase !== "released") await resume(enrollment);
@@ -122,15 +122,19 @@ async function awaitAddresses(enrollment: Enrollment, machine: Machine): Promise
   if (await pollUntil(ADDRESS_WAIT_MS, hasAddress)) return addresses;
   throw new Error(
     `${machine.name} runs its services again, but ${name} has no address; ` +
-      `repair its network through "ssh -F ${enrollment.directory}/ssh_config source"`,
+      `repair its network through "ssh -F ${enrollment.locate("ssh_config")} source"`,
   );
 }
 
 /**
- * Tells the neighbours, who would keep sending to the container's MAC address for a while. This host
- * speaks for the machine, which may have no program for that.
+ * Tells the neighbours, who would keep sending to the former MAC address for a while. This host
+ * speaks for the `holder`, which may have no program for that.
  */
-async function announce(enrollment: Enrollment, present: readonly string[]): Promise<void> {
+export async function announce(
+  enrollment: Enrollment,
+  present: readonly string[],
+  holder = enrollment.record.network.mac,
+): Promise<void> {
   const { access, network } = enrollment.record;
   const link = linkOf(enrollment.findInterface());
   if (typeof link === "string") return;
@@ -138,7 +142,7 @@ async function announce(enrollment: Enrollment, present: readonly string[]): Pro
   if (typeof socket === "number") return;
 
   const isNode = access === null;
-  const mac = isNode ? link.mac : Uint8Array.fromHex(network.mac.replaceAll(":", ""));
+  const mac = isNode ? link.mac : Uint8Array.fromHex(holder.replaceAll(":", ""));
   const addresses = present.filter((each) => isNode || network.addresses.includes(each));
   for (const text of addresses.map(stripPrefix)) {
     const address = parseIp(text);
