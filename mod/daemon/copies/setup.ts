@@ -1,6 +1,6 @@
 /** Sets up this host's copy of a replicated disk with DRBD's own programs, and takes it down. @module */
 import { type CopyIdentity, findPools } from "../../base/cluster/disk_facts.ts";
-import { isFilePath, isToBeMade } from "../../base/cluster/disk_place.ts";
+import { decodePool, isFilePath, isToBeMade } from "../../base/cluster/disk_place.ts";
 import { isReservedName, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { isThere } from "../../host/linux/fs/files.ts";
@@ -34,6 +34,7 @@ import { limitDiscards, tuneForPool } from "./thin_pools.ts";
 import {
   cloneVolume,
   closeVolume,
+  createVolume,
   deleteVolume,
   makeVolume,
   measurePool,
@@ -161,7 +162,7 @@ export async function setUpCopy(
   const { place, device } = copy;
   // A takeover must not wait for LVM, so a known copy's pool is measured only in the background.
   const pool = copy.identity === null || copy.isOverwritten
-    ? await measurePool(place)
+    ? await measurePool(place, decodePool(disk.devices[self] ?? "") !== null)
     : copy.identity.pool;
   if (pool !== undefined) await limitDiscards(device);
   const tuning = pool === undefined ? disk.tuning : tuneForPool(disk.tuning);
@@ -301,7 +302,9 @@ async function volumeOf(
   // DRBD gets the device only after the marker names it, so until then the work can be repeated.
   const isFreshClone = origin !== undefined && source !== undefined && !isMade && made !== place;
   if (isFreshClone) await cloneVolume(place, nameSnapshot(source, origin.snapshot));
-  else if (!isMade && source === undefined) await makeVolume(place, size ?? 0, wish);
+  else if (!isMade && source === undefined) {
+    await (begun ? makeVolume : createVolume)(place, size ?? 0, wish);
+  }
   const identity = disk.identities[self] ?? null;
   const located = await locate(place, identity);
   const isOverwritten = disk.overwritten.includes(self);

@@ -5,7 +5,8 @@ import { DEFAULT_TUNING, type DiskTuning } from "../../base/cluster/disk_tuning.
 import { LVM } from "./managers/lvm.ts";
 import type { ThinPool, VolumeManager } from "./managers/manager.ts";
 import { ZFS } from "./managers/zfs.ts";
-import { run } from "./programs.ts";
+import { locateInSysfs } from "../../host/linux/disk/device_paths.ts";
+import { offThread, statPath } from "../../host/linux/fs/off_thread.ts";
 
 export function chooseManager(volume: string): VolumeManager {
   return findDataset(volume) === null ? LVM : ZFS;
@@ -60,6 +61,8 @@ export function tuneForPool(tuning: DiskTuning): DiskTuning {
  * none, and then writes out all zeros. The limit must be lower when DRBD attaches the volume.
  */
 export async function limitDiscards(device: string): Promise<void> {
-  const script = 'echo 1073741824 > "/sys/dev/block/$(mountpoint -x "$1")/queue/discard_max_bytes"';
-  await run("sh", "-c", script, "sh", device);
+  const queue = `${locateInSysfs((await statPath(device))?.rdev ?? 0)}/queue`;
+  // A device without discards refuses any limit.
+  await offThread(`${queue}/discard_max_bytes`, (path) => Deno.writeTextFile(path, `${1024 ** 3}`))
+    .catch(() => {});
 }

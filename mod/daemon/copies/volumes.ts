@@ -28,6 +28,8 @@ import type { SnapshotName, ThinPool } from "./managers/manager.ts";
 import { ZFS } from "./managers/zfs.ts";
 import { must, runLvm } from "./programs.ts";
 import { chooseManager, findPool, findPoolUse, listPools, whyPoolUnfit } from "./thin_pools.ts";
+import { locateInSysfs } from "../../host/linux/disk/device_paths.ts";
+import { SECTOR_BYTES } from "../../base/volumes/fields.ts";
 
 const GIB = 1024 ** 3;
 /**
@@ -127,8 +129,10 @@ async function choosePool(
 }
 
 /** Returns the pool of a thin volume that pentad has created. */
-export async function measurePool(place: string): Promise<PoolUse | undefined> {
-  return await isOwnVolume(place) ? findPoolUse(await listPools([place]), place) : undefined;
+export async function measurePool(place: string, isOwn = false): Promise<PoolUse | undefined> {
+  return isOwn || await isOwnVolume(place)
+    ? findPoolUse(await listPools([place]), place)
+    : undefined;
 }
 
 /**
@@ -208,12 +212,17 @@ async function volumeGroups(): Promise<
 
 /** Creates the volume at a path from {@link planVolume}, unless it already exists. */
 export async function makeVolume(path: string, size: number, wish = ANYWHERE): Promise<void> {
+  if (!await isOwnVolume(path)) await createVolume(path, size, wish);
+}
+
+/** Creates the volume at a path that {@link planVolume} has just found free. */
+export async function createVolume(path: string, size: number, wish: string): Promise<void> {
   const bytes = volumeBytes(size);
   if (isFilePath(path)) {
     using file = await openOrCreateFile(path);
     await reserve(file, bytes);
     await offThread(path, () => Deno.chmod(file.pinned, 0o600));
-  } else if (!await isOwnVolume(path)) {
+  } else {
     const [, , group = ""] = path.split("/");
     const pool = decodePool(wish) ??
       (await choosePool(wish === ANYWHERE ? group : wish, await volumeGroups(), bytes))?.name;
@@ -237,7 +246,7 @@ export async function remakeVolume(
 ): Promise<void> {
   const home = pool ? encodePool(pool) : homeOf(place, name);
   if (home === null || await pathExists(place) || await isOwnVolume(place)) return;
-  await makeVolume(await planVolume(name, home, { size, begun: "" }), size, home);
+  await createVolume(await planVolume(name, home, { size, begun: "" }), size, home);
 }
 
 /** Enlarges a volume that pentad has created; any other volume is left alone. */
@@ -355,9 +364,10 @@ async function loopsOf(file: string): Promise<readonly string[]> {
   return listed.split("\n").filter((line) => line !== "").map((line) => line.trim());
 }
 
-/** Size of a block device. */
+/** Returns the size of a block device. Each setup asks, so sysfs comes before a process. */
 export async function bytesOf(device: string): Promise<number> {
-  return Number(await must("blockdev", "--getsize64", device));
+  const sectors = readableValue(`${locateInSysfs((await statPath(device))?.rdev ?? 0)}/size`);
+  return Number(sectors) * SECTOR_BYTES || Number(await must("blockdev", "--getsize64", device));
 }
 
 /** Deletes a volume that pentad has created; leaves any other alone. */

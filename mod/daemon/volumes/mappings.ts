@@ -109,8 +109,9 @@ export class Mapping {
 
   /** Returns false if the mapping stays open. udev opens it briefly after each writer. */
   async remove(): Promise<boolean> {
-    const { code } = await run("dmsetup", "remove", VERIFY, "--retry", this.#name);
-    return code === 0 || (await this.inspect()).mapping === "none";
+    const { code, errors } = await run("dmsetup", "remove", VERIFY, "--retry", this.#name);
+    return code === 0 || errors.includes("No such device or address") ||
+      (await this.inspect()).mapping === "none";
   }
 }
 

@@ -29,7 +29,11 @@ export class LabStorage {
     await Deno.writeTextFile(`${share}/PentadPlugin.pm`, renderPlugin("/run/pentad/api.sock"));
     await must("cp", "-r", `${here}/plugin.pl`, `${here}/../../proxmox/stand_ins/perl`, share);
     const script = `
-echo 'activation { udev_sync=0 udev_rules=0 verify_udev_operations=1 monitoring=0 }' > /etc/lvm/lvmlocal.conf
+echo 'activation { udev_sync=0 udev_rules=0 verify_udev_operations=1 monitoring=0
+  reserved_memory=0 reserved_stack=0 }
+backup { archive=0 }
+devices { global_filter=["r|/dev/zd.*|"] }
+global { use_aio=0 io_memory_size=1024 }' > /etc/lvm/lvmlocal.conf
 truncate -s ${poolMiB + 64}M /disk/pve
 sed -i '2i modprobe -a loop dm_mod dm-thin-pool; losetup --find --direct-io=on /disk/pve' /disk/boot.sh
 modprobe -a loop dm_mod dm-thin-pool

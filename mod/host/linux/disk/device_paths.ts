@@ -56,6 +56,12 @@ export function placeOf(path: string, rdev: number, sys = SYS): DevicePlace | Di
   return { kind: nvme ? "nvme" : "scsi", data: path, paths: [path] };
 }
 
+/** Returns the directory in sysfs of the block device with this number. */
+export function locateInSysfs(rdev: number): string {
+  const { major, minor } = split(rdev);
+  return `/sys/dev/block/${major}:${minor}`;
+}
+
 /** Splits a device number into its major and minor number, as sys/sysmacros.h does. */
 function split(rdev: number): { major: number; minor: number } {
   const low = rdev >>> 0;
