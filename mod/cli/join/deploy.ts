@@ -114,7 +114,9 @@ async function agreeOnSteps(
 
   const risks = hasAgreed ? [] : proxmox?.listJoiningRisks(order.replace) ?? [];
   const logins = [work, ...witness?.remote ? [witness.remote.login] : []];
-  if (await confirmPlan(work.cli, { steps: [...checks, ...changes], risks, logins })) {
+  const hosts = logins.map((each) => `"${each.order.target.host}"`).join(" and ");
+  const steps = [{ does: `log in to ${hosts}, and change nothing if a check fails` }, ...changes];
+  if (await confirmPlan(work.cli, { steps, risks, logins })) {
     hasAgreed = true;
   }
   return { checks, changes };
