@@ -92,7 +92,7 @@ async function beginOrContinue(
     return saved;
   }
 
-  const cuts = power ? `CUTS THE POWER of ${cluster.second.name} ` : "cuts no power";
+  const cuts = power ? `CUTS THE POWER of ${cluster.second.name}` : "cuts no power";
   await claimRange(
     cluster,
     `This gives up to ${commands} commands to new guests on ${storages}, adds some to HA, and ${cuts}.`,

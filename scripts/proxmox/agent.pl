@@ -47,7 +47,8 @@ sub hash_blocks {
     my @lengths = (512, 512, $block_bytes - 1024);
     my $offset = 0;
     my %hashes;
-    while (my $length = read($data, my $block, shift(@lengths) // $block_bytes)) {
+    while (read($data, my $block, my $length = shift(@lengths) // $block_bytes)) {
+        $block = pack("a$length", $block);
         $hashes{$offset} = md5_hex($block) if $block ne "\0" x $length;
         $offset += $length;
     }

@@ -11,7 +11,7 @@ export const TREE = "/etc/pve/";
 const SOCKETS = "/proc/net/unix";
 const TASKS = "/var/log/pve/tasks/active";
 const TASK_LINE = /^(UPID:[^:]+:(\w+):\w+:\w+:\w+:(\d+)\S*) \d(?: \w+ (.*))?$/gm;
-const PATIENCE = { limitMs: 300_000, everyMs: 700 };
+const PATIENCE = { limitMs: 300_000, everyMs: 1500 };
 
 export interface Guest {
   /** Such as `vm:100`. */

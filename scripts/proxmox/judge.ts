@@ -23,18 +23,14 @@ const COUNTER_OFFSET = "512";
 const BASE_SNAPSHOT = "__base__";
 const UNIQUE_LINE = /^(#|(smbios1|vmgenid|meta|snaptime):|$)/;
 
-/** Some commands exit with 0 although their task has failed, so pentad's errors count too. */
+/** Some commands exit with 0 although their task has failed, so some errors count too. */
 export function hasFailed({ code, output }: CommandResult): boolean {
-  return code !== 0 || /\. Fix: /.test(output);
+  return code !== 0 || /\. Fix: |^start failed|^startup for .* failed/m.test(output);
 }
 
-export function compareResults({ reference, candidate }: Twins<CommandResult>): string[] {
-  if (reference.code === candidate.code && hasFailed(reference) === hasFailed(candidate)) return [];
-  return [
-    `the reference exited with ${reference.code}, the candidate with ${candidate.code}${
-      candidate.code === 0 && hasFailed(candidate) ? " and an error" : ""
-    }`,
-  ];
+/** Perl exits with whatever `errno` was last, so all failures count as equal. */
+export function compareResults(results: Twins<CommandResult>): string[] {
+  return compareSets("a", mapSides((side) => hasFailed(results[side]) ? ["failure"] : []));
 }
 
 /** Compares the output of `pvesm list`, without the storage and the VMID. */

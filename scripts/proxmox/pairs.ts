@@ -12,7 +12,7 @@ import { canCount, count, listCurrentDrives, writeToDisks } from "./writes.ts";
 
 /** pentad deletes in the background, and a mounted file system may write between two reads. */
 const PATIENCE = { limitMs: 30_000, everyMs: 1000 };
-const COUNT_EVERY_MS = 300;
+const COUNT_EVERY_MS = 1000;
 
 export interface Difference {
   /** Undefined if it belongs to no pair. */
