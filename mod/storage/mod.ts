@@ -145,6 +145,7 @@ export {
   isServing,
   type MappingState,
   needsHandover,
+  QUORUM_GRACE_MS,
   type VolumeView,
   whyNotActivate,
 } from "./volumes/handover.ts";

@@ -17,7 +17,7 @@ import type { GuestPlace } from "../../base/proxmox/drives.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { offThread, removePath } from "../../host/linux/fs/off_thread.ts";
 import { deviceOf } from "../../operations/disks/stored.ts";
-import type { DrbdState, VolumeView } from "../../storage/mod.ts";
+import { type DrbdState, QUORUM_GRACE_MS, type VolumeView } from "../../storage/mod.ts";
 import { run } from "../copies/programs.ts";
 import type { ReplicatedDisks } from "../copies/service.ts";
 import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
@@ -43,6 +43,7 @@ export class LocalVolume {
   record: Volume;
   /** The ID of the snapshot that a request on this node is taking. */
   taking: string | null = null;
+  #quorateAt = performance.now();
 
   constructor(parts: VolumeParts, diskName: string, record: Volume) {
     this.parts = parts;
@@ -104,23 +105,28 @@ export class LocalVolume {
     return new Mapping(nameDevice(this.record), name);
   }
 
+  /** Also notes the present state, so the upkeep calls this every second. */
+  hadQuorumLately(isQuorate = this.parts.runtime.node.config.view().quorate): boolean {
+    const now = performance.now();
+    // The other node can claim nothing from a sole owner until both have a majority again.
+    if (isQuorate || this.isSoleOwner) this.#quorateAt = now;
+    return now - this.#quorateAt < QUORUM_GRACE_MS;
+  }
+
   /** Adds what is in memory to the facts about the mapping. */
   view(facts: MappingFacts, isOverdue = false): VolumeView {
     const { self, record: { claim }, parts: { runtime, copies } } = this;
     const { isPrimary = false, isPeerPrimary = false, isReached = false } = this.drbd ?? {};
-    const { config } = runtime.node;
     const owner = this.owner?.node ?? null;
     const member = runtime.spec.members.find(({ name }) => name === owner);
     const isCurrent = copies.records.read(this.diskName).disk?.current.includes(self) === true;
-    // The other node can claim nothing from a sole owner until both have a majority again.
-    const isQuorate = config.view().quorate || this.isSoleOwner;
     return {
       ...facts,
       self,
       claim,
       owner,
       isOwnerDead: member === undefined || runtime.node.ha.isDead(member.id),
-      isQuorate,
+      isQuorate: this.hadQuorumLately(),
       isCurrent,
       isPrimary,
       isPeerPrimary,

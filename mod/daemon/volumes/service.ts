@@ -91,7 +91,7 @@ export class Volumes {
     for (const entry of this.#entries.values()) {
       const { volume, handover, device, pool } = entry;
       const report = (error: unknown) => this.#report(entry, error);
-      if (handover.isDue(quorate || volume.isSoleOwner)) {
+      if (handover.isDue(volume.hadQuorumLately(quorate))) {
         device.offer(() => handover.advance().catch(report));
       }
       if (quorate && !device.isBusy && isSizeUnsettled(volume)) {

@@ -13,6 +13,7 @@ import {
   hasSwitched,
   isServing,
   needsHandover,
+  QUORUM_GRACE_MS,
   type VolumeView,
   whyNotActivate,
 } from "../../storage/mod.ts";
@@ -35,11 +36,13 @@ export class VolumeService {
   readonly #queue: Queue;
   readonly #findQemu: () => Qemu | null;
   #isSteady = false;
+  #quorateAt: number;
   #waitingSince: number | null = null;
 
   constructor(device: Device, findQemu: () => Qemu | null) {
     this.#device = device;
     this.#host = device.host;
+    this.#quorateAt = device.host.stage.world.now;
     this.#findQemu = findQemu;
     this.#queue = new Queue(device.host.daemon);
     this.#copies = new CopyService(device, () => this.look());
@@ -52,10 +55,11 @@ export class VolumeService {
 
   look(): void {
     this.#copies.look();
+    const isQuorate = this.#hadQuorumLately();
     const drbd = this.#copies.state;
     if (drbd === null) return;
     const isDue = !this.#isSteady || this.#claim !== null || drbd.isFrozen ||
-      (drbd.isPrimary && !this.#host.isQuorate);
+      (drbd.isPrimary && !isQuorate);
     if (isDue) this.#queue.offer(this.#advance());
   }
 
@@ -192,8 +196,15 @@ export class VolumeService {
     return this.#host.tree.claims[this.#device.volume.index];
   }
 
+  #hadQuorumLately(): boolean {
+    const { now } = this.#host.stage.world;
+    if (this.#host.isQuorate) this.#quorateAt = now;
+    return now - this.#quorateAt < QUORUM_GRACE_MS;
+  }
+
   #view(facts: Facts, isOverdue = false): VolumeView {
-    const { name: self, stage, isQuorate } = this.#host;
+    const { name: self, stage } = this.#host;
+    const isQuorate = this.#hadQuorumLately();
     const guest = {
       owner: stage.findOwner(this.#host, this.#device.volume.index),
       isOwnerDead: false,

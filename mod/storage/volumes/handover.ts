@@ -8,6 +8,9 @@ import type { Claim } from "../../base/volumes/volume.ts";
  */
 export type MappingState = "none" | "active" | "paused" | "standby" | "held" | "failed";
 
+/** An election must not remove a device between its activation and the moment that QEMU opens it. */
+export const QUORUM_GRACE_MS = 10_000;
+
 /** What one node knows about a volume. */
 export interface VolumeView {
   readonly self: string;
@@ -16,6 +19,7 @@ export interface VolumeView {
   readonly owner: string | null;
   /** True if that node is proven to run nothing. */
   readonly isOwnerDead: boolean;
+  /** False once the node has had no quorum for {@link QUORUM_GRACE_MS}. */
   readonly isQuorate: boolean;
   /** True if the disk's record lists this node's copy as current. */
   readonly isCurrent: boolean;
