@@ -215,6 +215,7 @@ async function cutInRollback(storage: LabStorage, first: LabNode, second: LabNod
   const { site } = storage;
   await storage.call(second, "activate_volume", VOLUME, "small");
   const small = await storage.sum(second, `${DEVICE}@small`);
+  await storage.call(first, "activate_volume", VOLUME);
   await site.run(first, "blkdiscard -f -l 1M /dev/drbd200");
   await cutDuring(
     site,
