@@ -67,7 +67,7 @@ export async function playCommand(pairs: Pairs, step: DrawnStep): Promise<Outcom
   );
 
   const isRefused = hasFailed(results.candidate);
-  if (pair && step.rewinds && !isRefused) pairs.rewind(pair.number);
+
   if (pair && step.isBackup) {
     const { number, kind, node } = pair;
     state.backups = state.backups.filter((each) => each.number !== number);
@@ -78,6 +78,7 @@ export async function playCommand(pairs: Pairs, step: DrawnStep): Promise<Outcom
   const isAccepted = isRefused &&
     findAcceptedRefusal(`${kind}: ${results.candidate.command}`, results.candidate.output) !==
       undefined;
+  if (pair && step.rewinds && !isAccepted) pairs.rewind(pair.number);
   const areTwins = unequal.length === 0 || step.isCandidateOnly === true;
   const texts = [
     ...isAccepted ? [] : unequal,
