@@ -26,6 +26,9 @@ export interface CopyIdentity {
   readonly isZeroed?: true | undefined;
 }
 
+/** A pool that is so full gets no further volume or snapshot. */
+export const POOL_FULL_PERCENT = 90;
+
 export interface PoolUse {
   /** Such as `pve/data`. */
   readonly name: string;

@@ -1,5 +1,5 @@
 /** This host's thin pools of LVM and ZFS. @module */
-import type { PoolUse } from "../../base/cluster/disk_facts.ts";
+import { POOL_FULL_PERCENT, type PoolUse } from "../../base/cluster/disk_facts.ts";
 import { findDataset } from "../../base/cluster/disk_place.ts";
 import { DEFAULT_TUNING, type DiskTuning } from "../../base/cluster/disk_tuning.ts";
 import { LVM } from "./managers/lvm.ts";
@@ -29,7 +29,7 @@ export function findPoolUse(pools: readonly ThinPool[], volume: string): PoolUse
 
 /** Says why a pool gets no new or larger volume; null if it does. It may promise more than it has. */
 export function whyPoolUnfit({ name, percent, isZeroing, remedy }: ThinPool): string | null {
-  if (percent >= 90) {
+  if (percent >= POOL_FULL_PERCENT) {
     return `the thin pool ${name} is at least ${percent} % full; ${remedy}`;
   }
   return isZeroing

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { POOL_FULL_PERCENT } from "../../base/cluster/disk_facts.ts";
 import { toHex } from "../../base/codec/bytes.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { findComplete, type Snapshot, SNAPSHOTS_MAX } from "../../base/volumes/snapshot.ts";
@@ -92,7 +93,8 @@ async function takeOwnCopies(group: VolumeGroup, id: string): Promise<string | u
   try {
     // The pools are measured in the background, so only one that was full is worth a look.
     for (const { disk, place } of group) {
-      const pool = (disk.identities[self]?.pool?.percent ?? 0) >= 90 && await findPool(place);
+      const pool = (disk.identities[self]?.pool?.percent ?? 0) >= POOL_FULL_PERCENT &&
+        await findPool(place);
       const why = pool && whyPoolUnfit(pool);
       if (why) throw new Error(why);
     }

@@ -1,5 +1,5 @@
 /** Judges whether a backup can replace a guest, by the room that each pool has without that guest. Pure. @module */
-import type { PoolRoom } from "../../base/cluster/disk_facts.ts";
+import { POOL_FULL_PERCENT, type PoolRoom } from "../../base/cluster/disk_facts.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { isUnused, listDrives } from "../../base/proxmox/drives.ts";
 import { isOn } from "../../base/proxmox/storages.ts";
@@ -9,7 +9,7 @@ import { definitionPath } from "../../ha/agents/vm/vm.ts";
 import type { Draft } from "../draft.ts";
 
 /** A pool that has less room than this share gets no new volume. */
-const RESERVE = 0.1;
+const RESERVE = (100 - POOL_FULL_PERCENT) / 100;
 
 /** Returns the IDs of the volumes that a restore deletes. A machine keeps those that it does not back up. */
 export function listReplaced(files: Pick<Draft, "read">, node: string, vmid: number): string[] {
@@ -31,5 +31,7 @@ export function whyBackupUnfit({ size, free, held }: PoolRoom, bytes: number): s
       formatBytes(room)
     } without the guest, but the backup takes at least ${formatBytes(bytes)}`;
   }
-  return room > RESERVE * size ? null : "would be at least 90 % full even without the guest";
+  return room > RESERVE * size
+    ? null
+    : `would be at least ${POOL_FULL_PERCENT} % full even without the guest`;
 }

@@ -1,4 +1,5 @@
 /** Decides how each of a guest's volumes moves, and whether there is room for it. Pure. @module */
+import { POOL_FULL_PERCENT } from "../../../base/cluster/disk_facts.ts";
 import { adviseInstall, DEBIAN } from "../../../base/platform/distribution.ts";
 import { adviseExtension } from "../../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
@@ -13,8 +14,6 @@ import { buildRefusal, type Guest, isTemplate, listObsoleteJobs, readStorages } 
 import type { GuestHost } from "./inspection.ts";
 import { choosePlain, chooseReplicated, type Survey, type Target } from "./target.ts";
 
-/** A fuller pool gets no further replicated disk. */
-const POOL_SHARE_MAX = 0.9;
 /** Files may fill this much of a new ext4, which also has its journal and its tables. */
 const EXT4_SHARE_MAX = 0.8;
 const GIB = 1024 ** 3;
@@ -162,7 +161,7 @@ function mustHaveRoom(
   const staysThin = guest.direction === "protect";
   const reasons = Object.entries(hosts).flatMap(([node, { pools }]) =>
     pools.flatMap(({ name, kind, bytes, used }) => {
-      const room = Math.max(0, Math.floor(bytes * POOL_SHARE_MAX) - used);
+      const room = Math.max(0, Math.floor(bytes * POOL_FULL_PERCENT / 100) - used);
       const arriving = moves.filter(({ target }) => target.pool === name);
       const least = arriving.reduce((sum, each) => sum + each.used, 0);
       const most = arriving.reduce(

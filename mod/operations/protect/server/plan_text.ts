@@ -22,6 +22,8 @@ export function describeProtect(plan: ServerPlan): string[] {
   const { source: host, standby, hosts, disk, service } = plan;
   const { fileSystems, workload, sourceNode, guest } = service.details;
   const source = nameSource(plan);
+  const { id } = planResource(plan);
+  const trialHost = guest ? host : standby;
   const { mac, staticNetwork } = planBoot(plan);
   const { files = 0, bytes = 0, size = 0 } = disk ?? {};
   const places = guest
@@ -32,9 +34,7 @@ export function describeProtect(plan: ServerPlan): string[] {
   const list = (names: readonly string[]) => firstOf(names, NAMED_MAX) || "none";
 
   return [
-    `${source} becomes the container ${
-      planResource(plan).id
-    }: ${host} runs it, and ${standby} takes over`,
+    `${source} becomes the container ${id}: ${host} runs it, and ${standby} takes over`,
     `${counted(files, "file")} (${formatBytes(bytes)}) in ${list(fileSystems)} are copied to ` +
     `a new replicated disk of ${formatBytes(size)}: ${places.join(", ")}`,
     ...listLinkLines(plan),
@@ -45,9 +45,7 @@ export function describeProtect(plan: ServerPlan): string[] {
       : [],
     isWaived("trial", plan.request)
       ? "accepted: the copy is not tried before the pause"
-      : `while ${source} still serves, the copy is tried on ${
-        guest ? host : standby
-      }, without a network`,
+      : `while ${source} still serves, the copy is tried on ${trialHost}, without a network`,
     `these units must run: ${list(workload.units)}`,
     `these ports must be open: ${list(workload.ports)}`,
     sourceNode === null
@@ -81,16 +79,14 @@ export function describeProtect(plan: ServerPlan): string[] {
 export function describeUnprotect(plan: ServerPlan): string[] {
   const { resource, details } = plan.service;
   const source = nameSource(plan);
+  const { id } = planResource(plan);
+  const fate = details.guest ? "leaves HA" : "is removed";
   const address = findServerAddress(plan);
 
   return [
-    `the present files of ${
-      planResource(plan).id
-    } replace those of ${source}, which must be switched on`,
+    `the present files of ${id} replace those of ${source}, which must be switched on`,
     `files that only ${source} has are deleted; even if the copy fails, its old state is gone`,
-    `${resource} ${
-      details.guest ? "leaves HA" : "is removed"
-    }, and ${source} runs its services and jobs again`,
+    `${resource} ${fate}, and ${source} runs its services and jobs again`,
     ...details.sourceNode === null ? [`${source} takes the address ${address} back`] : [
       `the server's administrator gains root on ${source}; replaced files are kept in /.pentad-replaced`,
       `from its next boot, ${source} has the server's firewall, which must admit the cluster`,

@@ -1,11 +1,9 @@
 /** Finds the bridge and the room that a host of Proxmox VE has for a server. @module */
+import { POOL_FULL_PERCENT } from "../../../../base/cluster/disk_facts.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { run } from "../../data/programs.ts";
 import { LinuxAddressPort } from "../../net/virtual_address.ts";
 import { ETHERNET_MTU, findLink } from "../run/network.ts";
-
-/** The storage refuses new volumes and snapshots in a pool that is fuller than this. */
-const POOL_SHARE_MAX = 0.9;
 
 /** Looks at the interface with the host's own address in that subnet: a bridge, or a VLAN of one. */
 export async function findBridge({ address }: DataRequest<"find-bridge">): Promise<string | null> {
@@ -27,5 +25,5 @@ export async function findBridge({ address }: DataRequest<"find-bridge">): Promi
 export async function measureStorage({ storage }: DataRequest<"measure-storage">): Promise<number> {
   const table = await run("pvesm", "status", "--storage", storage);
   const [, totalKib = 0, usedKib = 0] = / active +(\d+) +(\d+) /.exec(table) ?? [];
-  return Math.max(0, 1024 * (POOL_SHARE_MAX * Number(totalKib) - Number(usedKib)));
+  return Math.max(0, 1024 * (POOL_FULL_PERCENT / 100 * Number(totalKib) - Number(usedKib)));
 }

@@ -7,12 +7,13 @@
 import { assert } from "../../../../base/assert.ts";
 import { ProblemError } from "../../../../base/problem/problem.ts";
 import { findSetting, isUnused, listDrives } from "../../../../base/proxmox/drives.ts";
-import { VOLUMES_FOLDER } from "../../../../base/tree_paths.ts";
-import { parseVolume, STORAGE_ID } from "../../../../base/volumes/volume.ts";
+import { parseVmid } from "../../../../base/volumes/labels.ts";
+import { STORAGE_ID } from "../../../../base/volumes/volume.ts";
 import { definitionPath } from "../../../../ha/agents/vm/vm.ts";
 import { fileText } from "../../../../ha/mod.ts";
 import { resourceIn } from "../../../files/definitions.ts";
 import type { Ground } from "../../../operation.ts";
+import { listVolumes } from "../../../volumes/stored.ts";
 import { type GuestDetails, planBoot, type ServerPlan } from "../plan.ts";
 
 const FIRST_VMID = 100;
@@ -46,14 +47,13 @@ export function findDefinition(plan: ServerPlan, { files, status }: Ground): Def
 /** Returns the first VMID from `lowest` on that no guest, resource or replicated volume has. */
 export function findFreeVmid(cluster: Ground, lowest = readLowestVmid(cluster)): number {
   const { files, status } = cluster;
-  const volumes = files.list(VOLUMES_FOLDER)
-    .map(({ path }) => parseVolume(files.read(path) ?? new Uint8Array())?.name.split("-")[1]);
+  const volumes = listVolumes(files).map(({ volume }) => parseVmid(volume.name));
   const isUsed = (vmid: number, kind: "vm" | "ct") =>
     resourceIn(cluster, `${kind}:${vmid}`) !== null ||
     status.nodes.some(({ name }) => files.read(definitionPath(name, vmid, kind)) !== null);
 
   let vmid = lowest;
-  while (volumes.includes(`${vmid}`) || isUsed(vmid, "vm") || isUsed(vmid, "ct")) vmid++;
+  while (volumes.includes(vmid) || isUsed(vmid, "vm") || isUsed(vmid, "ct")) vmid++;
   return vmid;
 }
 
@@ -99,9 +99,8 @@ export function renderServing(plan: ServerPlan): string {
 
 /** Returns a definition with which neither a start nor a rollback can take the source's address. */
 export function renderReturned({ text }: Definition): string {
-  return `${RETURNED}lock: disk\n${
-    text.replace(/^(net\d+|onboot|lxc\.net\.[\w.]+)\s*[:=].*\n?/gm, "")
-  }`;
+  const isolated = text.replace(/^(net\d+|onboot|lxc\.net\.[\w.]+)\s*[:=].*\n?/gm, "");
+  return `${RETURNED}lock: disk\n${isolated}`;
 }
 
 /** Returns the size of the root volume in bytes, rounded up to a MiB. */
