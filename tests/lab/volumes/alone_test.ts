@@ -153,7 +153,11 @@ async function cutDuringGrowth(
 ): Promise<void> {
   const { site } = storage;
   await second.host.cut();
-  const before = await storage.write(first, 8, 2);
+  // The first write is then only in the bitmap, and the second only in the activity log.
+  await storage.write(first, 8, 1);
+  await storage.call(first, "deactivate_volume", VOLUME);
+  await site.run(first, `drbdadm detach ${VOLUME}; drbdadm attach ${VOLUME}`);
+  const before = await storage.write(first, 44, 1);
   const resize = () => storage.call(first, "volume_resize", VOLUME, 136 * MIB);
   await cutDuring(site, first, "drbdadm", resize);
   await site.whole();

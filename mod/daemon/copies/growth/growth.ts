@@ -14,6 +14,10 @@ import { bytesOf, growVolume, openVolume, tooSmall, usableBytes, whyNoRoom } fro
 import { moveMetadata } from "./metadata_move.ts";
 
 const SECTOR = 512;
+const FORCED = "--assume-peer-has-space";
+const CLEAN = "--assume-clean";
+/** DRBD refuses {@link CLEAN} with this code unless it has spoken to the peer since it was set up. */
+const UNKNOWN_PROTOCOL = "(153)";
 
 export interface GrowthParts extends MetadataParts {
   /** True if the disk holds a volume of Proxmox VE. */
@@ -80,19 +84,25 @@ export async function advanceGrowth(
   { copy, parts }: GrowthSubject<CopyDevice>,
 ): Promise<GrowthReport> {
   const { place, device } = copy;
+  // An old copy waits for one refused connection, which saves copying all of the new part.
+  if (copy.shortage !== null && findLeadingBytes(disk, parts) > copy.bytes) {
+    const { errors } = await run("drbdsetup", "resize", String(disk.minor), FORCED, CLEAN);
+    if (errors.includes(UNKNOWN_PROTOCOL)) return { offered: null, fault: null, isComplete: false };
+  }
+
   const { bytes, shortage } = copy.shortage === null
     ? copy
     : await enlargeDevice(name, disk, { copy, parts });
   const isGrowing = isShortOfSize(disk);
   const isReady = isGrowing && shortage === null;
   const resize = chooseResize(disk, { ...parts, deviceBytes: bytes, state: parts.state() });
-  if (isReady && resize !== null) await resizeDisk(name, resize);
+  const refusal = isReady && resize !== null ? await resizeDisk(name, resize) : null;
 
   const isLeading = parts.isVolume && disk.current.join() === parts.self &&
     diskBytes(disk.minor) === usableBytes(bytes);
   const isOffered = isLeading || isReady || (disk.isNew && disk.size === null);
   const asked = disk.growth === undefined ? null : await whyNoRoom(place, device, disk.growth.size);
-  const obstacle = asked ?? (isGrowing ? shortage : null);
+  const obstacle = asked ?? refusal ?? (isGrowing ? shortage : null);
   return {
     offered: isOffered ? bytes : null,
     fault: obstacle === null ? null : `${GROWTH_FAULT}${obstacle}`,
@@ -136,16 +146,19 @@ async function enlargeDevice(
   return { ...room, shortage: room.shortage && `${room.shortage}${failure}` };
 }
 
-/** Whatever DRBD refuses is tried again with the next setup. */
-async function resizeDisk(name: string, { mode, isForced, isClean }: Resize): Promise<void> {
-  const options = [
-    ...isForced ? ["--assume-peer-has-space"] : [],
-    ...isClean ? ["--assume-clean"] : [],
-  ];
+/** Whatever DRBD refuses is tried again. Returns the reason if the other node cannot be the cause. */
+async function resizeDisk(
+  name: string,
+  { mode, isForced, isClean }: Resize,
+): Promise<string | null> {
+  const resize = (...options: readonly string[]) =>
+    run("drbdadm", "--", ...isForced ? [FORCED] : [], ...options, "resize", name);
   if (mode !== "together") await run("drbdadm", "disconnect", name);
-  await run("drbdadm", "--", ...options, "resize", name);
+  const first = await (isClean ? resize(CLEAN) : resize());
+  const { code, said } = first.errors.includes(UNKNOWN_PROTOCOL) ? await resize() : first;
   // The current copy is connected with the next regular attempt, so the old one has time to follow.
   if (mode === "behind") await run("drbdadm", "connect", name);
+  return mode === "alone" && code !== 0 ? said : null;
 }
 
 /** True if DRBD's device on this host has yet to reach the size in the record. */
