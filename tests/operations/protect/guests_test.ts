@@ -241,7 +241,13 @@ const PLANS: readonly Row[] = [
   [
     replicate(DISK.replace("8G", "81G")),
     /or shut the guest down/,
-    ({ outputs }) => outputs.nodeB += "pve;pentad-vm-100-disk-0;Vwi;4096;1.0;1\n",
+    ({ node, outputs }) => {
+      const volume = { name: "vm-100-disk-0", storage: "pentad", bytes: 512, snapshots: [] };
+      const unused = { claim: null, rollback: null, remains: null };
+      node.tree.set("ha/volumes", { kind: "directory", data: new Uint8Array(), version: 1 });
+      node.put("ha/volumes/renamed", JSON.stringify({ ...volume, ...unused }));
+      outputs.nodeB += "pve;pentad-renamed;Vwi;4096;1.0;1\n";
+    },
   ],
   [DISK + EFI, /new storage.*applies to scsi0, from.*added to HA.*keeps running/],
   [DISK + TPM, /cannot move tpmstate0 while/],
