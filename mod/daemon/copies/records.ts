@@ -84,6 +84,10 @@ export class CopyRecords {
     await awaitOutcome((done) => this.store.barrier(name, done));
   }
 
+  forget(name: string): void {
+    this.#decisions.forget(name);
+  }
+
   /** Answers all queries that can be answered now. */
   async answerAll(): Promise<void> {
     await this.#carryOut(this.#decisions.answerAll(this.#pipes.waiting()));

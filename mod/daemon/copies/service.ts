@@ -253,6 +253,7 @@ export class ReplicatedDisks {
       this.#unfinished.delete(name);
       this.#failed.delete(name);
       this.#backoff.forget(name);
+      this.#records.forget(name);
       return await takeDownCopy(name, this.#places);
     }
     if (!this.#pairs.has(name)) {

@@ -133,6 +133,12 @@ export class CopyDecisions<Question extends CopyQuestion> {
     this.proofs = new CopyProofs(node, this.states);
   }
 
+  /** Drops the state of a removed disk, or a new one of that name would be connected during its setup. */
+  forget(name: string): void {
+    this.#idle.delete(name);
+    this.#split.delete(name);
+  }
+
   /**
    * Answers every request for permission (to promote a copy, for example) that can be decided now.
    * `questions` lists all requests whose processes are still waiting.
@@ -362,13 +368,14 @@ function isBlank({ isReached, own, peer }: DrbdState): boolean {
   return isReached && own === "Inconsistent" && peer === "Inconsistent";
 }
 
-/** True if this node's copy is new, and the other node has yet to get a device for its own. */
+/** True if this node's copy is new and recorded, and the other node has yet to get a device for its own. */
 function isBlankAlone(
   { isReached, own }: DrbdState,
-  { relocating }: ReplicatedDisk,
+  { relocating, devices }: ReplicatedDisk,
   self: string,
 ): boolean {
-  return !isReached && own === "Inconsistent" && relocating.some((node) => node !== self);
+  return !isReached && own === "Inconsistent" && relocating.some((node) => node !== self) &&
+    !isToBeMade(devices[self] ?? "");
 }
 
 /** True once a new disk can no longer be rejected for having backing devices of different sizes. */

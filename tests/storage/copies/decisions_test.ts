@@ -287,3 +287,28 @@ Deno.test("the peer of a sole owner waits for the release while they are connect
     assert.deepEqual([...stepsOf(scene.ask("before-promotion")), ...scene.look()], []);
   }
 });
+
+Deno.test("a new disk does not inherit the overdue retry of a removed one", () => {
+  const scene = new Scene();
+  scene.show("Secondary", "no", "StandAlone", "Outdated", "DUnknown");
+  scene.look();
+  scene.decisions.forget("data");
+  scene.clock += 60_000;
+  assert.deepEqual(scene.look(), []);
+});
+
+Deno.test("a new disk starts only once the devices that it uses are recorded", () => {
+  const table = [
+    ["Connected", { b: "pve++data" }, false],
+    ["Connected", {}, true],
+    ["Connecting", { a: "pve++data" }, false],
+    ["Connecting", { b: "pve++data" }, true],
+  ] as const;
+  for (const [connection, unrecorded, starts] of table) {
+    const scene = new Scene();
+    const devices = { ...DISK.devices, ...unrecorded };
+    scene.disk = { ...DISK, devices, size: 4096, isNew: true, current: ["a"], relocating: ["b"] };
+    scene.show("Secondary", "no", connection, "Inconsistent", "Inconsistent");
+    assert.equal(scene.look().some(({ step }) => step === "first-sync"), starts);
+  }
+});
