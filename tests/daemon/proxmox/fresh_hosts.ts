@@ -5,7 +5,8 @@
  *
  * @module
  */
-import { INSTALL_SCRIPT, PROGRAMS } from "../../proxmox/stand_ins/stand_ins.ts";
+import { must } from "../../../scripts/lab/shell.ts";
+import { FOLDER as STAND_INS } from "../../proxmox/stand_ins/stand_ins.ts";
 import { Namespaces } from "../../support/namespaces.ts";
 import { executable } from "../../support/pentad_command.ts";
 import { SystemdHost } from "../../support/systemd_host.ts";
@@ -15,7 +16,8 @@ import { setUpSingleHost, sh } from "./single_host.ts";
 
 export const PASSWORD = "a password for this test";
 
-const NEW_IDENTITY = `cat /proc/sys/kernel/random/uuid > /run/boot_id
+const NEW_MACHINE = `mount -t tmpfs tmp /tmp
+cat /proc/sys/kernel/random/uuid > /run/boot_id
 mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
 rm -rf /root/.ssh /etc/ssh/ssh_host_* /etc/ssh/sshd_config.d/* /etc/ssh/sshd_not_to_be_run
 ssh-keygen -q -t ed25519 -N "" -f /etc/ssh/ssh_host_ed25519_key`;
@@ -45,6 +47,10 @@ printf 'Filename: ./drbd.deb\\nSize: %s\\nSHA256: %.64s\\n' $(stat -c %s drbd.de
 printf 'deb %s\\n' 'http://127.0.0.1/pve stable pve-enterprise' '[trusted=yes] file:/srv/apt ./' > /etc/apt/sources.list
 systemd-run perl /srv/enterprise.pl`;
 
+const INSTALL_STAND_INS = `cp -r /given/perl /etc; cp /given/bin/* /usr/sbin
+mkdir -p /etc/pve-stand-in /run/qemu-server /run/pve-stand-in /var/log/pve/tasks
+ln -s /given /etc/pve-stand-in/shared`;
+
 export interface FreshHosts {
   /** The folder that all show as /given. */
   readonly given: string;
@@ -64,9 +70,7 @@ export async function bootFreshHosts(
   cleanUp.defer(() => Deno.removeSync(given, { recursive: true }));
   const network = cleanUp.adopt(await Namespaces.make(3), (each) => each.close());
   const boot = async (at: number) => {
-    const prepare = `${NEW_IDENTITY}\nip addr flush eth0; ip addr add 192.0.2.${
-      at + 1
-    }/24 dev eth0`;
+    const prepare = `${NEW_MACHINE}\nip addr flush eth0; ip addr add 192.0.2.${at + 1}/24 dev eth0`;
     const host = await SystemdHost.make({ given, prepare, network: network.prefix(at) });
     return cleanUp.adopt(host, (each) => each.close());
   };
@@ -79,12 +83,11 @@ export async function bootFreshHosts(
   await setUpSingleHost(first, { given, number: 1, files });
   await setUpSingleHost(second, { given, number: 2, files: trees[1] });
   await sh(first, "mv /root/id_rsa* /root/.ssh; touch /given/journal");
+  await must("cp", "-r", `${STAND_INS}bin`, `${STAND_INS}perl`, given);
   await Promise.all([first, second].map(async (host) => {
     await putFile(host, "/srv/enterprise.pl", REFUSING_SERVER);
     await sh(host, OFFER_DRBD);
-    await host.must("sh", "-c", INSTALL_SCRIPT, "sh", "/given");
-    // dpkg must be able to write there.
-    await sh(host, `umount /usr/sbin; cp ${PROGRAMS}/* /usr/sbin`);
+    await sh(host, INSTALL_STAND_INS);
   }));
   await Promise.all([first, second, witness].map((host) => sh(host, ALLOW_PASSWORD)));
 

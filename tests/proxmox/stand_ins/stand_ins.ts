@@ -9,8 +9,7 @@
 import { fileURLToPath } from "node:url";
 import type { PveHosts } from "../../daemon/proxmox/pve_hosts.ts";
 
-const FOLDER = fileURLToPath(new URL(".", import.meta.url));
-export const PROGRAMS = `${FOLDER}bin`;
+export const FOLDER = fileURLToPath(new URL(".", import.meta.url));
 
 /**
  * Shell script that installs the stand-ins in a mount namespace with its own `/etc` and `/run`.
@@ -21,7 +20,7 @@ export const INSTALL_SCRIPT = `set -e
 mkdir -p /etc/perl /etc/pve-stand-in /run/qemu-server /run/pve-stand-in
 cp -r "${FOLDER}perl/PVE" /etc/perl/
 ln -s "$1" /etc/pve-stand-in/shared
-mount -t overlay -o "lowerdir=${PROGRAMS}:/usr/sbin" programs /usr/sbin
+mount -t overlay -o "lowerdir=${FOLDER}bin:/usr/sbin" programs /usr/sbin
 mount -t tmpfs log /var/log
 mkdir -p /var/log/pve/tasks`;
 
