@@ -9,10 +9,19 @@ const WEIGHTS: Readonly<Record<string, number>> = {
   "ct start": 2,
   "ct stop": 2,
   "vm migrate-live": 3,
-  "vm create-two-disks": 1.5,
   "vm reassign": 3,
   "vm attach-foreign": 2,
 };
+
+/** Many kinds need a guest of these sorts, so one is made as soon as there is none. */
+const CREATED_SORTS: Readonly<Record<string, string>> = {
+  "ct create": "ct",
+  "vm create-efi-tpm-cloudinit": "efi",
+};
+/** A creation that keeps failing must not use up the run. */
+const STEPS_BETWEEN_CREATIONS = 8;
+/** These kinds also work on EFI disks, TPM state and cloud-init drives. */
+const WHOLE_GUEST = /start|stop|snapshot|rollback|clone|backup|restore|move|migrate/;
 
 export interface DrawnStep extends Step {
   readonly kind: string;
@@ -69,27 +78,33 @@ export function drawStep(
 }
 
 /** The lowest score wins. */
-function scoreStep(
-  { kind, pair, circumstances, mustFail }: DrawnStep,
-  now: Situation,
-  past: readonly PastStep[],
-): number {
-  if (kind.endsWith("destroy")) {
+function scoreStep(step: DrawnStep, now: Situation, past: readonly PastStep[]): number {
+  const { kind, pair, circumstances } = step;
+  const countSort = (sort: string) => now.pairs.filter((each) => nameSort(each) === sort).length;
+  if (pair && kind.endsWith("destroy")) {
     // A guest goes only to make room, and then one of the commonest sort.
-    const peers = now.pairs.filter((each) =>
-      each.kind === pair?.kind && each.isTemplate === pair.isTemplate &&
-      each.firmware.length === pair.firmware.length
-    );
-    return now.freePair === undefined ? -peers.length * (pair?.isTemplate ? 3 : 1) : Infinity;
+    const surplus = countSort(nameSort(pair)) * (pair.isTemplate ? 2 : 1) - 1;
+    return now.freePair === undefined && surplus > 0 ? -surplus : Infinity;
   }
+  const sort = CREATED_SORTS[kind];
+  const isRecent = past.slice(-STEPS_BETWEEN_CREATIONS).some((each) => each.kind === kind);
+  if (sort && countSort(sort) === 0 && !isRecent) return -1;
+
   const earlier = past.filter((each) => each.kind === kind);
-  const alike = earlier.filter((each) => each.circumstances.join() === circumstances.join());
-  const isAlone = circumstances.includes("alone");
-  const asAlone = earlier.filter((each) => each.circumstances.includes("alone") === isAlone);
-  const weight = WEIGHTS[kind] ?? (mustFail ? 0.4 : 1);
-  // A snapshot stays until the other kinds have had their turn with it.
-  const delay = kind.endsWith("delete-snapshot") ? 1 : 0;
-  return Math.floor(
-    (earlier.length + asAlone.length + Math.min(1, alike.length)) / weight,
-  ) + delay;
+  const countAlike = (trait: string) =>
+    earlier.filter((each) => each.circumstances.includes(trait) === circumstances.includes(trait))
+      .length;
+  const tries = countAlike("alone") +
+    (WHOLE_GUEST.test(kind) ? countAlike("efi") : earlier.length) +
+    Math.min(1, countAlike("running"));
+  const isCreation = step.others?.some((each) => each === now.freePair);
+  const weight = WEIGHTS[kind] ?? (step.mustFail || isCreation ? 0.4 : 1);
+  // These end what other kinds need, so those go first.
+  const delay = / (delete-snapshot|template)$/.test(kind) ? 1 : 0;
+  return Math.floor(tries / weight) + delay;
+}
+
+function nameSort({ kind, isTemplate, firmware }: Pair): string {
+  if (isTemplate) return `${kind} template`;
+  return firmware.length > 0 ? "efi" : kind;
 }
