@@ -1,18 +1,18 @@
 /**
- * Tries the daemon's code for volumes against real ZFS and DRBD. The lab's kernel has no ZFS, so run
- * this as root on a spare machine with both modules and udev. Two datasets of a pool in a temporary
- * file stand for two hosts, and DRBD connects them over loopback.
+ * Tries what `deno task compare` cannot reach on ZFS: unusual properties, writes within a block, chains
+ * of clones, a replaced copy and a full pool. Run it as root on a spare machine with ZFS, DRBD and
+ * udev. Two datasets of a pool in a temporary file stand for two hosts.
  */
 import assert from "node:assert/strict";
 import { encodePool, encodePoolStrictly } from "../../../mod/base/cluster/disk_place.ts";
 import { checkNeed } from "../../../mod/daemon/members/successor_check.ts";
 import { identityOf } from "../../../mod/daemon/copies/identity.ts";
+import { nameSnapshot } from "../../../mod/daemon/copies/managers/manager.ts";
+import { ZFS } from "../../../mod/daemon/copies/managers/zfs.ts";
 import { must } from "../../../mod/daemon/copies/programs.ts";
 import { limitDiscards, tuneForPool } from "../../../mod/daemon/copies/thin_pools.ts";
 import * as volumes from "../../../mod/daemon/copies/volumes.ts";
-import { Mapping } from "../../../mod/daemon/volumes/mappings.ts";
 import { ThinSnapshot } from "../../../mod/daemon/volumes/thin_snapshot.ts";
-import { renderPlugin } from "../../../mod/proxmox/storage/plugin.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 
 const MIB = 1024 ** 2;
@@ -111,10 +111,7 @@ async function rollBack(): Promise<void> {
   await expectCopies(after, 3);
   const later = new ThinSnapshot(FIRST.path, "0b");
   await ThinSnapshot.takeAll([later]);
-  const reader = new Mapping("test", "old");
-  await reader.create({ device: await other.open(), bytes: SMALL }, "--readonly");
-  const mapped = (await shell("ls /dev/mapper/*test@old")).trim();
-  assert.equal(await sum(mapped).finally(() => reader.remove()), before);
+  assert.equal(await sum(await other.open()), before);
   await own.checkWriteBack(EXTENT, true);
   // An interrupted rollback leaves this behind.
   await shell(`zfs snapshot ${FIRST.dataset}/pentad-web@pentad-rollback`);
@@ -136,12 +133,30 @@ async function grow(): Promise<void> {
   await until("DRBD grows", 60, async () => await volumes.bytesOf(FIRST.device) >= LARGE);
 }
 
-/** The target of a live migration reads its own copy, which DRBD has claimed. */
-async function readStandby(): Promise<void> {
-  const standby = new Mapping("test");
-  await standby.createStandby({ device: SECOND.path, bytes: SMALL });
-  const mapped = (await shell("ls /dev/mapper/pentad*test")).trim();
-  assert.equal(await sum(mapped).finally(() => standby.remove()), await sum(FIRST.device));
+/** Each zvol is deleted before its clones. The last step finds what this leaves behind. */
+async function deleteOrigins(): Promise<void> {
+  const locate = (name: string) => `/dev/zvol/${SECOND.dataset}/pentad-${name}`;
+  const sums = new Map<string, string>();
+  await ZFS.create(locate("base"), SMALL, undefined);
+  const clones = [["base", "a", "b"], ["base", "c"], ["c", "d"]].map((row) => row.map(locate));
+  for (const [at, [origin = "", ...paths]] of clones.entries()) {
+    await shell(`dd if=/dev/urandom of=${origin} bs=64K seek=${at} count=1 oflag=direct`);
+    const snapshot = nameSnapshot(origin, `1${at}`);
+    await ZFS.snapshots.take([snapshot]);
+    for (const path of paths) await ZFS.snapshots.clone(snapshot, path);
+    for (const path of [origin, ...paths]) sums.set(path, await sum(origin));
+  }
+
+  await ZFS.snapshots.remove(nameSnapshot(locate("base"), "10"));
+  assert.deepEqual(await ZFS.snapshots.listIds(locate("base")), ["11"]);
+  for (const gone of ["base", "c", "a", "d", "b"].map(locate)) {
+    await volumes.deleteVolume(gone);
+    sums.delete(gone);
+    for (const [path, expected] of sums) {
+      assert.equal(await sum(path), expected);
+      assert.deepEqual(await ZFS.snapshots.listIds(path), path === locate("c") ? ["12"] : []);
+    }
+  }
 }
 
 async function replace(): Promise<void> {
@@ -165,23 +180,12 @@ async function fill(): Promise<void> {
     await shell(`zfs set quota=${Math.round(used * 100 / (percent + 5))} ${dataset}`);
     assert.equal((await volumes.measurePool(path))?.percent, percent);
   }
+  const room = await ZFS.measureRoom(dataset, ["pentad-web"]);
+  assert.ok(room !== null && room.held > 3 * MIB && room.held + room.free <= room.size);
   const full = /at least 90 % full; raise its quota/;
   await assert.rejects(plan("more", encodePool(dataset)), full);
   assert.match(await volumes.whyNoRoom(path, path, 2 * LARGE) ?? "", full);
   await assert.rejects(new ThinSnapshot(path, "0a").checkWriteBack(EXTENT, false), /has no room/);
-}
-
-async function askPlugin(): Promise<void> {
-  await Deno.writeTextFile(`${folder}/Plugin.pm`, renderPlugin(`${folder}/api.sock`));
-  const readStatus = (pool: string) =>
-    must(
-      ...["perl", "-I", `${import.meta.dirname}/../../proxmox/stand_ins/perl`, "-e"],
-      `sub PVE::Storage::Plugin::new { } require '${folder}/Plugin.pm';
-      print scalar((PVE::Storage::Custom::PentadPlugin->status('pentad', { pool => '${pool}' }))[0])`,
-    );
-  await shell(`zfs set quota=32M ${FIRST.dataset}`);
-  assert.equal(Number(await readStatus(FIRST.dataset)), 32 * MIB);
-  await assert.rejects(readStatus(`${POOL}/typo`), /has no ZFS dataset/);
 }
 
 async function remove(): Promise<void> {
@@ -202,7 +206,7 @@ await shell(`truncate -s 256M ${folder}/pool; zpool create -m none ${POOL} ${fol
 try {
   await shell(`zfs create -o compression=lz4 ${FIRST.dataset}
     zfs create -p -o compression=off -o sync=disabled ${SECOND.dataset}`);
-  for (const step of [create, rollBack, readStandby, replace, fill, askPlugin, remove]) {
+  for (const step of [create, rollBack, deleteOrigins, replace, fill, remove]) {
     await step();
     console.log(`ok ${step.name}`);
   }

@@ -52,15 +52,8 @@ zfs destroy $zvol@pentad-rollback
 export const ZFS: VolumeManager = {
   listPools,
   async measureRoom(pool, volumes) {
-    const { code, output } = await run(
-      "zfs",
-      "list",
-      "-Hpd1",
-      "-o",
-      "name,used,available",
-      "--",
-      pool,
-    );
+    const columns = "name,used,available";
+    const { code, output } = await run("zfs", "list", "-Hpd1", "-o", columns, "--", pool);
     if (code !== 0) return null;
 
     const rows = output.trim().split("\n").map((line) => line.split("\t"));
@@ -79,7 +72,7 @@ export const ZFS: VolumeManager = {
     await ZFS.activate(path);
   },
   async activate(path) {
-    if (await waitForUdev(() => pathExists(path))) return;
+    if (await waitForUdev(() => isLinkFinal(path))) return;
     throw new Error(`"${path}" has not appeared; check that udev runs, and that ZFS has its keys`);
   },
   async extend(path, bytes) {
@@ -163,17 +156,8 @@ async function clone({ origin, id }: SnapshotName, path: string): Promise<void> 
  */
 async function detachClones(path: string): Promise<void> {
   const name = toName(path);
-  const listed = await must(
-    "zfs",
-    "list",
-    "-Ht",
-    "snapshot",
-    "-o",
-    "clones",
-    "-S",
-    "createtxg",
-    name,
-  );
+  const options = ["-Ht", "snapshot", "-o", "clones", "-S", "createtxg"];
+  const listed = await must("zfs", "list", ...options, name);
   for (const heir of listed.split(/[,\n]/)) {
     if (!await ZFS.isOwn(`${ZVOLS}${heir}`)) continue;
     await must("zfs", "destroy", "-d", `${name}@%`);
@@ -196,6 +180,22 @@ async function exists(path: string): Promise<boolean> {
   const { code, said } = await run("zfs", "get", "-H", "type", toName(path));
   if (code !== 0 && !said.includes("does not exist")) throw new Error(said);
   return code === 0;
+}
+
+/**
+ * A new zvol first gets a device with partitions, which ZFS then replaces in the background. Until
+ * udev has caught up, the link may vanish again, or lead to another zvol that got the first number.
+ */
+async function isLinkFinal(path: string): Promise<boolean> {
+  if (!await pathExists(path) || !await forbidsPartitions(path)) return false;
+  // This event waits for the earlier ones of this device, but not for those of a suspended disk.
+  const { code } = await run("udevadm", "trigger", "--settle", path);
+  return code === 0 && await forbidsPartitions(path);
+}
+
+async function forbidsPartitions(path: string): Promise<boolean> {
+  const { output } = await run("udevadm", "info", "--attribute-walk", path);
+  return output.includes('ATTR{range}=="1"');
 }
 
 /** ZFS does not wait for udev, which opens each new device, and then links it. */
