@@ -207,6 +207,7 @@ export const RELIANCES = {
       expectMethod("Qemu", "move_vm_disk", "disk storage delete"),
       expectMethod("Qemu", "cloudinit_update", "vmid"),
       expectMethod("LXC", "move_volume", "volume storage delete"),
+      expectMethod("LXC", "resize_vm", "disk size"),
       expectMethod("ReplicationConfig", "delete", "id"),
       ...expectFunctions("QemuConfig", DEFINITION_FUNCTIONS),
       ...expectFunctions("LXC::Config", DEFINITION_FUNCTIONS),

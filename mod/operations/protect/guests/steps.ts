@@ -152,7 +152,9 @@ export function* undoGuest(
 
 function noteStrayVolumes(guest: Guest, cluster: Cluster): void {
   for (const each of listStrayVolumes(guest, cluster)) {
-    cluster.note(`${each} is not attached to ${guest.id}; pvesm free destroys it`);
+    cluster.note(
+      `${each} is not attached to ${guest.id}; if no other guest uses it, destroy it with pvesm free`,
+    );
   }
 }
 
