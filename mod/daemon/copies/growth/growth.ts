@@ -16,7 +16,7 @@ import { moveMetadata } from "./metadata_move.ts";
 const SECTOR = 512;
 const FORCED = "--assume-peer-has-space";
 const CLEAN = "--assume-clean";
-/** DRBD refuses {@link CLEAN} with this code unless it has spoken to the peer since it was set up. */
+/** DRBD refuses {@link CLEAN} with this code once it has begun to wait for its peer. */
 const UNKNOWN_PROTOCOL = "(153)";
 
 export interface GrowthParts extends MetadataParts {
@@ -84,12 +84,6 @@ export async function advanceGrowth(
   { copy, parts }: GrowthSubject<CopyDevice>,
 ): Promise<GrowthReport> {
   const { place, device } = copy;
-  // An old copy waits for one refused connection, which saves copying all of the new part.
-  if (copy.shortage !== null && findLeadingBytes(disk, parts) > copy.bytes) {
-    const { errors } = await run("drbdsetup", "resize", String(disk.minor), FORCED, CLEAN);
-    if (errors.includes(UNKNOWN_PROTOCOL)) return { offered: null, fault: null, isComplete: false };
-  }
-
   const { bytes, shortage } = copy.shortage === null
     ? copy
     : await enlargeDevice(name, disk, { copy, parts });
