@@ -42,6 +42,14 @@ sub measure_backup {
     return $bytes > -s $path ? $bytes : -s $path;
 }
 
+# The general function of Proxmox VE takes no path.
+sub read_backup_definition {
+    my ($config, $archive) = @_;
+    return PVE::Storage::extract_vzdump_config($config, $archive) if $archive =~ /^[\w.-]+:/;
+    my $path = PVE::Storage::abs_filesystem_path($config, $archive);
+    return PVE::Storage::extract_vzdump_config_vma($path, $path =~ /\.vma\.(\w+)\z/);
+}
+
 # Returns the least that the restore writes to each storage of this type, and those storages.
 sub inspect_restore {
     my ($parameters, $archive) = @_;
@@ -54,7 +62,7 @@ sub inspect_restore {
     my $default = $parameters->{storage};
     my @mounts = map { $parameters->{$_} } grep { /^(rootfs|mp\d+)$/ } keys %$parameters;
     my @targets = @mounts ? map { /(?:^|volume=)([\w.-]+):/ ? $1 : $default // '' } @mounts
-        : $default // PVE::Storage::extract_vzdump_config($config, $archive) =~ /^#qmdump#map:[^:]+:[^:]+:([^:]*):/mg;
+        : $default // read_backup_definition($config, $archive) =~ /^#qmdump#map:[^:]+:[^:]+:([^:]*):/mg;
     my %is_target = map { $_ => 1 } @targets;
     my @own = grep { /${STORAGE_ID.source}/ } sort keys %is_target;
     return (0, @own) if !@own || keys %is_target > 1;

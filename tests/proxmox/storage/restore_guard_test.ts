@@ -21,6 +21,7 @@ sub check_any { }
 sub PVE::Storage::config { }
 sub PVE::Storage::check_volume_access { die if $_[4] eq 'forbidden' }
 sub PVE::Storage::extract_vzdump_config { return "cores: 1\n#qmdump#map:scsi0:drive-scsi0:pentad-old:raw:\n" }
+sub PVE::Storage::extract_vzdump_config_vma { return "#qmdump#map:scsi0:drive-scsi0:pentad-file:raw:\n" }
 sub PVE::Storage::abs_filesystem_path { return $^X }
 sub request {
     die "refused\n" if $_[2]{storage} eq 'pentad-full';
@@ -34,7 +35,8 @@ const CASES = [
   ["archive a force 1 storage pentad", "pentad sized replace"],
   ["archive a force 1 storage pentad-full", "refused"],
   ["archive a force 1 storage local-lvm", "replace"],
-  ["archive a force 1", "pentad-old sized replace"],
+  ["archive /a force 1", "pentad-file sized replace"],
+  ["archive local:a force 1", "pentad-old sized replace"],
   ["archive forbidden force 1 storage pentad", "replace"],
   ["ostemplate a force 1 restore 1 storage pentad", "pentad sized replace"],
   ["ostemplate a force 1 restore 1 storage pentad rootfs 4 mp0 local:8,mp=/a", "pentad replace"],
