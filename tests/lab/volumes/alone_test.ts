@@ -135,14 +135,16 @@ async function growDuringResync(
 /** DRBD is connected without the old copy, which must keep its metadata. */
 async function growDetached(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
   const { site } = storage;
-  const readUuid = async () => (await site.run(second, `blkid -p /dev/${COPY}`)).out;
-  const uuid = await readUuid();
+  const { identities } = JSON.parse(
+    (await site.run(first, `pentad config get ha/disks/${VOLUME}`)).out,
+  );
+  const uuid = new RegExp(identities[second.name].uuid.replace(/^0+/, ""));
   await site.run(second, "mount --bind /bin/false $(command -v drbdadm); drbdsetup detach 200");
   const sum = await grow(storage, first, 72);
   await awaitOutput(site, second, "dmesg", /size = 76 MB/);
   await site.run(second, "umount -l $(command -v drbdadm)");
   await storage.expectCopies(sum);
-  assert.equal(await readUuid(), uuid);
+  await awaitOutput(site, second, `blkid -p /dev/${COPY}`, uuid);
 }
 
 /** The only current copy is enlarged, and its bitmap has to grow, but DRBD has not moved that yet. */

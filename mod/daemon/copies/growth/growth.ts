@@ -70,6 +70,8 @@ export async function prepareDevice(
   const isDetached = readableNames(`/sys/block/drbd${disk.minor}/slaves`).length === 0 &&
     ["", "Diskless"].includes(parts.state()?.own ?? "");
   if (await hasSuperblock(local)) {
+    // DRBD has bypassed the page cache, in which blkid would still find an empty end.
+    await run("blockdev", "--flushbufs", copy.device);
     await writeMarker(parts.places, name, { ...marker, metadataEnd: 0 });
   } else if (isDetached && await hasSuperblock({ ...local, end })) {
     await moveMetadata(local, { from: end, to: room.bytes });
