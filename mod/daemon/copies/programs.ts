@@ -74,9 +74,12 @@ export function runLvm(...command: readonly string[]): Promise<Ran> {
  * Runs several of LVM's commands in one process, whose exit code says nothing about them. No word may
  * need quoting. Without a home, LVM leaves the administrator's history alone.
  */
-export function runLvmShell(commands: readonly (readonly string[])[]): Promise<Ran> {
+export function runLvmShell(
+  commands: readonly (readonly string[])[],
+  settings: string,
+): Promise<Ran> {
   const script = String
-    .raw`for each; do printf "%s --config '%s'\n" "$each" "$lv_config"; done | HOME=/dev/null lvm`;
+    .raw`for each; do printf "%s --config '%s'\n" "$each" "$lv_config ${settings}"; done | HOME=/dev/null lvm`;
   return runWithConfig(script, commands.map((words) => words.join(" ")));
 }
 

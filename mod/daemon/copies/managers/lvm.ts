@@ -8,6 +8,11 @@ import { roundToLevel, type SnapshotName, type ThinPool, type VolumeManager } fr
 const COLUMNS = "vg_name,lv_name,lv_attr,pool_lv,lv_size,data_percent,metadata_percent";
 /** LVM tag of the volumes that pentad has created, and may delete. */
 const TAG = "pentad";
+/**
+ * LVM reserves and locks memory before it suspends a volume, in case the host pages to that. It never
+ * does to a guest's, and this takes two thirds of a snapshot's time.
+ */
+const NO_RESERVE = "activation { reserved_memory = 0 reserved_stack = 0 }";
 const RANGES = [LVM_FUNCTION, FIELD_FUNCTION, CHECK_THIN_DELTA, FIND_RANGES].join("\n");
 
 export const LVM: VolumeManager = {
@@ -67,7 +72,7 @@ async function takeSnapshots(snapshots: readonly SnapshotName[]): Promise<void> 
     const speed = ["--noudevsync", ...at < snapshots.length - 1 ? ["--autobackup", "n"] : []];
     return ["lvcreate", ...speed, "--snapshot", "--permission", "r", "--name", name, origin];
   });
-  const { output, said } = await runLvmShell(commands);
+  const { output, said } = await runLvmShell(commands, NO_RESERVE);
   if (output.match(/" created\.$/gm)?.length !== snapshots.length) {
     throw new Error(`lvcreate: ${said}`);
   }
