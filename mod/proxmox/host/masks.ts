@@ -1,6 +1,7 @@
 /** The steps that stop and mask Proxmox VE's HA services and corosync. @module */
 // deno-lint-ignore-file no-await-in-loop -- units stop and start in order
 import { isThere } from "../../host/linux/fs/files.ts";
+import { processNames } from "../../host/linux/watchdog/watchdog_claims.ts";
 import { isMarked, putFile, putLink, removeDropIn, removeFile } from "./own_files.ts";
 import { type HostStep, type PveHost, stepFailure, waitUntil } from "./step.ts";
 import { MASK_NOTE } from "./unit_texts.ts";
@@ -103,6 +104,13 @@ async function retire(host: PveHost, unit: string): Promise<void> {
   // A masked unit loses its ExecStop and its time limit. systemd would then kill an HA service that
   // is slow to stop, and the watchdog would reset the host.
   await stopUnit(unit);
+  // After a start that timed out, the daemon outlives its unit. Only its own stop is safe.
+  if (unit === LRM || unit === CRM) {
+    await waitUntil(
+      () => !processNames(host.root).has(unit),
+      `${unit} still runs, although its unit has stopped; end it with ${unit} stop`,
+    );
+  }
   putLink(unitPath(host, unit), MASK);
   await control("daemon-reload");
   // Another unit may have started it in between.
