@@ -220,5 +220,5 @@ Deno.test("a record is removed only with its resource, or after it, or if it is 
 Deno.test("a restored record of a volume orders neither a rollback nor a deletion", () => {
   const ordering = { ...VOLUME, rollback: "0123456789ab", remains: { nodeA: "/dev/pve/pentad-x" } };
   const [restored] = recordsIn(treeAfter(afterRestore(treeOf({ [VOLUME_PATH]: ordering }))));
-  assert.deepEqual(restored?.record, { ...VOLUME, remains: {} });
+  assert.deepEqual(restored?.record, { ...VOLUME, remains: {}, isRestored: true });
 });

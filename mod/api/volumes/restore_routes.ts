@@ -1,14 +1,13 @@
 /** The route with which the storage plugin asks both hosts for room before a restore. @module */
 import * as z from "zod";
 import { predates } from "../../base/build/build.ts";
-import { ProblemError } from "../../base/problem/problem.ts";
 import { isEnabledOn, STORAGES_FILE, storagesOf } from "../../base/proxmox/storages.ts";
 import { parseLabel } from "../../base/volumes/labels.ts";
 import { STORAGE_ID } from "../../base/volumes/volume.ts";
 import { POOL_VOLUMES_MAX } from "../../operations/control/calls.ts";
 import { readDisk } from "../../operations/disks/stored.ts";
 import { findVolume } from "../../operations/volumes/identity.ts";
-import { listReplaced, whyBackupUnfit } from "../../operations/volumes/restore_room.ts";
+import { listReplaced, requireRoom } from "../../operations/volumes/restore_room.ts";
 import { groundOf } from "../operations/attempt.ts";
 import { DONE, done, type Route, route } from "../route.ts";
 
@@ -53,9 +52,7 @@ export const restoreRoute: Route = route({
         volumes,
       });
       const room = outcome === "done" ? JSON.parse(text) : null;
-      const lack = room === null ? "cannot be measured" : whyBackupUnfit(room, body.size_bytes);
-      if (lack === null) return;
-      throw new ProblemError("storage.restore-too-large", `the pool ${pool} on ${name} ${lack}`);
+      requireRoom(`${pool} on ${name}`, room, body.size_bytes);
     }));
     return done();
   },

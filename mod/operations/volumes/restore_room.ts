@@ -1,6 +1,7 @@
 /** Judges whether a backup can replace a guest, by the room that each pool has without that guest. Pure. @module */
 import { POOL_FULL_PERCENT, type PoolRoom } from "../../base/cluster/disk_facts.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
 import { isUnused, listDrives } from "../../base/proxmox/drives.ts";
 import { isOn } from "../../base/proxmox/storages.ts";
 import { formatBytes } from "../../base/size.ts";
@@ -23,15 +24,20 @@ export function listReplaced(files: Pick<Draft, "read">, node: string, vmid: num
   return [...sources].filter((source) => source.match(/[:/]\w+-(\d+)-[^/]*$/)?.[1] === `${vmid}`);
 }
 
-/** Says why a pool cannot take a backup whose data has at least so many `bytes`; null if it may. */
-export function whyBackupUnfit({ size, free, held }: PoolRoom, bytes: number): string | null {
-  const room = Math.min(size, free + held);
+/** Throws unless the pool at `place` may take a backup whose data has at least so many `bytes`. */
+export function requireRoom(place: string, pool: PoolRoom | null, bytes: number): void {
+  const refusal = (why: string) =>
+    new ProblemError("storage.restore-too-large", `the pool ${place} ${why}`);
+  if (pool === null) throw refusal("cannot be measured");
+
+  const room = Math.min(pool.size, pool.free + pool.held);
   if (room < bytes) {
-    return `would have room for ${
-      formatBytes(room)
-    } without the guest, but the backup takes at least ${formatBytes(bytes)}`;
+    throw refusal(
+      `would have room for ${formatBytes(room)} without the guest, ` +
+        `but the backup takes at least ${formatBytes(bytes)}`,
+    );
   }
-  return room > RESERVE * size
-    ? null
-    : `would be at least ${POOL_FULL_PERCENT} % full even without the guest`;
+  if (room <= RESERVE * pool.size) {
+    throw refusal(`would be at least ${POOL_FULL_PERCENT} % full even without the guest`);
+  }
 }

@@ -1,5 +1,6 @@
 /** Which nodes make a clone from their own snapshot, and which copy it. */
 import assert from "node:assert/strict";
+import { problem } from "../../../mod/base/problem/problem.ts";
 import { printVolume, volumePath } from "../../../mod/base/volumes/volume.ts";
 import { newDisk } from "../../../mod/operations/disks/new_disk.ts";
 import { writeDisk } from "../../../mod/operations/disks/stored.ts";
@@ -27,4 +28,9 @@ Deno.test("only a node that is up, is current and has the snapshot makes a clone
     assert.deepEqual(listCloners(change), ["b"]);
   }
   assert.throws(() => listCloners({ present: ["a"], lacking: ["a"] }), /no host that is up/);
+
+  const unknown = { storage: "pentad", volume: NAME, snapshot: "second" };
+  assert.throws(() => findOrigin(files, unknown, BOTH), {
+    problem: problem("storage.no-volume", `there is no snapshot "second" of pentad:${NAME}`),
+  });
 });

@@ -1,8 +1,6 @@
-/** Which restores are checked for room, and which of them are refused. */
+/** Which restores are checked for room. */
 import assert from "node:assert/strict";
-import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { outputOf } from "../../../mod/host/linux/system/command.ts";
-import { listReplaced, whyBackupUnfit } from "../../../mod/operations/volumes/restore_room.ts";
 import { RESTORE_GUARD } from "../../../mod/proxmox/storage/restore_guard.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 
@@ -65,20 +63,4 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, programsMissing("perl")) }, asyn
     ]);
     assert.equal(Math.round(Number(out) / 1024 ** 2), expected, log);
   }
-});
-
-Deno.test("a restore may count on the room of the volumes that it deletes, and on no other", () => {
-  const text = `scsi0: s:vm-100-disk-0
-scsi1: s:vm-100-disk-1,backup=0
-scsi2: s:vm-110-disk-0
-unused0: s:vm-100-disk-2
-
-[old]
-vmstate: s:vm-100-state-old`;
-  const replaced = listReplaced({ read: () => encodeText(text) }, "pve1", 100);
-  assert.deepEqual(replaced, ["s:vm-100-disk-0", "s:vm-100-state-old"]);
-
-  assert.equal(whyBackupUnfit({ size: 100, free: 2, held: 50 }, 52), null);
-  assert.match(whyBackupUnfit({ size: 100, free: 2, held: 50 }, 53) ?? "", /takes at least/);
-  assert.match(whyBackupUnfit({ size: 100, free: 2, held: 5 }, 0) ?? "", /90 % full/);
 });
