@@ -1,7 +1,8 @@
 /**
  * Tries what `deno task compare` cannot reach on ZFS: unusual properties, writes within a block, chains
  * of clones, a replaced copy and a full pool. Run it as root on a spare machine with ZFS, DRBD and
- * udev. Two datasets of a pool in a temporary file stand for two hosts.
+ * udev. Two datasets of a pool in a temporary file stand for two hosts. Their resources have no files
+ * for drbdadm, so load DRBD with `usermode_helper=/bin/true`.
  */
 import assert from "node:assert/strict";
 import { encodePool, encodePoolStrictly } from "../../../mod/base/cluster/disk_place.ts";
