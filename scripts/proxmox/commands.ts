@@ -1,6 +1,7 @@
 /** Each kind of command that is drawn: when it is possible, and what each twin is told. Pure. @module */
 import { GUEST_NAME, HALT, IMAGE, MACHINE, newVolume } from "./fixtures.ts";
 import { type Pair, type Situation, SPARE_PAIR, type Step, type Twin } from "./situation.ts";
+import { canCount } from "./writes.ts";
 
 /** A kind returns something falsy if it is not possible now. */
 type Drawn = Step | false | undefined;
@@ -72,9 +73,13 @@ export const GUEST_COMMANDS: Readonly<Record<string, (pair: Pair, now: Situation
     call("set", `--delete ${key}`),
   "delete-unused": ({ unused: [key], snapshots }) =>
     key !== undefined && snapshots.length === 0 && call("set", `--delete ${key}`),
-  "resize": (pair, now) =>
-    !pair.isTemplate &&
-    { ...call("resize", `${now.pick(pair.disks)} +4M`), underWrites: pair.kind === "vm" },
+  "resize": (pair, now) => {
+    // SCSI fails one request to announce a new size, and the counting boot sector halts at any error.
+    const sparesBootDisk = pair.kind === "vm" && canCount(pair.guests.candidate);
+    const key = now.pick(pair.disks.slice(sparesBootDisk ? 1 : 0));
+    return !pair.isTemplate && key !== undefined &&
+      { ...call("resize", `${key} +4M`), underWrites: pair.kind === "vm" };
+  },
   "vm attach-spare": (pair, { spares: [name], areSparesLent }) =>
     name !== undefined && !areSparesLent && hasRoom(pair) &&
     call("set", (twin) => `--${pair.freeKey} ${nameSpare(twin, name)}`),
