@@ -26,7 +26,13 @@ Deno.test("a current copy is resized with its peer or by force, and an old one n
   for (const [current, words, offered, expected] of CASES) {
     const disk = {
       ...UNEVENTFUL,
-      ...{ nodes: ["a", "b"], devices: {}, minor: 200, port: 5420, at: 0, isNew: false, size: 200 },
+      nodes: ["a", "b"],
+      devices: {},
+      minor: 200,
+      port: 5420,
+      at: 0,
+      isNew: false,
+      size: 200,
       current: [...current],
       offered: { b: offered },
       formerPools: { b: "pve/data", ...!words.includes("thick") && { a: "pve/data" } },
