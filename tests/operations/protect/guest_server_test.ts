@@ -86,7 +86,7 @@ Deno.test("a container that somebody has unlocked during the copy never serves",
   using world = new GuestWorld();
   const { proxmox } = world;
   world.onMoment = (_by, task) => {
-    if (task === "copying the last changes") {
+    if (task === "copying the last changes" && proxmox.definition.includes("lock: create")) {
       proxmox.definition = proxmox.definition.replace("lock: create\n", "");
     }
   };
