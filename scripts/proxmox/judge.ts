@@ -1,6 +1,7 @@
 /** Decides whether twins differ. Each function returns one sentence for each difference. Pure. @module */
 import { listDrives } from "../../mod/base/proxmox/drives.ts";
 import { formatBytes } from "../../mod/base/size.ts";
+import { BASE_SNAPSHOT } from "../../mod/base/volumes/volume.ts";
 import { mapSides, type Twins } from "./cluster.ts";
 import type { CommandResult } from "./host.ts";
 import type { Content, Observation, ObservedVolume } from "./observation.ts";
@@ -19,8 +20,6 @@ const METADATA_BYTES = 512 * 1024;
 const FILE_SYSTEM_SHARE = 0.15;
 /** Only the candidate's boot sector counts, in this sector. */
 const COUNTER_OFFSET = "512";
-/** ZFS and pentad make linked clones from a hidden snapshot; LVM needs none. */
-const BASE_SNAPSHOT = "__base__";
 const UNIQUE_LINE = /^(#|(smbios1|vmgenid|meta|snaptime):|$)/;
 
 /** Some commands exit with 0 although their task has failed, so some errors count too. */
@@ -87,6 +86,7 @@ export function checkCopies(
 
 function compareVolumes(twins: Twins<ObservedVolume>): string[] {
   const { reference, candidate } = twins;
+  // ZFS and pentad make linked clones from a hidden snapshot; LVM needs none.
   const found = compareSets(
     "the snapshot",
     mapSides((side) => twins[side].snapshots.filter((name) => name !== BASE_SNAPSHOT)),
