@@ -15,7 +15,7 @@ const MEASURES_SINCE = "0.4.0";
 
 export const restoreRoute: Route = route({
   method: "POST",
-  path: "/v1/volumes/restore-check",
+  path: "/v1/restore-check",
   summary: "Fails if a backup could not fit in place of a guest of this node; changes nothing",
   body: z.lazy(() =>
     z.strictObject({

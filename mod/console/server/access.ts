@@ -156,7 +156,7 @@ const CLOSED = `
   POST /v1/volumes/{name}/deactivate
   POST /v1/volumes/{name}/migration
   POST /v1/volumes/{name}/resize
-  POST /v1/volumes/restore-check
+  POST /v1/restore-check
   POST /v1/volumes/{name}/snapshot
   POST /v1/volumes/{name}/rollback
   DELETE /v1/volumes/{name}/snapshots/{snapshot}

@@ -81,7 +81,7 @@ sub check_restore {
     # Proxmox VE reports a missing permission or a damaged archive itself.
     my ($bytes, @targets) = eval { inspect_restore($parameters, $archive) };
     my %body = (vmid => $parameters->{vmid} + 0, size_bytes => $bytes);
-    request('POST', 'volumes/restore-check', { %body, storage => $_ }) for @targets;
+    request('POST', 'restore-check', { %body, storage => $_ }) for @targets;
     return 1;
 }
 

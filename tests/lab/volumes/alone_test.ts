@@ -215,7 +215,7 @@ async function replaceCopy(storage: LabStorage, first: LabNode, second: LabNode)
 async function checkRoom(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
   const { site } = storage;
   const check = (mib: number) =>
-    first.ask("POST", "/v1/volumes/restore-check", {
+    first.ask("POST", "/v1/restore-check", {
       storage: "pentad",
       vmid: 100,
       size_bytes: mib * MIB,
