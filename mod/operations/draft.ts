@@ -49,6 +49,12 @@ export class Draft {
     return this.#file(path).version;
   }
 
+  /** True if the file exists. The transaction does not rely on this, so it suits a long search. */
+  peek(path: string): boolean {
+    const known = this.#files.get(path);
+    return known === undefined ? this.#source.entry(path) !== null : known.now !== null;
+  }
+
   /** The files in a folder of records, in order. */
   list(folder: string): readonly { readonly path: string }[] {
     const own = [...this.#files.keys()].filter((path) => parentOf(path) === folder);

@@ -5,6 +5,14 @@ const ORDER = "tests/proxmox/guests/order_test.ts";
 
 export const GUEST_MUTANTS: readonly Mutant[] = [
   {
+    name: "PVE's guest: a cut-off host's rsync passes the fence of the source",
+    file: "host/linux/server/source/mirror.ts",
+    find: "...machine.guard, ",
+    put: "",
+    shape: "tests/host/fs/source_fence_test.ts",
+    seeds: 1,
+  },
+  {
     name: "PVE's guest: started although the keeper has refused it",
     file: "proxmox/guests/start.ts",
     find: "refused ?? await this.#acquire(spec, places)",

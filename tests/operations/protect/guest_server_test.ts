@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { locateWayBack } from "../../../mod/base/server/guest.ts";
 import { RESOURCES_FILE } from "../../../mod/ha/mod.ts";
+import { Draft } from "../../../mod/operations/draft.ts";
+import type { Ground } from "../../../mod/operations/operation.ts";
+import { findFreeVmid } from "../../../mod/operations/protect/server/proxmox/definition.ts";
 import { DestroyedServers } from "../../../mod/proxmox/guests/destroyed_servers.ts";
 import type { Fact } from "../../../mod/streams.ts";
 import type { PlayedProxmox } from "./played_proxmox.ts";
@@ -80,6 +83,20 @@ Deno.test("a guest that takes the VMID first is left alone", async () => {
   world.onMoment = () => world.proxmox.definition = "lock: create\n";
   assert.match((await world.protect()).why, /100 has just been taken/);
   assert.equal(world.proxmox.definition, "lock: create\n");
+});
+
+Deno.test("the search for a VMID expects only that its result stays free", () => {
+  const isTaken = (path: string) => /^nodes\/b\/lxc\/\d{3}\.conf$/.test(path);
+  const files = new Draft({
+    entry: (path) => isTaken(path) ? { version: 1 } : null,
+    read: () => new Uint8Array(),
+    list: () => [],
+  });
+  const status = { nodes: [{ name: "a" }, { name: "b" }] };
+
+  assert.equal(findFreeVmid({ files, status } as unknown as Ground), 1000);
+  const expected = files.transaction().expect.flatMap(({ path }) => path.match(/\d+\.conf/) ?? []);
+  assert.deepEqual(expected, Array(4).fill("1000.conf"));
 });
 
 Deno.test("a container that somebody has unlocked during the copy never serves", async () => {

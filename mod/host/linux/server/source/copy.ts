@@ -25,6 +25,7 @@ import {
   updateSystemFiles,
 } from "./bootable.ts";
 import { Enrollment } from "./enrollment.ts";
+import { fenceEarlierPasses } from "./fence.ts";
 import { confine, Machine, quoteComplaint } from "./machine.ts";
 import { type FileLayout, listExcluded, readLayout, REPLACED } from "./machine_facts.ts";
 import { type Mirror, mirrorFileSystem } from "./mirror.ts";
@@ -75,12 +76,14 @@ export async function copyToSource(
   using rootfs = await disk.openBelow(ROOTFS);
   const enrollment = await Enrollment.open(server);
   enrollment.mustBeIn(["copied", "returning"], "copy files back to");
-  const machine = await enrollment.connect();
-  await mustBeParked(machine);
+  const unfenced = await enrollment.connect();
+  await mustBeParked(unfenced);
+  const machine = isGuest(server.boot) ? await fenceEarlierPasses(unfenced) : unfenced;
   await mustKeepPrograms(machine, rootfs);
   const layout = await readSameLayout(enrollment, machine);
 
   const kernels = enrollment.record.kernels ?? await listKernels(machine);
+  // A host that is cut off cannot store this, so a late token gains it nothing.
   enrollment.update({ phase: "returning", kernels });
   await machine.run(["touch", INCOMPLETE]);
   await machine.run(["sync", PARKED]);

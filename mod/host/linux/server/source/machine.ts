@@ -45,12 +45,15 @@ export class Machine {
   /** A command that takes {@link host} and a command line, as ssh(1) does. */
   readonly shell: readonly string[];
   readonly host: string;
+  /** Precedes each command on the machine. */
+  readonly guard: readonly string[];
   readonly #sharedShell: readonly string[];
 
-  private constructor(name: string, shell: readonly string[], host: string) {
+  private constructor(name: string, shell: readonly string[], host: string, guard: string[] = []) {
     this.name = name;
     this.shell = shell;
     this.host = host;
+    this.guard = guard;
     this.#sharedShell = shell[0] === "ssh" ? shareConnection(shell) : shell;
   }
 
@@ -65,6 +68,11 @@ export class Machine {
   /** Uses only what an ssh_config(5) file says. */
   static withConfig(name: string, file: string): Machine {
     return new Machine(name, ["ssh", ...SSH_OPTIONS, "-F", file], "source");
+  }
+
+  /** Returns the same machine, on which `guard` runs each command, or refuses to. */
+  withGuard(guard: string[]): Machine {
+    return new Machine(this.name, this.shell, this.host, guard);
   }
 
   /** What an administrator types on this host before a command for the machine. */
@@ -116,7 +124,7 @@ export class Machine {
   }
 
   #wrap(command: readonly string[]): string[] {
-    const line = ["env", "LC_ALL=C", ...command].map(shellWord).join(" ");
+    const line = ["env", "LC_ALL=C", ...this.guard, ...command].map(shellWord).join(" ");
     return [...this.#sharedShell, this.host, line];
   }
 }

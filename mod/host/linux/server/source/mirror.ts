@@ -77,7 +77,7 @@ export async function transfer(mirror: Mirror, options: readonly string[]): Prom
     // Neither end sees a mount, and a nested subvolume of btrfs belongs to the copy.
     "--no-one-file-system",
     `--rsh=${machine.shell.map(shellWord).join(" ")}`,
-    `--rsync-path=${confine(mount, ["rsync"]).map(shellWord).join(" ")}`,
+    `--rsync-path=${[...machine.guard, ...confine(mount, ["rsync"])].map(shellWord).join(" ")}`,
     ...mirror.excluded.map((path) => `--exclude=${path}`),
     ...mirror.options,
     ...options,

@@ -17,6 +17,7 @@ import { listVolumes } from "../../../volumes/stored.ts";
 import { type GuestDetails, planBoot, type ServerPlan } from "../plan.ts";
 
 const FIRST_VMID = 100;
+const GUEST_KINDS = ["vm", "ct"] as const;
 const MIB = 1024 ** 2;
 /** Proxmox VE shows these lines as the container's notes, and keeps them as they are. */
 const COPYING = "#pentad is copying a server into this container. Do not unlock it.\n";
@@ -48,13 +49,16 @@ export function findDefinition(plan: ServerPlan, { files, status }: Ground): Def
 export function findFreeVmid(cluster: Ground, lowest = readLowestVmid(cluster)): number {
   const { files, status } = cluster;
   const volumes = listVolumes(files).map(({ volume }) => parseVmid(volume.name));
-  const isUsed = (vmid: number, kind: "vm" | "ct") =>
-    resourceIn(cluster, `${kind}:${vmid}`) !== null ||
-    status.nodes.some(({ name }) => files.read(definitionPath(name, vmid, kind)) !== null);
 
-  let vmid = lowest;
-  while (volumes.includes(vmid) || isUsed(vmid, "vm") || isUsed(vmid, "ct")) vmid++;
-  return vmid;
+  for (let vmid = lowest;; vmid++) {
+    const paths = status.nodes.flatMap(({ name }) =>
+      GUEST_KINDS.map((kind) => definitionPath(name, vmid, kind))
+    );
+    // A transaction has a limited number of preconditions, so only the result becomes one.
+    if (volumes.includes(vmid) || paths.some((path) => files.peek(path))) continue;
+    if (GUEST_KINDS.some((kind) => resourceIn(cluster, `${kind}:${vmid}`) !== null)) continue;
+    if (paths.every((path) => files.read(path) === null)) return vmid;
+  }
 }
 
 /** Returns the definition during the copy. With the type `unmanaged`, Proxmox VE edits no file inside. */
