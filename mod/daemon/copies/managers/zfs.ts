@@ -4,6 +4,7 @@ import { LIST_DATASETS, parseDatasets } from "../../../base/text/zfs_datasets.ts
 import { pathExists } from "../../../host/linux/fs/off_thread.ts";
 import { must, run } from "../programs.ts";
 import { roundToLevel, type SnapshotName, type ThinPool, type VolumeManager } from "./manager.ts";
+import { reserveForRoot } from "./zfs_root.ts";
 import { poll } from "../../../host/waiting.ts";
 
 /** The property of the zvols that pentad has created, and may delete. */
@@ -67,6 +68,7 @@ export const ZFS: VolumeManager = {
     return output.trim() === "on";
   },
   async create(path, bytes) {
+    await reserveForRoot(toName(path));
     const options = formatOptions(`volblocksize=${BLOCK_BYTES}`, ...await chooseProperties(path));
     await must("zfs", "create", "-s", "-V", formatSize(bytes), ...options, toName(path));
     await ZFS.activate(path);
