@@ -24,15 +24,21 @@ const BUFFER_BYTES = 256 * 1024;
 const GRANULARITY_BYTES = BUFFER_BYTES / 16;
 
 const THIN_COPY = String.raw`
-# For each of QEMU's nodes on a volume: whether it drops zeros.
+# For each of QEMU's nodes that must stay thin: whether it drops zeros.
 my %drops_zeros;
+
+# True for a volume, and for a device of a plain storage that Proxmox VE knows to be empty.
+sub must_stay_thin {
+    my ($path, $is_empty) = @_;
+    return index($path // '', $is_empty ? '/dev/' : '${DEVICE_PREFIX}') == 0;
+}
 
 sub prepare_node {
     my ($node) = @_;
     my $bottom = $node;
     $bottom = $bottom->{file} while ref($bottom->{file});
-    return if index($bottom->{filename} // '', '${DEVICE_PREFIX}') != 0;
     my $is_empty = $node->{driver} eq 'zeroinit';
+    return if !must_stay_thin($bottom->{filename}, $is_empty);
     $node->{'detect-zeroes'} = 'on' if $is_empty;
     $drops_zeros{ $node->{'node-name'} } = $is_empty;
 }
@@ -41,7 +47,8 @@ sub prepare_node {
 sub prepare_mirror {
     my ($job) = @_;
     my $is_thin = $drops_zeros{ $job->{target} };
-    if (my ($prefix, $path) = $job->{target} =~ m{^(.*?)(${DEVICE_PREFIX}.*)}) {
+    my ($prefix, $path) = $job->{target} =~ m{^([^/]*)(.*)};
+    if (must_stay_thin($path, $prefix eq 'zeroinit:')) {
         $is_thin = $prefix eq 'zeroinit:';
         my $file = { driver => 'zeroinit', 'x-next' => $path };
         my $node = { driver => 'raw', 'detect-zeroes' => 'on', file => $file };

@@ -65,8 +65,12 @@ Deno.test({ name: THIN, ignore: isSkipped(THIN, programsMissing("perl")) }, asyn
   const table = [
     [byPath(`zeroinit:${VOLUME}`), "thin"],
     [byNode("zeroinit", VOLUME), "thin"],
-    [byPath("zeroinit:/dev/pve/other"), "unchanged"],
-    [byNode("zeroinit", "/dev/pve/other"), "unchanged"],
+    [byPath("zeroinit:/dev/pve/other"), "thin"],
+    [byNode("zeroinit", "/dev/zvol/rpool/other"), "thin"],
+    [byPath("/dev/thick/other"), "unchanged"],
+    [byNode("raw", "/dev/thick/other"), "unchanged"],
+    [byPath("zeroinit:/srv/dev/other.qcow2"), "unchanged"],
+    [byNode("zeroinit", "/srv/other.qcow2"), "unchanged"],
     [byPath(VOLUME), "refused"],
     [byNode("raw", VOLUME), "refused"],
   ] as const;
