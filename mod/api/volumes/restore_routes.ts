@@ -21,7 +21,7 @@ export const restoreRoute: Route = route({
     z.strictObject({
       storage: z.string().regex(STORAGE_ID),
       vmid: z.int().min(1),
-      size_bytes: z.int().min(0).meta({ description: "The least that its data takes" }),
+      size_bytes: z.int().min(0).meta({ description: "The most that its data takes" }),
     })
   ),
   answer: { status: 200, content: DONE },

@@ -52,7 +52,7 @@ export const DISK_PROBLEMS = {
   },
   "storage.restore-too-large": {
     title: "Cannot restore the backup in place of the guest",
-    remedy: "extend that pool or free space in it, or restore to another storage",
+    remedy: "extend that pool or free space in it, or restore to another storage or as a new guest",
     status: 409,
     exit: EXIT.failed,
   },

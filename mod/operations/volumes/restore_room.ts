@@ -24,7 +24,7 @@ export function listReplaced(files: Pick<Draft, "read">, node: string, vmid: num
   return [...sources].filter((source) => source.match(/[:/]\w+-(\d+)-[^/]*$/)?.[1] === `${vmid}`);
 }
 
-/** Throws unless the pool at `place` may take a backup whose data has at least so many `bytes`. */
+/** Throws unless the pool at `place` may take a backup whose data has up to so many `bytes`. */
 export function requireRoom(place: string, pool: PoolRoom | null, bytes: number): void {
   const refusal = (why: string) =>
     new ProblemError("storage.restore-too-large", `the pool ${place} ${why}`);
@@ -34,7 +34,7 @@ export function requireRoom(place: string, pool: PoolRoom | null, bytes: number)
   if (room < bytes) {
     throw refusal(
       `would have room for ${formatBytes(room)} without the guest, ` +
-        `but the backup takes at least ${formatBytes(bytes)}`,
+        `but the backup may take up to ${formatBytes(bytes)}`,
     );
   }
   if (room <= RESERVE * pool.size) {

@@ -21,7 +21,7 @@ Deno.test("a restore is refused if the pool would be too full even without the g
     requireRoom("pve/data on pve1", { size: 100, free: 2, held }, bytes);
 
   check(50, 52);
-  assert.throws(() => check(50, 53), /takes at least/);
+  assert.throws(() => check(50, 53), /may take up to/);
   assert.throws(() => check(5, 0), /90 % full/);
   assert.throws(() => requireRoom("pve/data on pve1", null, 0), {
     problem: problem("storage.restore-too-large", "the pool pve/data on pve1 cannot be measured"),
