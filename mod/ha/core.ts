@@ -690,6 +690,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     const isBack = state === "online" && this.#healths.get(node)?.state !== "online";
     this.#healths.set(node, health);
     this.#checks.onMember(health);
+    if (health.isReturning) this.#stop.pause.onPeerReturning();
     if (isBack) this.#readiness.onMemberBack();
     if (state === "online") this.#predecessor.onEnded();
     if (state !== "down") this.#ejected.forget(node);

@@ -256,6 +256,7 @@ export class HeartbeatCore implements Core<HeartbeatEvent, HeartbeatEffect> {
       this.#context.say(`${name} has to wait`, reason("heartbeat.waiting", { node: name, ms }));
     }
     peer.waiting = boot;
+    peer.waitedAt = now;
     return true;
   }
 

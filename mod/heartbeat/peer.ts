@@ -95,6 +95,8 @@ export class Peer {
   hasDeparted = false;
   /** A genuine incarnation that waits for the current one to end; null if there is none. */
   waiting: BootId | null = null;
+  /** When a candidate last had to wait, although it had echoed a recent heartbeat. */
+  waitedAt: Instant | null = null;
   /** The peer's newest heartbeat. */
   beat: Beat | null = null;
   vitals: Vitals | null = null;

@@ -307,10 +307,17 @@ export class Roster {
     const node = peer.member.id;
     const { ms: silentMs, until: silentUntil } = isLost ? this.#silence(peer) : NO_SILENCE;
     peer.toldSilentMs = silentMs;
-    const health = { node, state, boot, lastHeard, silentMs, silentUntil, vitals };
+    const returning = this.#isReturning(peer) && { isReturning: true } as const;
+    const health = { node, state, boot, lastHeard, silentMs, silentUntil, vitals, ...returning };
     const why = because ?? this.#whyState(peer);
     this.#context.tell({ fact: "heartbeat.member", health, because: why });
     if (because !== null) this.#context.say(`${peer.member.name} is ${state.toUpperCase()}`, why);
+  }
+
+  /** The peer must be down, because a clone of a living one would wait for ever. */
+  #isReturning({ state, waitedAt }: Peer): boolean {
+    const { now, timing: { beatMs } } = this.#context;
+    return state === "down" && waitedAt !== null && now - waitedAt < 2 * beatMs;
   }
 
   /**

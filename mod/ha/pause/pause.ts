@@ -184,6 +184,11 @@ export class Pause {
     else this.#connectedSince ??= this.#context.now;
   }
 
+  /** A rebooted peer connects its disks before it is accepted, and will then bring the lease back. */
+  onPeerReturning(): void {
+    if (this.isResumable) this.#connectedSince = null;
+  }
+
   /** Looks for disks that keep a kill from finishing. Without a watchdog, the kill can wait. */
   checkKill(): void {
     const { files, arming } = this.#parts;

@@ -67,6 +67,10 @@ Deno.test("a paused writer that stays connected ends, and returns with the heart
   assert.equal(play("witness:4162 udp:20000", drawPair(421)).outcome.services.disk, "is down");
 });
 
+Deno.test("a paused writer waits until a standby that has rebooted is accepted", () => {
+  play("snapshot:4000 standby:6489 rollback@7 standby", drawPair(877));
+});
+
 Deno.test("a plan always gives the same history", () => {
   assert.equal(play("switch@8").trace, play("switch@8").trace);
 });
