@@ -673,7 +673,7 @@ export class Daemon implements RunningNode {
       if (this.#failed !== null) stays = this.#running.runtime.mayRun;
       else stays = await goInOrder(this.#running, how);
       // The mapping of an unused volume would keep its copy from being sealed.
-      await this.#running?.volumes.close();
+      await this.#running?.volumes.close({ isRestart: stays && how === "restart" });
       if (how === "reboot" || how === "poweroff") await this.#running?.copies.seal();
       await this.#halt();
     }

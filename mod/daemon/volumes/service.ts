@@ -104,15 +104,18 @@ export class Volumes {
     }
   }
 
-  /** Lets go of the unused volumes, because nobody will answer a claim. */
-  async close(): Promise<void> {
+  /**
+   * Lets go of the unused volumes, because nobody will answer a claim. In a restart the next daemon
+   * will, so they stay: a guest that is starting may be about to open them.
+   */
+  async close({ isRestart = false } = {}): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     clearInterval(this.#timer);
     await Promise.allSettled([...this.#entries.values()].map(async ({ volume, device }) => {
       if (!volume.drbd?.isPrimary) return;
       const { mapping, isOpen } = await volume.mapping.inspect();
-      if (!isOpen && !device.isBusy) await volume.release();
+      if (!isRestart && !isOpen && !device.isBusy) await volume.release();
       // A guest must not wait for the next daemon.
       else if (mapping === "paused") await device.run(() => Promise.resolve());
     }));
