@@ -3,6 +3,7 @@ import type { Distribution } from "../platform/distribution.ts";
 import { listAccountDifferences } from "./accounts.ts";
 import { compareFirewalls } from "./firewall.ts";
 import { findWithheld, parsePermissions } from "./permissions.ts";
+import { nameDropIn } from "./places.ts";
 import { listPortNames, listPublicPorts } from "./ports.ts";
 import { adviseRemedy, PROTECT_WHOLE_SERVER } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
@@ -130,10 +131,6 @@ function describeNeed(need: Requirement, host: HostView): Requirement | null {
 function reportUncompared(need: Requirement, subject: string): Requirement {
   const what = `${subject} is not compared, because it is too large or cannot be read`;
   return { kind: "doubt", key: identifyRequirement(need), what, remedy: PROTECT_WHOLE_SERVER };
-}
-
-function nameDropIn(path: string): string {
-  return encodeURI(path.slice(path.lastIndexOf("/") + 1));
 }
 
 type Difference = Pick<Shortfall, "what" | "isMinor">;

@@ -137,3 +137,8 @@ export function findHome(directory: string, barriers: readonly string[]): string
 export function stripFileName(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
+
+/** Returns the word that stands for a drop-in in a unit's requirement. */
+export function nameDropIn(path: string): string {
+  return encodeURI(path.slice(path.lastIndexOf("/") + 1));
+}

@@ -12,7 +12,7 @@ import { adviseInstall, type Distribution } from "../platform/distribution.ts";
 import { shellWord } from "../text/shell_word.ts";
 import { listAccountDifferences } from "./accounts.ts";
 import { PASSWORD_PREFIX } from "./fetchable.ts";
-import { isPackagePath, stripFileName } from "./places.ts";
+import { isPackagePath, nameDropIn, stripFileName } from "./places.ts";
 import { grantsPrivileges, isRootsDirectory, parsePermissions } from "./permissions.ts";
 import type { Requirement } from "./requirement.ts";
 
@@ -126,9 +126,7 @@ function adviseUnit({ name, dropIns }: Of<"unit">, context: RemedyContext): stri
       : `install, link or unmask it as on ${source}`;
   }
 
-  const extra = own.filter((path) =>
-    !dropIns.split(" ").includes(encodeURI(path.slice(path.lastIndexOf("/") + 1)))
-  );
+  const extra = own.filter((path) => !dropIns.split(" ").includes(nameDropIn(path)));
   // Any other drop-in belongs to a package, or applies to further units.
   if (extra.some((path) => stripFileName(path) !== `${UNITS_FOLDER}/${name}.d`)) {
     return "give both hosts the same drop-ins";

@@ -87,11 +87,16 @@ export function listManagedPaths(resources: readonly Resource[]): string[] {
         : [...paths, ANY_DISK];
     }
     const name = action?.kind === "systemd" ? /(.*)\.mount$/.exec(action.unit)?.[1] : undefined;
-    // A mount unit is named after its path, as systemd-escape(1) writes that.
-    return name === undefined
-      ? []
-      : unescape(`/${name.replaceAll("-", "/").replaceAll("\\x", "%")}`);
+    return name === undefined ? [] : decodeMountName(name);
   }).filter((value) => value.startsWith("/"));
+}
+
+/** A mount unit is named after the bytes of its path, as systemd-escape(1) writes them. */
+function decodeMountName(name: string): string {
+  return `/${name.replaceAll("-", "/")}`.replace(
+    /(\\x[\da-fA-F]{2})+/g,
+    (bytes) => new TextDecoder().decode(Uint8Array.fromHex(bytes.replaceAll("\\x", ""))),
+  );
 }
 
 export function describeStandby({ recipe, service, address }: Plan): StandbySettings {

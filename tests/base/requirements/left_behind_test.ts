@@ -104,3 +104,8 @@ Deno.test("each local file system is watched, moves with a resource, or is a gap
   coverage.update(mounts, listManagedPaths([...resources.values(), ...script]));
   assert.ok(watched.has("/") && !watched.has("/tank") && coverage.gaps.includes("/tank"));
 });
+
+Deno.test("the path of a mount unit is UTF-8", () => {
+  const { resources } = readResources("systemd: a\n\tunit srv-b\\xc3\\xbcro\\x2d1.mount\n");
+  assert.deepEqual(listManagedPaths([...resources.values()]), ["/srv/büro-1"]);
+});
