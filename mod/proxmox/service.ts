@@ -5,6 +5,7 @@
  */
 import type { NodeId } from "../base/id.ts";
 import type { Settings } from "../base/settings.ts";
+import type { VolumeLabels } from "../base/volumes/labels.ts";
 import type { ProxmoxStatus } from "../node/view.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Change, Fact } from "../streams.ts";
@@ -27,6 +28,7 @@ export interface ProxmoxParts
   readonly runtime: NodeRuntime;
   readonly settings: Settings;
   readonly dialect: Dialect;
+  readonly labels: VolumeLabels;
   /** Records an event. */
   readonly say: (text: string, code?: string | null) => void;
 }

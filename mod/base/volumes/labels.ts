@@ -5,7 +5,14 @@
  * @module
  */
 import { ProblemError } from "../problem/problem.ts";
-import { parseVolume, STORAGE_ID, VOLUME_NAME, volumeAt } from "./volume.ts";
+import {
+  DEVICE_PREFIX,
+  nameDevice,
+  parseVolume,
+  STORAGE_ID,
+  VOLUME_NAME,
+  volumeAt,
+} from "./volume.ts";
 
 /** Older nodes take a volume's label for its identity, and for its owner. */
 export const LABELS_SINCE = "0.4.0";
@@ -22,8 +29,10 @@ export class VolumeLabels {
   revision = 0;
   readonly #disks = new Map<string, string>();
   readonly #volumeIds = new Map<string, string>();
+  readonly #devices = new Map<string, string>();
 
   clear(): void {
+    this.#devices.clear();
     this.#disks.clear();
     this.#volumeIds.clear();
     this.revision++;
@@ -35,6 +44,9 @@ export class VolumeLabels {
     if (disk === null) return;
     const volume = bytes && parseVolume(bytes);
     const volumeId = volume?.remains === null ? `${volume.storage}:${volume.name}` : undefined;
+    if (volume === null) this.#devices.delete(disk);
+    else this.#devices.set(disk, DEVICE_PREFIX + nameDevice(volume));
+
     const former = this.#volumeIds.get(disk);
     if (former === volumeId) return;
 
@@ -50,6 +62,11 @@ export class VolumeLabels {
 
   findDisk(label: string | null): string | null {
     return this.#disks.get(label ?? "") ?? null;
+  }
+
+  /** Returns the path that a guest opens for `STORAGE:LABEL`; null if that is no volume. */
+  findDevice(volumeId: string): string | null {
+    return this.#devices.get(this.findDisk(parseLabel(volumeId)) ?? "") ?? null;
   }
 
   describe(disk: string): LabelledDisk {

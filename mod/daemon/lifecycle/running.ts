@@ -139,7 +139,7 @@ export function surround(parts: RunningParts): Running {
     services,
     jobs: new Jobs({ ...common, processes: ports.process, inspect }),
     control,
-    proxmox: proxmoxOf(parts, member),
+    proxmox: proxmoxOf(parts, member, copies),
     ...{ runtime, member, membership, tickets, disks, tests, renewal, desk },
     ...{ backups, captures, copies, scheduled, databases, ports },
     mounting: null,
@@ -149,6 +149,7 @@ export function surround(parts: RunningParts): Running {
 function proxmoxOf(
   { proxmox, runtime, settings, recorder }: RunningParts,
   member: NodeRequests,
+  { labels }: ReplicatedDisks,
 ): ProxmoxService | null {
   const say = (text: string, code: string | null = null) =>
     recorder.write({ stream: "node", text, routine: false, code });
@@ -156,6 +157,7 @@ function proxmoxOf(
   return new proxmox.ProxmoxService({
     runtime,
     settings,
+    labels,
     dialect: proxmox.dialect,
     say,
     drain: async () => drain(runtime, await whyStopped()),

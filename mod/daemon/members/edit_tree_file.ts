@@ -8,6 +8,7 @@ import { writeWhole } from "../../api/transact.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { NodeRuntime } from "../../runtime/mod.ts";
+import type { Expectation, Operation } from "../../streams.ts";
 import type { NodeRequests } from "../requests.ts";
 
 /** Maximum number of attempts to edit a file while others write to it. */
@@ -36,17 +37,30 @@ export async function editFile(
   { runtime, member }: TreeParts,
   { path, folder, edit, reason }: FileEdit,
 ): Promise<void> {
-  for (let tries = 1;; tries++) {
+  await commitPlanned(member, reason, () => {
     const entry = member.entry(path);
     const data = edit(runtime.node.config.read(path) ?? new Uint8Array(0));
-    if (data === null) return;
+    if (data === null) return null;
     const operations = [...writeWhole(path, data, entry !== null)];
     const expect = [{ path, version: entry?.version ?? 0 }];
     if (folder !== undefined && member.entry(folder) === null) {
       operations.unshift({ op: "mkdir", path: folder });
       expect.push({ path: folder, version: 0 });
     }
-    const outcome = await member.change({ expect, operations, author: "root", reason });
+    return { expect, operations };
+  });
+}
+
+/** Commits what `plan` returns, unless that is null. It is called again if a version has changed. */
+export async function commitPlanned(
+  member: NodeRequests,
+  reason: string,
+  plan: () => { expect: Expectation[]; operations: Operation[] } | null,
+): Promise<void> {
+  for (let tries = 1;; tries++) {
+    const change = plan();
+    if (change === null) return;
+    const outcome = await member.change({ ...change, author: "root", reason });
     if (outcome.ok) return;
     const { code, why } = outcome.problem;
     if (code !== "config.version-mismatch" || tries >= TRIES_MAX) throw new ProblemError(code, why);

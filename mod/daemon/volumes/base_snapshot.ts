@@ -2,7 +2,7 @@
 import { findComplete, listHolders } from "../../base/volumes/snapshot.ts";
 import { BASE_SNAPSHOT } from "../../base/volumes/volume.ts";
 import type { LocalVolume } from "./local_volume.ts";
-import { takeSnapshot } from "./snapshot_taking.ts";
+import { takeTogether } from "./snapshot_taking.ts";
 import { deleteSnapshot } from "./snapshots.ts";
 
 /** The volume is read-only, so a host that lacks the snapshot can simply get a new one. */
@@ -13,5 +13,5 @@ export async function provideBaseSnapshot(volume: LocalVolume): Promise<void> {
   if (holders.length === current.length) return;
 
   await deleteSnapshot(volume, BASE_SNAPSHOT);
-  await takeSnapshot(volume, BASE_SNAPSHOT, false);
+  await takeTogether([volume], BASE_SNAPSHOT, false);
 }

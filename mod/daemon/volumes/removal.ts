@@ -3,11 +3,11 @@ import { diskPath } from "../../base/cluster/replicated_disk.ts";
 import { printVolume, volumePath } from "../../base/volumes/volume.ts";
 import { without } from "../../base/cluster/disk_facts.ts";
 import { homeOf, isToBeMade } from "../../base/cluster/disk_place.ts";
-import { ProblemError } from "../../base/problem/problem.ts";
 import { writeWhole } from "../../api/transact.ts";
 import { whyNotActivate } from "../../storage/mod.ts";
 import type { Operation } from "../../streams.ts";
 import { deleteVolume } from "../copies/volumes.ts";
+import { commitPlanned } from "../members/edit_tree_file.ts";
 import { type LocalVolume, waitUntil } from "./local_volume.ts";
 import { claimFromPeer } from "./ownership.ts";
 import { ThinSnapshot } from "./thin_snapshot.ts";
@@ -65,12 +65,9 @@ async function commit(volume: LocalVolume, event: string, plan: () => Operation[
   const { member } = volume.parts;
   const path = volumePath(volume.diskName);
   const reason = `volume ${volume.record.name}: ${event}`;
-  for (let operations = plan(); operations.length > 0; operations = plan()) {
+  await commitPlanned(member, reason, () => {
     const expect = [{ path, version: member.entry(path)?.version ?? 0 }];
-    const outcome = await member.change({ expect, operations, author: "root", reason });
-    if (outcome.ok) return;
-    const { code, why } = outcome.problem;
-    if (code !== "config.version-mismatch") throw new ProblemError(code, why);
-    await member.barrier();
-  }
+    const operations = plan();
+    return operations.length > 0 ? { expect, operations } : null;
+  });
 }

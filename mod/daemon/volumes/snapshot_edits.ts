@@ -1,11 +1,9 @@
 /** Changes the snapshots in the records of several volumes with one commit. @module */
-import { ProblemError } from "../../base/problem/problem.ts";
 import type { Snapshot } from "../../base/volumes/snapshot.ts";
 import { printVolume, volumePath } from "../../base/volumes/volume.ts";
 import { writeWhole } from "../../operations/write_whole.ts";
+import { commitPlanned } from "../members/edit_tree_file.ts";
 import type { LocalVolume } from "./local_volume.ts";
-
-const TRIES_MAX = 8;
 
 export type VolumeGroup = readonly [LocalVolume, ...LocalVolume[]];
 
@@ -38,16 +36,12 @@ export async function editSnapshotLists(
   const more = group.length > 1 ? ` and ${group.length - 1} more` : "";
   const reason = `volume ${record.name}${more}: ${event}`;
   const paths = group.map(({ diskName }) => volumePath(diskName));
-  for (let tries = 1;; tries++) {
+  await commitPlanned(member, reason, () => {
     const expect = paths.map((path) => ({ path, version: member.entry(path)?.version ?? 0 }));
     const operations = group.flatMap((volume) => {
       const bytes = printVolume({ ...volume.record, snapshots: list(volume) });
       return writeWhole(volumePath(volume.diskName), bytes, true);
     });
-    const outcome = await member.change({ expect, operations, author: "root", reason });
-    if (outcome.ok) return;
-    const { code, why } = outcome.problem;
-    if (code !== "config.version-mismatch" || tries >= TRIES_MAX) throw new ProblemError(code, why);
-    await member.barrier();
-  }
+    return { expect, operations };
+  });
 }

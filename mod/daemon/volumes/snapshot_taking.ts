@@ -17,12 +17,10 @@ import { editSnapshot, editSnapshotLists, type VolumeGroup } from "./snapshot_ed
 
 const FAULT_MAX = 200;
 
-/** The volume must be active. With `isLocal`, only this node takes the snapshot. */
-export function takeSnapshot(volume: LocalVolume, name: string, isLocal: boolean): Promise<void> {
-  return takeTogether([volume], name, isLocal);
-}
-
-/** The volumes must be active, and have the same peer. Either all get the snapshot, or none does. */
+/**
+ * The volumes must be active, and have the same peer. Either all get the snapshot, or none does. With
+ * `isLocal`, only this node takes it.
+ */
 export async function takeTogether(
   group: VolumeGroup,
   name: string,

@@ -3,12 +3,7 @@
 import { messageOf } from "../../base/problem/message_of.ts";
 import { findGuestAt, type GuestPlace } from "../../base/proxmox/drives.ts";
 import { PLUGIN_FILE, STORAGES_FILE, storagesOf } from "../../base/proxmox/storages.ts";
-import {
-  DEVICE_PREFIX,
-  nameDevice,
-  parseVolume,
-  VOLUMES_FOLDER,
-} from "../../base/volumes/volume.ts";
+import type { VolumeLabels } from "../../base/volumes/labels.ts";
 import { fileText } from "../../ha/mod.ts";
 import { pathExists } from "../../host/linux/fs/off_thread.ts";
 import { AS_ORDINARY } from "../../host/linux/process/cgroup.ts";
@@ -26,7 +21,9 @@ const FAULTS_MAX = 20;
 const RETRY_MS = { cache: 2000, process: 5000, offer: 60_000 } as const;
 const PVESM_BOUNDS = { limitMs: 300_000, bytesMax: 1024 } as const;
 
-type Parts = Pick<HostParts, "runtime" | "settings" | "say" | "editText">;
+interface Parts extends Pick<HostParts, "runtime" | "settings" | "say" | "editText"> {
+  readonly labels: VolumeLabels;
+}
 
 export class DriveService {
   readonly #parts: Parts;
@@ -132,11 +129,11 @@ export class DriveService {
 
   /** A process gets such a drive only before an edit of its definition, but may end without one. */
   async #judgeProcesses(): Promise<boolean> {
-    const volumes = this.#mapVolumeDevices();
+    const { labels } = this.#parts;
     for (const [path, guest] of [...this.#suspects]) {
       this.#suspects.delete(path);
       const drives = listCachedDrives(this.#read(path)).filter(({ isPending }) => !isPending);
-      const devices = drives.map(({ source }) => volumes.get(source) ?? source);
+      const devices = drives.map(({ source }) => labels.findDevice(source) ?? source);
       const direct = await findDirectDevices(`${QEMU_FOLDER}/${guest.vmid}.pid`, devices);
       if (direct?.length !== 0) this.#suspects.set(path, guest);
       if (direct === null) continue;
@@ -146,18 +143,6 @@ export class DriveService {
       else this.#processFaults.set(path, faulty.map((drive) => describeDirectDrive(guest, drive)));
     }
     return this.#suspects.size === 0;
-  }
-
-  /** Returns the device of each volume, by `STORAGE:LABEL`. */
-  #mapVolumeDevices(): ReadonlyMap<string, string> {
-    const { config } = this.#parts.runtime.node;
-    const devices = new Map<string, string>();
-    for (const { path } of config.list(VOLUMES_FOLDER) ?? []) {
-      const volume = parseVolume(config.read(path) ?? new Uint8Array(0));
-      if (volume?.remains !== null) continue;
-      devices.set(`${volume.storage}:${volume.name}`, DEVICE_PREFIX + nameDevice(volume));
-    }
-    return devices;
   }
 
   async #offerStorage(): Promise<boolean> {

@@ -73,6 +73,8 @@ Deno.test("a label leads only to the volume that has it now", () => {
   store("second", LABEL);
   store("first", OTHER);
   assert.deepEqual(look(), ["second", "first"]);
+  assert.ok(labels.findDevice(`pentad:${LABEL}`)?.endsWith(LABEL));
+  assert.equal(labels.findDevice(`local-lvm:${LABEL}`), null);
   store("second", LABEL, { b: "/dev/pve/pentad-second" });
   store("first", "base-200-disk-0");
   assert.deepEqual(look(), [null, null]);
