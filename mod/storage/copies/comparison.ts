@@ -14,15 +14,18 @@ const DAY_MS = 24 * 3_600_000;
 const EVERY_MS = 6.5 * DAY_MS;
 /** The night hours when reading both copies in full is least disruptive. */
 const QUIET = { from: 1, to: 5 } as const;
+/** A new disk is spared for the rest of that night: it may only serve a backup or a snapshot. */
+const FIRST_AFTER_MS = (QUIET.to - QUIET.from) * 3_600_000;
 
 /** True if an automatic comparison of the copies is due; `hour` is in local time. */
 export function needsComparison(
-  { current, comparison }: Pick<ReplicatedDisk, "current" | "comparison">,
+  { current, at, comparison }: Pick<ReplicatedDisk, "current" | "at" | "comparison">,
   { now, hour }: { readonly now: number; readonly hour: number },
 ): boolean {
   const isQuiet = hour >= QUIET.from && hour < QUIET.to;
-  const isOld = comparison === null ||
-    (comparison.ended !== null && now - comparison.ended >= EVERY_MS);
+  const isOld = comparison === null
+    ? now - at >= FIRST_AFTER_MS
+    : comparison.ended !== null && now - comparison.ended >= EVERY_MS;
   return isQuiet && isOld && current.length === 2;
 }
 

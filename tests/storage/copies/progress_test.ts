@@ -41,13 +41,14 @@ Deno.test("timeLeft() extrapolates from the progress since the start", () => {
 Deno.test("copies are compared weekly, at night, and only if both are current", () => {
   const day = 24 * 3_600_000;
   const now = 100 * day;
-  const both = { current: ["a", "b"], comparison: null };
+  const both = { current: ["a", "b"], at: now - day, comparison: null };
   const after = (days: number) => ({ asked: 0, ended: now - days * day, differed: 0 });
   assert.equal(needsComparison(both, { now, hour: 2 }), true);
   assert.equal(needsComparison(both, { now, hour: 14 }), false);
   assert.equal(needsComparison({ ...both, current: ["a"] }, { now, hour: 2 }), false);
   assert.equal(needsComparison({ ...both, comparison: after(2) }, { now, hour: 2 }), false);
   assert.equal(needsComparison({ ...both, comparison: after(7) }, { now, hour: 2 }), true);
+  assert.equal(needsComparison({ ...both, at: now - day / 8 }, { now, hour: 4 }), false);
   const running = { asked: 0, ended: null, differed: 0 };
   assert.equal(needsComparison({ ...both, comparison: running }, { now, hour: 2 }), false);
 });
