@@ -27,10 +27,10 @@ const THIN_COPY = String.raw`
 # For each of QEMU's nodes that must stay thin: whether it drops zeros.
 my %drops_zeros;
 
-# True for a volume, and for a device of a plain storage that Proxmox VE knows to be empty.
+# True for a volume, and for the empty device to which one moves. A clone may copy other drives too.
 sub must_stay_thin {
     my ($path, $is_empty) = @_;
-    return index($path // '', $is_empty ? '/dev/' : '${DEVICE_PREFIX}') == 0;
+    return index($path // '', $is_empty && $0 =~ /:qmmove:/ ? '/dev/' : '${DEVICE_PREFIX}') == 0;
 }
 
 sub prepare_node {

@@ -27,6 +27,7 @@ sub PVE::QMPClient::cmd {
 sub PVE::QemuConfig::write_config { die "refused\n" if $failures-- > 0; print STDERR "write " }
 ${MOVE_GUARD}
 guard_move() for 1, 2;
+$0 = 'task UPID:qmmove:100:';
 for (@steps) {
     my ($name, $text) = split(/=/);
     my $command = { execute => $name, arguments => decode_json($text // '{"target":"other"}') };
@@ -79,5 +80,13 @@ Deno.test({ name: THIN, ignore: isSkipped(THIN, programsMissing("perl")) }, asyn
     assert.equal(out.includes("detect-zeroes"), outcome === "thin", out);
     assert.equal(/"buf-size":\d/.test(out), outcome === "thin", out);
     assert.equal(err.includes("[proxmox.host-changed]"), outcome === "refused", err);
+  }
+
+  // A clone, and a move that activates no volume, may copy from one plain storage to another.
+  for (
+    const task of [TASK.replace("UPID:qmmove", "UPID:qmclone"), TASK.replace("for 1, 2", "if 0")]
+  ) {
+    const { out } = await outputOf(["perl", "-e", task, "1", "0", ...byPath("zeroinit:/dev/a")]);
+    assert.equal(out.trim(), '{"target":"zeroinit:/dev/a"}');
   }
 });
