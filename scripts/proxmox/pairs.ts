@@ -109,6 +109,8 @@ export class Pairs {
   async settle(numbers: readonly number[], target?: string): Promise<void> {
     const whyNot = (number: number, guests: Guests) => {
       const { reference, candidate } = this.find(number, guests);
+      // A listing misses a definition that is just moving to the other node's directory.
+      if (target && reference && !candidate) return `the twin of ${reference.id} has no definition`;
       if (candidate?.ha === undefined || candidate.ha.state === "error") return undefined;
       const { id, node, ha, isBusy, isRunning, failedTasks } = candidate;
       if (!isBusy && isRunning === reference?.isRunning && node === (target ?? node)) {

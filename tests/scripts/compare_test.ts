@@ -10,6 +10,7 @@ import {
   compareResults,
   compareTwins,
 } from "../../scripts/proxmox/judge.ts";
+import { Pairs } from "../../scripts/proxmox/pairs.ts";
 import type {
   Observation,
   ObservedCopy,
@@ -141,4 +142,19 @@ Deno.test("a refusal is accepted only with its words, and where it is expected",
   assert.ok(findAcceptedRefusal(step, "it is only on a"));
   assert.ok(!findAcceptedRefusal(step, "another error"));
   assert.ok(!findAcceptedRefusal(step.replace("alone", ""), "it is only on a"));
+});
+
+Deno.test("a migration has not ended just because a listing misses its guest", async () => {
+  const reference = { "/etc/pve/nodes/a/qemu-server/100.conf": "" };
+  const listings = [reference, { ...reference, "/etc/pve/nodes/a/qemu-server/101.conf": "" }];
+  const cluster = {
+    hosts: [],
+    first: { readFiles: () => Promise.resolve(listings.shift()) },
+    isInRange: () => true,
+    vmid: (_pair: number, side: string) => side === "reference" ? 100 : 101,
+  };
+
+  const pairs = new Pairs(cluster as never, {} as never);
+  await pairs.settle([0], "a");
+  assert.equal(pairs.find(0).candidate?.node, "a");
 });
