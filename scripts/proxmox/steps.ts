@@ -156,6 +156,12 @@ async function runCommand(cluster: Cluster, step: DrawnStep, side: Side): Promis
   const node = side === "reference" || isSecondOff
     ? first.name
     : step.pair?.node ?? step.node ?? second.name;
+  if (step.pair?.kind === "vm" && step.pair.isRunning) {
+    // After a restart, the cleanup for the former QEMU may hold this lock for 30 s, without a task.
+    const lock = `/var/lock/qemu-server/lock-${cluster.vmid(step.pair.number, side)}.conf`;
+    await cluster.host(node).run(`flock --wait 60 ${lock} true`);
+  }
+
   const command = formatCommand(cluster, step, side);
   const began = performance.now();
   const result = await cluster.host(node).run(command);
