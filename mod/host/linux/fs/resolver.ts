@@ -92,6 +92,11 @@ export class PathHandle implements Disposable {
     return `${ownDescriptors}/${this.#fd}`;
   }
 
+  /** The same for `mount --no-canonicalize`, whose newer versions follow no link at a path's end. */
+  get mountPoint(): string {
+    return `${this.pinned}/.`;
+  }
+
   /** True if nobody but root can change or replace it. */
   get isRootOnly(): boolean {
     return this.placers.length === 0 && listWriters(this.info).length === 0;

@@ -128,7 +128,7 @@ async function mountDisk(operation: MountOperation, create?: MountCreator): Prom
   const call = async () => {
     if (mounted !== null) return true;
     const words = ["--no-canonicalize", "-t", "ext4", "-o", options || "defaults"];
-    const { code, err } = await outputOf(["mount", ...words, "--", source, target.pinned]);
+    const { code, err } = await outputOf(["mount", ...words, "--", source, target.mountPoint]);
     if (code !== 0) why = err.trim();
     return code === 0;
   };
@@ -158,7 +158,7 @@ async function bindDirectory(operation: MountOperation, create?: MountCreator): 
   using mounted = await openDirectory(target.path);
   if (!isSource(mounted.info)) throw new Error(`${target.path} has been replaced in the meantime`);
   const options = ["--no-canonicalize", "-o", `remount,${operation.options}`];
-  const { code, err } = await outputOf(["mount", ...options, "none", mounted.pinned]);
+  const { code, err } = await outputOf(["mount", ...options, "none", mounted.mountPoint]);
   if (code !== 0) throw new Error(err);
 }
 
