@@ -76,6 +76,7 @@ export class ThinSnapshot {
   async writeBack(extent: Extent): Promise<void> {
     await this.open();
     await this.#runScript([LOCK, this.#manager.rangesScript, WRITE_BACK], extent);
+    await this.#manager.close?.(this.#name);
   }
 
   async #findPool(): Promise<ThinPool> {

@@ -57,6 +57,9 @@ export const LVM: VolumeManager = {
     async open({ path }) {
       await mustLvm("lvchange", "--activate", "y", "--ignoreactivationskip", path);
     },
+    async close({ path }) {
+      await runLvm("lvchange", "--activate", "n", path);
+    },
     remove: ({ path }) => LVM.remove(path),
     writesInPlace: true,
     measureScript: `${RANGES}

@@ -48,6 +48,8 @@ export interface SnapshotManager {
   /** Creates a writable volume at `path` that shares its blocks, and outlives it. */
   clone(snapshot: SnapshotName, path: string): Promise<void>;
   open(snapshot: SnapshotName): Promise<void>;
+  /** Removes its device, unless that is in use. */
+  close?(snapshot: SnapshotName): Promise<void>;
   remove(snapshot: SnapshotName): Promise<void>;
   /** True if a block that no snapshot shares takes no room when it is overwritten. */
   readonly writesInPlace: boolean;
