@@ -99,3 +99,15 @@ export function takesCacheMode(drive: Drive): boolean {
   return isHardDisk(drive) && propertyIn(drive.value, "cache") === null &&
     propertyIn(drive.value, "aio") !== "native";
 }
+
+/** Returns the option of a drive that does not suit replication; null if it has none. */
+export function findUnfitMode(drive: Drive): string | null {
+  if (!isHardDisk(drive) || takesCacheMode(drive)) return null;
+  const mode = propertyIn(drive.value, "cache");
+  return mode === null ? "aio=native" : mode.startsWith("write") ? null : `cache=${mode}`;
+}
+
+/** Says what such an option leads to. */
+export function describeHarm(mode: string | null): string {
+  return mode === "cache=unsafe" ? "a takeover loses writes" : "its copies can differ";
+}

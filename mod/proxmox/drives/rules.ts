@@ -3,9 +3,11 @@ import { STORAGE_ID } from "../../base/volumes/volume.ts";
 import {
   AIO_MODE,
   CACHE_MODE,
+  describeHarm,
   type Drive,
   findGuestAt,
   findSetting,
+  findUnfitMode,
   type GuestPlace,
   isHardDisk,
   isUnused,
@@ -70,7 +72,7 @@ export function listDriveFaults(
     ...unfit.map((drive) => {
       const { key, value } = drive;
       const mode = findUnfitMode(drive);
-      const harm = mode === "cache=unsafe" ? "a takeover loses writes" : "its copies can differ";
+      const harm = describeHarm(mode);
       const kept = value.split(",").filter((each) => !/^(cache=|aio=native)/.test(each));
       const isMended = drives.some((each) =>
         each.key === key && each.isPending && !unfit.includes(each)
@@ -89,10 +91,4 @@ export function listDriveFaults(
 
 function isReplicated({ storage, source, snapshot }: Drive): boolean {
   return snapshot === null && (STORAGE_ID.test(storage) || source.startsWith(`${DISK_LINKS}/`));
-}
-
-function findUnfitMode(drive: Drive): string | null {
-  if (!isHardDisk(drive) || takesCacheMode(drive)) return null;
-  const mode = propertyIn(drive.value, "cache");
-  return mode === null ? "aio=native" : mode.startsWith("write") ? null : `cache=${mode}`;
 }

@@ -306,8 +306,8 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
       }
       if (isGuestId(id)) {
         cli.print.note(
-          `this shuts "${id}" down; to keep it running without pentad, run pentad ha set ${id} ` +
-            `--state ignored`,
+          `this shuts "${id}" down if it runs; to keep it running without pentad, run ` +
+            `pentad ha set ${id} --state ignored`,
         );
       }
       await tellDependents(cli, [checkedId(id)], "is removed");

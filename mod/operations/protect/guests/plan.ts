@@ -3,7 +3,13 @@ import { POOL_FULL_PERCENT } from "../../../base/cluster/disk_facts.ts";
 import { adviseInstall, DEBIAN } from "../../../base/platform/distribution.ts";
 import { adviseExtension } from "../../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
-import { CLOUD_INIT, type Drive, isUnused, takesCacheMode } from "../../../base/proxmox/drives.ts";
+import {
+  CLOUD_INIT,
+  type Drive,
+  findUnfitMode,
+  isUnused,
+  takesCacheMode,
+} from "../../../base/proxmox/drives.ts";
 import { PLAIN_TYPES } from "../../../base/proxmox/storages.ts";
 import { formatBytes } from "../../../base/size.ts";
 import { propertyIn } from "../../../base/text/property_string.ts";
@@ -32,6 +38,8 @@ export interface VolumeMove {
   /** True if it moves only while the guest is stopped. */
   readonly isOffline: boolean;
   readonly setsCache: boolean;
+  /** The user's own option that does not suit replication, and is kept. */
+  readonly unfitMode?: string | null;
 }
 
 export interface GuestPlan {
@@ -85,6 +93,7 @@ export function planGuest(survey: Survey, drives: readonly Drive[], cluster: Clu
       target,
       ...measureDrive(drive, { guest, host, target }, cluster),
       setsCache: isReplicating && takesCacheMode(drive),
+      unfitMode: isReplicating ? findUnfitMode(drive) : null,
     };
     return { ...move, isOffline: !isRunning || needsStop(guest, move, host) };
   });

@@ -1,5 +1,5 @@
 /** Says what is about to happen to a guest. Pure. @module */
-import { CACHE_MODE, CLOUD_INIT } from "../../../base/proxmox/drives.ts";
+import { CACHE_MODE, CLOUD_INIT, describeHarm } from "../../../base/proxmox/drives.ts";
 import { formatBytes } from "../../../base/size.ts";
 import { BYTES_PER_S, hashPlan, type Outcome } from "../plan_text.ts";
 import { describeLink } from "../../links/choice.ts";
@@ -52,13 +52,16 @@ function describeMoves({ guest, standby, moves, isRunning }: GuestPlan): readonl
 }
 
 function describeMove({ id, vmid }: Guest, move: VolumeMove): readonly string[] {
-  const { key, source, target, bytes, grows } = move;
+  const { key, source, target, bytes, grows, unfitMode } = move;
   const size = bytes > 0 ? ` (${formatBytes(bytes)})` : "";
   const how = CLOUD_INIT.test(source) ? "is generated again on" : "is copied to";
   const named = Number(/[:/][a-z]+-(\d+)-[^/]*$/.exec(source)?.[1] ?? vmid);
   return [
     ...grows ? [`${key} is resized to ${formatBytes(bytes)}, so that its files fit on ext4`] : [],
     `${key}${size} ${how} "${target.id}", and ${source} is then deleted`,
+    ...unfitMode
+      ? [`${key} keeps ${unfitMode}, so ${describeHarm(unfitMode)}; remove that option first`]
+      : [],
     ...named === vmid
       ? []
       : [`${key} loses the number ${named}, so destroying ${id} will destroy it`],

@@ -18,9 +18,14 @@ export function* showUnit(unit: string): Asking<Shown> {
   const shown = parseProperties(yield* lookForLines(SHOW, unit));
   const [state = "not-found"] = shown("LoadState");
   if (state === "loaded") return shown;
+
+  const vmid = /^(\d+)\.service$/.exec(unit)?.[1];
+  const remedy = vmid === undefined
+    ? "run the command on the host of the service"
+    : `for a guest of Proxmox VE, specify vm:${vmid} or ct:${vmid}`;
   throw cannotProtect(
     state === "not-found"
-      ? `this host has no unit ${unit}; run the command on the host of the service`
+      ? `this host has no unit ${unit}; ${remedy}`
       : `systemd reports ${unit} as ${state}; see systemctl status ${shellWord(unit)}`,
   );
 }
