@@ -23,7 +23,7 @@ export async function fenceEarlierPasses(
 ): Promise<Machine> {
   const file = `${directory}/pass`;
   const token = crypto.randomUUID();
-  await machine.run(["sh", "-c", 'echo "$1" > "$0" && sync "$0"', file, token]);
+  await machine.run(["sh", "-c", 'echo "$1" | dd of="$0" conv=fsync status=none', file, token]);
 
   const drain = ["flock", `--wait=${drainS}`, `${directory}/.`, "true"];
   if ((await machine.attempt(drain)).code !== 0) {
