@@ -10,10 +10,7 @@ import { ELECTABLE_FILE } from "../../base/cluster/force.ts";
 import { encodeText } from "../../base/codec/bytes.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { type RecordChange, whyNeeded, withoutNodes } from "../../operations/records.ts";
-import type { TreeParts } from "./edit_tree_file.ts";
-
-/** Maximum number of attempts while other nodes change the same records. */
-const TRIES_MAX = 8;
+import { commitPlanned, type TreeParts } from "./edit_tree_file.ts";
 
 /** Throws if a disk or a database cannot do without the member `name`. */
 export function mustNotBeNeeded({ runtime }: Pick<TreeParts, "runtime">, name: string): void {
@@ -66,17 +63,11 @@ export async function changeRecords(
   reason: string,
   plan: () => readonly RecordChange[],
 ): Promise<void> {
-  for (let tries = 1;; tries++) {
+  await commitPlanned(member, reason, () => {
     const changes = plan();
-    if (changes.length === 0) return;
+    if (changes.length === 0) return null;
     const expect = changes.map(({ path }) => ({ path, version: member.entry(path)?.version ?? 0 }));
     const operations = changes.flatMap(({ path, bytes }) => writeWhole(path, bytes, true));
-    // deno-lint-ignore no-await-in-loop -- each attempt starts from the outcome of the one before
-    const outcome = await member.change({ expect, operations, author: "root", reason });
-    if (outcome.ok) return;
-    const { code, why } = outcome.problem;
-    if (code !== "config.version-mismatch" || tries >= TRIES_MAX) throw new ProblemError(code, why);
-    // deno-lint-ignore no-await-in-loop -- waits for the change that came first
-    await member.barrier();
-  }
+    return { expect, operations };
+  });
 }
