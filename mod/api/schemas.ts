@@ -390,6 +390,8 @@ function copyFields() {
         z.strictObject({ node: z.string(), flaw: z.enum(["incomplete", "rolled-back"]) }),
       ).optional(),
       volume: z.string().optional(),
+      unfit_kernels: z.array(z.strictObject({ node: z.string(), kernel: z.string() })).optional()
+        .meta({ description: "The kernels without DRBD 8.4 that its nodes would boot next" }),
       public_addresses: z.array(z.string()).optional(),
       sole_owner: z.string().optional(),
       missing_snapshots: z.array(

@@ -9,7 +9,7 @@ import { formatMillis, type Millis } from "../base/time.ts";
 import type { Gap, HaView, Surroundings, Verdict } from "../ha/mod.ts";
 import { awaitsInspection, findFootprintGap, findRequirementGap } from "./findings.ts";
 import { findStandstills } from "./standstill.ts";
-import type { NodeStatus, Overview, ResourceStatus } from "./view.ts";
+import type { DiskStatus, NodeStatus, Overview, ResourceStatus } from "./view.ts";
 import { isThere, THIRD_VOTE, votesWithout } from "./votes.ts";
 
 /** The fields of a resource's status that carry its verdict. */
@@ -83,6 +83,7 @@ export function groundsOf(ha: HaView, overview: Overview): string | null {
     .map((id) => [lossOf(id, false), lossOf(id, true), leaseGap(id)]);
   const findings = [
     overview.services_unreadable,
+    overview.disks?.map((disk) => disk.unfit_kernels),
     overview.databases?.map((database) => database.findings),
     overview.services?.map((
       service,
@@ -131,6 +132,7 @@ function whyBlind({ failed, quorate }: Overview): Gap | null {
 export function surroundingsOf(overview: Overview, ha: HaView): Surroundings {
   const losses = new Map<NodeId, readonly [Millis | Gap, Millis | Gap]>();
   const leases = new Map<NodeId, Gap | null>();
+  const endangered = overview.disks?.filter((disk) => disk.unfit_kernels !== undefined) ?? [];
   const lossOf = (host: NodeId, acceptsStorage: boolean): Millis | Gap => {
     const node = overview.nodes.find(({ id }) => id === host);
     if (node === undefined) return FORMER_MEMBER;
@@ -150,7 +152,8 @@ export function surroundingsOf(overview: Overview, ha: HaView): Surroundings {
     },
     copyGap: (id, node, outageMs) =>
       snapshotGap(overview, { id, node, outageMs }) ?? bootGap(overview, id, node) ??
-        findRequirementGap(overview, id, node) ?? findFootprintGap(overview, id, node, ha),
+        findRequirementGap(overview, id, node) ?? findFootprintGap(overview, id, node, ha) ??
+        findKernelGap(endangered.find(({ name }) => ha.disksOf(id).includes(name))),
   };
 }
 
@@ -275,6 +278,19 @@ function snapshotGap(
       ? `raise the permitted loss of ${name} above ${formatMillis(everyMs + outageMs)}, which is ` +
         "its interval plus the time to prove a death: use pentad export and pentad apply"
       : "see pentad disk list for the state of the transfer",
+  };
+}
+
+/** Either host counts: after a power cut, it may be the one with the only current copy. */
+function findKernelGap(disk: DiskStatus | undefined): Gap | null {
+  const [unfit] = disk?.unfit_kernels ?? [];
+  if (unfit === undefined) return null;
+  return {
+    cause: "next-boot",
+    reason: `${unfit.node} would next boot the kernel ${unfit.kernel}, which has no DRBD 8.4`,
+    remedy: `on ${unfit.node}, install that kernel's own module drbd and remove any DRBD 9, ` +
+      "or make another kernel the default",
+    isSudden: true,
   };
 }
 

@@ -209,6 +209,10 @@ export interface DiskStatus {
   readonly flaws?:
     | readonly { readonly node: string; readonly flaw: "incomplete" | "rolled-back" }[]
     | undefined;
+  /** The kernels without DRBD 8.4 that its nodes would boot next. */
+  readonly unfit_kernels?:
+    | readonly { readonly node: string; readonly kernel: string }[]
+    | undefined;
   /** Those of the addresses between which it is replicated that the internet routes. */
   readonly public_addresses?: readonly string[] | undefined;
   /** The node that may go on without a majority. While it is down, no other copy counts as current. */

@@ -24,6 +24,8 @@ export interface CopyIdentity {
   readonly pool?: PoolUse | undefined;
   /** Set while a disk is new, if its thin volume was created for it, with zeros or as the clone it asks for. */
   readonly isZeroed?: true | undefined;
+  /** The kernel that its host would boot next, if that has no DRBD that pentad can drive. */
+  readonly unfitKernel?: string | undefined;
 }
 
 /** A pool that is so full gets no further volume or snapshot. */
@@ -151,6 +153,10 @@ export function isUuid(value: unknown): value is string {
 
 export function isStablePath(value: unknown): value is string {
   return typeof value === "string" && value.length <= PATH_MAX && isDevicePath(value);
+}
+
+export function isKernelRelease(value: unknown): value is string {
+  return typeof value === "string" && /^[\w.+~-]{1,64}$/.test(value);
 }
 
 function isIdentity(value: unknown): value is CopyIdentity {

@@ -1,4 +1,5 @@
 /** Describes replicated disks and scheduled copies for `pentad status`. @module */
+import { isKernelRelease } from "../../base/cluster/disk_facts.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import type { ScheduledCopy } from "../../base/cluster/scheduled_copy.ts";
 import { listMissing } from "../../base/volumes/snapshot.ts";
@@ -29,6 +30,9 @@ export function diskStatus(
   const pools = Object.entries(identities).flatMap(([node, { pool }]) =>
     pool ? [{ node, name: pool.name, percent: pool.percent }] : []
   );
+  const kernels = Object.entries(identities).flatMap(([node, { unfitKernel: kernel }]) =>
+    isKernelRelease(kernel) ? [{ node, kernel }] : []
+  );
   const missing = volume === null
     ? []
     : listMissing(volume.snapshots, nodes).map((each) => ({ volume: volume.name, ...each }));
@@ -44,6 +48,7 @@ export function diskStatus(
     ...(disk.sole && { sole_owner: disk.sole.node }),
     ...(missing.length > 0 && { missing_snapshots: missing }),
     ...(pools.length > 0 && { pools }),
+    ...(kernels.length > 0 && { unfit_kernels: kernels }),
     ...(current.length === 0 && { last_current: lastCurrent }),
   };
 }

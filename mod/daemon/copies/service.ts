@@ -42,14 +42,14 @@ import { isSameOrder, settled } from "./settled.ts";
 import { configuredPair, prepareHost, type SetUpCopy, setUpCopy, takeDownCopy } from "./setup.ts";
 import { sealCopies } from "./shutdown.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
-import { findPoolUse, listPools } from "./thin_pools.ts";
+import { HostWatch } from "./host/host_watch.ts";
 import { showDiskName, VolumeLabels } from "../../base/volumes/labels.ts";
 
 /** Retry interval for unanswered queries and failed changes. */
 const AGAIN_MS = 1000;
 /** Retry interval for a copy that could not be set up: its device may appear later. */
 const REPAIR_MS = 10_000;
-const POOLS_MS = 30_000;
+const HOST_WATCH_MS = 30_000;
 /** How many times the outcome of a setup is stored while the other node changes the record, too. */
 const STORE_TRIES = 4;
 
@@ -73,6 +73,7 @@ export class ReplicatedDisks {
   readonly #places: CopyPlaces;
   readonly #pipes: AnswerPipes;
   readonly #records: CopyRecords;
+  readonly #hostWatch: HostWatch;
   readonly #peers: Peers;
   readonly #work: BlockWorks;
   readonly #attention: Attention;
@@ -97,7 +98,7 @@ export class ReplicatedDisks {
   readonly #checking = new Map<string, boolean>();
   #secretBasis = "";
   #repairedAt = 0;
-  #poolsDueAt = 0;
+  #hostWatchDueAt = 0;
   /** Serializes the work on this host's disks. */
   #lane: Promise<void> = Promise.resolve();
   /** The disks that wait in the lane. One setup serves all changes that precede it. */
@@ -120,6 +121,7 @@ export class ReplicatedDisks {
     this.#places = copyPlaces(parts.settings);
     this.#pipes = new AnswerPipes(this.#places.run, DISK_EVENTS);
     this.#records = new CopyRecords(parts, this.#pipes);
+    this.#hostWatch = new HostWatch(this.#records);
     this.#peers = new Peers(parts);
     this.#attention = new Attention(this.#records);
     this.#work = new BlockWorks(this.#records, (text, code) => this.#say(text, code));
@@ -446,30 +448,10 @@ export class ReplicatedDisks {
       this.#enqueue(name);
     }
     this.#look();
-    if (performance.now() < this.#poolsDueAt) return;
-    this.#poolsDueAt = Infinity;
-    this.#recordPools().catch((error) => this.#fail(error))
-      .finally(() => this.#poolsDueAt = performance.now() + POOLS_MS);
-  }
-
-  /** Every node warns of a pool that fills up, so its level is in the records. */
-  async #recordPools(): Promise<void> {
-    const { self } = this.#records;
-    const names = [...this.#own.keys()].filter((name) =>
-      this.#records.read(name).disk?.identities[self]?.pool
-    );
-    const pools = await listPools(
-      names.map((name) => this.#records.read(name).disk?.devices[self] ?? ""),
-    );
-    for (const name of names) {
-      const { disk, version } = this.#records.read(name);
-      const identity = disk?.identities[self];
-      const pool = findPoolUse(pools, disk?.devices[self] ?? "");
-      if (!disk || !identity || !pool || pool.percent === identity.pool?.percent) continue;
-      const identities = { ...disk.identities, [self]: { ...identity, pool } };
-      const reason = `the thin pool on ${self} was measured`;
-      await this.#records.change(name, { version, disk: { ...disk, identities }, reason });
-    }
+    if (performance.now() < this.#hostWatchDueAt) return;
+    this.#hostWatchDueAt = Infinity;
+    this.#hostWatch.record([...this.#own.keys()]).catch((error) => this.#fail(error))
+      .finally(() => this.#hostWatchDueAt = performance.now() + HOST_WATCH_MS);
   }
 
   /**

@@ -1,4 +1,5 @@
 /** What an update runs on a host. Pure. @module */
+import { FIND_NEXT_KERNEL, LACKS_DRBD } from "../../base/platform/next_kernel.ts";
 import { REPLACED_MAPPING } from "../../base/requirements/replaced_code.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
 import type { Script } from "../protect/host_calls.ts";
@@ -48,28 +49,15 @@ follow`;
 const MODULES = "softdog|fuse|loop|dm_thin_pool|btrfs|zfs|nfsd|bonding|8021q|bridge|wireguard";
 
 /**
- * Inspects the kernel that Proxmox VE or GRUB is told to boot, or else the newest. One that was
- * already there at the last boot has been passed over on purpose. A live patch, which has the flag K,
- * is made for one kernel only.
+ * Inspects the next kernel. DKMS may also replace the DRBD of the one that runs. A live patch, which
+ * has the flag K, is made for one kernel only.
  */
-const INSPECT_KERNEL = `
-booted=$(TZ=UTC systemctl show --value --property=UserspaceTimestamp)
-kernel=$(find /boot -maxdepth 1 -name 'vmlinuz-*' -newerct "$booted" | sed 's|^/boot/vmlinuz-||' | sort -V | tail -n 1)
-pins=$(
-  grep -hs . /etc/kernel/next-boot-pin /etc/kernel/proxmox-boot-pin || :
-  grep -s '^next_entry=' /boot/grub/grubenv || :
-  ! grep -qs 'set default=.*saved_entry' /boot/grub/grub.cfg || grep -s '^saved_entry=' /boot/grub/grubenv || :
-  grep -s '^ *set default=' /boot/grub/grub.cfg || :
-)
-versions=$(find /boot -maxdepth 1 -name 'vmlinuz-*' | sed 's|^/boot/vmlinuz-||'; uname -r)
-pinned=$(echo "$pins" | grep -oF "$versions" | head -n 1)
-[ "$pinned" != "$(uname -r)" ] || exit 0
-kernel=\${pinned:-$kernel}
-[ -n "$kernel" ] || exit 0
-echo "reboot the kernel $kernel is new"
+const INSPECT_KERNEL = `${FIND_NEXT_KERNEL}
 lacks() { echo "flaw the kernel $kernel has no $*"; }
-[ ! -e "/boot/initrd.img-$(uname -r)" ] || [ -s "/boot/initrd.img-$kernel" ] || lacks initrd
-[ "$1" != drbd ] || modinfo -k "$kernel" -F version drbd | grep -q '^8\\.4' || lacks module drbd 8.4
+if [ "$1" = drbd ] && [ -n "$kernel" ] && ${LACKS_DRBD}; then lacks module drbd 8.4; fi
+[ -n "$new_kernel" ] || exit 0
+echo "reboot the kernel $kernel is new"
+[ ! -e "/boot/initrd.img-$running" ] || [ -s "/boot/initrd.img-$kernel" ] || lacks initrd
 {
   grep -sE '^(${MODULES}) |\\([A-Z]*O[A-Z]*\\)$' /proc/modules |
     grep -vE '^lkp_|K[A-Z]*\\)$' | cut -d ' ' -f 1

@@ -157,4 +157,19 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
     );
     assert.equal(await inspect("uname -r > /etc/kernel/proxmox-boot-pin"), undefined);
   });
+
+  await test.step("DRBD is judged in the next kernel, also in the running one, if /boot has it", async () => {
+    const running = await host.sh("uname -r").then((text) => text.trim());
+    const cases = [
+      ["rm -r /boot/* /etc/kernel/proxmox-boot-pin", "false", undefined],
+      [`touch /boot/vmlinuz-1.0 /boot/vmlinuz-${running}`, "echo 9.2.5", running],
+      [":", "echo 8.4.11", undefined],
+      [":", "true", undefined],
+      ["touch /boot/vmlinuz-99.1", "false", "99.1"],
+    ];
+    for (const [change, modinfo, expected] of cases) {
+      const out = await host.sh(`${change}\nmodinfo() { ${modinfo}; }\n${INSPECT_HOST}`, "drbd");
+      assert.equal(/(\S+) has no module drbd 8.4/.exec(out)?.[1], expected, change);
+    }
+  });
 });

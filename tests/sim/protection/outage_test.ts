@@ -134,3 +134,22 @@ Deno.test("a host that boots after the witness was away names the other", () => 
     /^exec:web is waiting for nodeB, which may have gone on alone .* confirm-dead nodeB --yes$/,
   );
 });
+
+Deno.test("a next kernel without DRBD on either host ends the protection, but allows a move", () => {
+  const stage = new Stage(1, {
+    nodes: 2,
+    witness: "remote",
+    rules: group("shop", `disk:web,${WEB}`),
+    resources: { "disk:web": {}, [WEB]: { command: "web" }, "exec:other": { command: "other" } },
+  });
+  stage.run(SETTLE_MS);
+  const runtime = stage.node("nodeA").runtime ?? assert.fail();
+
+  for (const node of [null, "nodeA", "nodeB", null]) {
+    const disks = [{ ...DISK, ...node && { unfit_kernels: [{ node, kernel: "9.1" }] } }];
+    for (const { id, protection } of resourcesOf(runtime, { ...stage.status("nodeA"), disks })) {
+      assert.equal(protection?.cause, node && id !== "exec:other" ? "next-boot" : "ready");
+      assert.notEqual(protection?.takeover_node, null);
+    }
+  }
+});

@@ -24,6 +24,7 @@ case "${0##*/} $1" in
     [ -e "$disk/$self.up" ] && read -r minor < "$disk/minor" || exit 10 ;;
 esac
 case "${0##*/} $*" in
+  modinfo*drbd) exit 1 ;;
   losetup*--show*) echo "$disk" ;;
   "blockdev --getsize64"*) stat -c %s "$disk" ;;
   *"events2 --now") describe_all ;;

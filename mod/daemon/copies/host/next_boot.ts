@@ -1,0 +1,35 @@
+/** Notices that this host would come up without a DRBD that pentad can drive. @module */
+import { isKernelRelease } from "../../../base/cluster/disk_facts.ts";
+import { BOOT_PATHS, FIND_NEXT_KERNEL, LACKS_DRBD } from "../../../base/platform/next_kernel.ts";
+import { listFolder, statPath } from "../../../host/linux/fs/off_thread.ts";
+import { must } from "../programs.ts";
+
+/** A kernel whose modules have no index is still being installed. */
+const PRINT_UNFIT_KERNEL = `${FIND_NEXT_KERNEL}
+if [ -e "${locateIndex("$kernel")}" ] && ${LACKS_DRBD}; then echo "$kernel"; fi`;
+
+/** Runs no program until a kernel, its modules or the boot loader's settings change. */
+export class NextBoot {
+  #stamp = "";
+  #unfitKernel: string | undefined;
+
+  /** Returns the release of the next kernel, if that is known to lack DRBD 8.4. */
+  async findUnfitKernel(): Promise<string | undefined> {
+    const names = await listFolder("/boot");
+    const kernels = names.flatMap((name) => /^vmlinuz-(.+)/.exec(name)?.[1] ?? []);
+    if (kernels.length === 0) return undefined;
+
+    const files = await Array.fromAsync([...BOOT_PATHS, ...kernels.map(locateIndex)], statPath);
+    const stamp = JSON.stringify(files.map((file) => [file?.ctime, file?.size]));
+    if (stamp !== this.#stamp) {
+      const release = (await must("sh", "-ec", PRINT_UNFIT_KERNEL)).trim();
+      this.#unfitKernel = isKernelRelease(release) ? release : undefined;
+      this.#stamp = stamp;
+    }
+    return this.#unfitKernel;
+  }
+}
+
+function locateIndex(kernel: string): string {
+  return `/lib/modules/${kernel}/modules.dep.bin`;
+}
