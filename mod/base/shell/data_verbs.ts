@@ -56,7 +56,7 @@ export interface DatabaseDirectory {
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
 export interface DataVerbs extends SourceVerbs, ComparisonVerbs, GuestServerVerbs {
   "start-server"(request: ServerStart): number;
-  "format-disk"(request: { device: string; inodes: number }): void;
+  "format-disk"(request: { device: string; inodes: number; isZeroed?: boolean }): void;
   "grow-file-system"(request: { root: string; device: string }): void;
   "delete-volume"(request: { disk: string; volume: string; root: string }): void;
   "copy-to-disk"(request: DiskCopy): void;

@@ -15,7 +15,11 @@ import { askDataWorker, lookForLines } from "./task.ts";
 
 export const GIB = 1024 ** 3;
 /** ext4 gets an inode for so many bytes. */
-export const BYTES_PER_INODE = 16_384;
+const BYTES_PER_INODE = 16_384;
+/** Beyond so many inodes, whose tables take 16 GiB, a disk gets a quarter of the usual share. */
+const MANY_INODES = 2 ** 26;
+/** ext4 counts inodes in 32 bits, and adds more when it grows. */
+const INODES_MAX = 2 ** 30;
 /** What ext4 leaves of a small disk, after its journal and its tables. */
 export const USABLE = 0.8;
 const DIRECTORIES_MAX = 32;
@@ -161,6 +165,13 @@ export function* measure(service: Service, asked: string | undefined): Asking<Me
     `${formatBytes(bytes)} of files do not fit on a disk of ${formatBytes(size)}; ` +
       `without --size, it gets ${formatBytes(usual)}`,
   );
+}
+
+/** Returns the number of inodes for a new file system. */
+export function countInodes({ size, files }: DiskPlan): number {
+  const usual = size / BYTES_PER_INODE;
+  const bySize = Math.min(usual, Math.max(MANY_INODES, usual / 4), INODES_MAX);
+  return Math.ceil(Math.max(bySize, 2 * files));
 }
 
 /** Says whether a directory exists on this node's host, and what is in the way there. */

@@ -19,7 +19,9 @@ export async function openDisk(root: string): Promise<PathHandle> {
 }
 
 /** Creates the file system on a device that nothing else has used yet. */
-export async function formatDisk({ device, inodes }: DataRequest<"format-disk">): Promise<void> {
+export async function formatDisk(
+  { device, inodes, isZeroed }: DataRequest<"format-disk">,
+): Promise<void> {
   const isWritable = infoAt(device)?.isBlockDevice &&
     await Deno.open(device, { write: true }).then((file) => file.close()).then(
       () => true,
@@ -28,7 +30,13 @@ export async function formatDisk({ device, inodes }: DataRequest<"format-disk">)
   if (!isWritable) throw new DataWorkerError(`${device} is not writable on this host`, TRY_AGAIN);
 
   const layout = ["-b", "4096", "-m", "0", "-N", String(inodes)];
-  await run("mkfs.ext4", "-q", "-F", ...layout, "-e", "remount-ro", "-E", "nodiscard", device);
+  const format = (options: string) =>
+    run("mkfs.ext4", "-q", "-F", ...layout, "-e", "remount-ro", "-E", options, device);
+  if (!isZeroed) return void await format("nodiscard");
+
+  // Zeroing the journal and the inode tables would take gigabytes of a thin pool. e2fsprogs has this
+  // option since 1.47.
+  await format("nodiscard,assume_storage_prezeroed=1").catch(() => format("nodiscard"));
 }
 
 /** Grows the mounted file system to the size of its device. */

@@ -31,7 +31,7 @@ import {
   setResource,
 } from "../../files/definitions.ts";
 import { type Cluster, waitOrFail } from "../../operation.ts";
-import { BYTES_PER_INODE } from "../directories.ts";
+import { countInodes } from "../directories.ts";
 import type { DiskPlan, Plan } from "../plan.ts";
 import { deleteCommand } from "../survey.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
@@ -49,7 +49,7 @@ import {
 export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
   const { source, standby, service: { name } } = plan;
   const [resource, files] = storageOf(plan);
-  const inodes = Math.ceil(Math.max(disk.size / BYTES_PER_INODE, 2 * disk.files));
+  const inodes = countInodes(disk);
   return [
     // Undone in reverse, so that a standby that is away delays nothing else.
     ...[standby, source].map((node) => volumeTask(plan, node)),
@@ -64,7 +64,10 @@ export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
       name: "creating the file system",
       node: source,
       run(cluster) {
-        const request = { device: deviceOf(diskIn(cluster.files, name)), inodes };
+        const record = diskIn(cluster.files, name);
+        // A new thin volume reads as zeros, and so does the copy that is filled from it.
+        const isZeroed = record.identities[source]?.pool !== undefined;
+        const request = { device: deviceOf(record), inodes, isZeroed };
         return runJob(
           plan,
           { name: "creating the file system", verb: "format-disk", request },
