@@ -27,8 +27,21 @@ export interface TrialFinding extends Finding {
   readonly isMinor?: true;
 }
 
-export interface TrialReport {
+/** A volume group, a thin pool, or the path of an empty disk. */
+export interface PlaceRoom {
+  readonly name: string;
+  readonly roomBytes: number;
+}
+
+export interface VolumeReport {
   readonly findings: readonly TrialFinding[];
+  /** The room that there is, if the volume does not fit. Version 0.3.0 never reports it. */
+  readonly roomBytes?: number;
+  /** Present if the volume would be a file. */
+  readonly fasterPlaces?: readonly PlaceRoom[];
+}
+
+export interface TrialReport extends VolumeReport {
   /** One for each target. */
   readonly states: readonly PortState[];
   /** Only looked for if there are targets. */

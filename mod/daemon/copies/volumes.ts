@@ -15,6 +15,7 @@ import {
   isFilePath,
   volumeIn,
 } from "../../base/cluster/disk_place.ts";
+import type { PlaceRoom } from "../../base/platform/trial.ts";
 import { formatBytes } from "../../base/size.ts";
 import { capacity } from "../../host/ffi/statvfs.ts";
 import { isThere } from "../../host/linux/fs/files.ts";
@@ -44,9 +45,26 @@ const [BLOCK, FIXED_BLOCKS] = [4096, 9];
 export const SPARE = 0.05;
 /** How many pools a message lists. A host may have thousands of datasets. */
 const NAMED_MAX = 12;
+/** A file gets so much with each call, because terabytes could exceed a program's time limit. */
+const RESERVE_STEP_BYTES = 256 * GIB;
+
+interface VolumeGroup {
+  readonly name: string;
+  readonly free: number;
+}
 
 /** The device or file that should hold a copy does not exist. */
 export class MissingVolumeError extends Error {}
+
+/** No place that a wish allows can hold a new volume. The largest one has `roomBytes`. */
+export class PlaceFullError extends Error {
+  readonly roomBytes: number;
+
+  constructor(message: string, roomBytes: number) {
+    super(message);
+    this.roomBytes = roomBytes;
+  }
+}
 
 /** Returns the volume size needed for this many bytes of data plus DRBD's metadata. */
 export function volumeBytes(size: number): number {
@@ -97,7 +115,20 @@ export async function planVolume(
   if (room >= bytes) return path;
   const where = group === undefined ? `"${folder}"` : `volume group "${group.name}"`;
   const also = wish === ANYWHERE && groups.length > 0 ? ", and no volume group has that much" : "";
-  throw new Error(tooFull(where, room, bytes) + also);
+  const others = (await listRooms(groups.filter(({ name }) => wish === ANYWHERE || name === wish)))
+    .map(({ roomBytes }) => roomBytes);
+  throw new PlaceFullError(tooFull(where, room, bytes) + also, Math.max(room, ...others));
+}
+
+/** Returns these volume groups, or all, and their usable thin pools. The largest room is first. */
+export async function listRooms(given?: readonly VolumeGroup[]): Promise<PlaceRoom[]> {
+  const groups = given ?? await volumeGroups();
+  const pools = groups.length === 0 ? [] : await LVM.listPools().catch(() => []);
+  const usable = pools.filter((pool) =>
+    groups.some(({ name }) => name === pool.group) && whyPoolUnfit(pool) === null
+  );
+  return [...groups, ...usable].map(({ name, free }) => ({ name, roomBytes: free }))
+    .sort((a, b) => b.roomBytes - a.roomBytes);
 }
 
 /**
@@ -106,7 +137,7 @@ export async function planVolume(
  */
 async function choosePool(
   wish: string,
-  groups: readonly { readonly name: string; readonly free: number }[],
+  groups: readonly VolumeGroup[],
   bytes: number,
 ): Promise<ThinPool | undefined> {
   const wanted = groups.filter(({ name }) => wish === ANYWHERE || name === wish);
@@ -193,9 +224,7 @@ export async function findNearest(path: string): Promise<string> {
  * a device with DRBD's metadata belongs to a guest. No filter hides such a device while DRBD has not
  * attached it, or if the host's own filter accepts it by another name.
  */
-async function volumeGroups(): Promise<
-  readonly { readonly name: string; readonly free: number }[]
-> {
+async function volumeGroups(): Promise<readonly VolumeGroup[]> {
   const columns = ["--noheadings", "--nosuffix", "--units", "b", "-o", "vg_name,vg_free,pv_name"];
   const listed = await runLvm("vgs", ...columns);
   const rows = (listed.code === 0 ? listed.output.trim().split("\n") : [])
@@ -275,7 +304,10 @@ function openOrCreateFile(path: string): Promise<PathHandle> {
  */
 async function reserve(file: PathHandle, bytes: number): Promise<void> {
   if (file.info.size >= bytes) return;
-  await must("fallocate", "--length", String(bytes), file.pinned);
+  for (let offset = 0; offset < bytes; offset += RESERVE_STEP_BYTES) {
+    const length = Math.min(RESERVE_STEP_BYTES, bytes - offset);
+    await must("fallocate", "--offset", String(offset), "--length", String(length), file.pinned);
+  }
 }
 
 function isOwnVolume(path: string): Promise<boolean> {

@@ -6,10 +6,12 @@ import {
   parseWatchdogTimeout,
   SHOW_WATCHDOG,
 } from "../../base/platform/systemd_watchdog.ts";
-import type { Trial, TrialFinding, TrialReport } from "../../base/platform/trial.ts";
+import type { Trial, TrialFinding, TrialReport, VolumeReport } from "../../base/platform/trial.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import { readableNames, readableValue } from "../../host/linux/fs/readable.ts";
 import { probePort } from "../../host/linux/net/port_probe.ts";
+import { within } from "../../host/waiting.ts";
+import { listFasterPlaces } from "../copies/host/faster_place.ts";
 import { run } from "../copies/programs.ts";
 import { loadModule } from "../copies/setup.ts";
 import {
@@ -17,12 +19,15 @@ import {
   findNearest,
   makeVolume,
   openVolume,
+  PlaceFullError,
   planVolume,
 } from "../copies/volumes.ts";
 
 /** No disk can have these names. The first is never created, so a leftover does not fail the plan. */
 const [PLANNED, TRIED] = [".planned", ".trial"];
 const TRIED_BYTES = 1024 ** 2;
+/** Advice must not make the whole report late. */
+const SEARCH_MS = 2000;
 
 const SELINUX: TrialFinding = {
   key: "selinux",
@@ -39,17 +44,18 @@ const UNSTABLE_WRITES: TrialFinding = {
 };
 
 /** All trials use the same volume. */
-let lastVolume: Promise<TrialFinding[]> = Promise.resolve([]);
+let lastVolume: Promise<VolumeReport | null> = Promise.resolve(null);
 
 export async function runTrial({ module, volume, watchdog, targets }: Trial): Promise<TrialReport> {
-  const [states, firewall, ...findings] = await Promise.all([
+  const [states, firewall, ofModule, place, ofWatchdog] = await Promise.all([
     Promise.all(targets.map(({ host, port }) => probePort(host, port))),
     targets.length === 0 ? null : readOutput("sh", "-c", FIND_FIREWALL).then(parseFirewall),
     module ? tryModule() : [],
-    volume === null ? [] : lastVolume = lastVolume.then(() => tryVolume(volume)),
+    volume === null ? null : lastVolume = lastVolume.then(() => tryPlace(volume)),
     watchdog ? askAboutWatchdog() : [],
   ]);
-  return { states, firewall, findings: findings.flat() };
+  const findings = [...ofModule, ...place?.findings ?? [], ...ofWatchdog];
+  return { ...place, states, firewall, findings };
 }
 
 async function tryModule(): Promise<TrialFinding[]> {
@@ -66,11 +72,20 @@ async function tryModule(): Promise<TrialFinding[]> {
   ];
 }
 
-async function tryVolume({ from, size }: NonNullable<Trial["volume"]>): Promise<TrialFinding[]> {
-  // The plan of the real volume reports a lack of room.
+async function tryPlace({ from, size }: NonNullable<Trial["volume"]>): Promise<VolumeReport> {
   const planned = isToBeMade(from) &&
-    await planVolume(PLANNED, from, { size, begun: "" }).catch(() => null);
-  if (!planned) return [];
+    await planVolume(PLANNED, from, { size, begun: "" }).catch((error: Error) => error);
+  if (planned instanceof PlaceFullError) return { findings: [], roomBytes: planned.roomBytes };
+  // The plan of the real volume reports what is wrong.
+  if (typeof planned !== "string") return { findings: [] };
+
+  const findings = await tryVolume(planned, from);
+  if (!isFilePath(planned)) return { findings };
+  const fasterPlaces = await within(SEARCH_MS, listFasterPlaces().catch(() => []));
+  return { findings, fasterPlaces: fasterPlaces ?? [] };
+}
+
+async function tryVolume(planned: string, from: string): Promise<TrialFinding[]> {
   const home = planned.slice(0, planned.lastIndexOf("/"));
   const remedy = "choose a volume group or another directory for the disk, with --place";
   try {

@@ -6,13 +6,15 @@ import { allDisks } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
 import { isGuestServer, isWaived, type Plan } from "../protect/plan.ts";
 import { recipeOf } from "../protect/recipes.ts";
+import { describeFileCost, fitSize } from "./places.ts";
 import { listFlows } from "./ports.ts";
 import { formatFinding, reportBlocked, runTrials } from "./trials.ts";
 
 /** The owner may know better: of a policy, another proof of death, or a host that hides unused ports. */
 const WAIVABLE = ["selinux", "watchdog", "port"];
+const SMALLER_DISK = "the disk is smaller than usual, for lack of room; --size grows it later";
 
-/** Returns the lines of a refusal, and the plan with a note for each lesser finding. */
+/** Returns the lines of a refusal, and the plan with a size that fits and a note for each lesser finding. */
 export function* tryPlan(
   plan: Plan,
   cluster: Cluster,
@@ -34,7 +36,17 @@ export function* tryPlan(
     [name, { module: disk !== null, volume, watchdog: !armed && !fenced.includes(name) }] as const
   );
   const trials = yield* runTrials(new Map(needs), flows, status);
-  const [lacks, notes]: [string[], string[]] = [[], [...service.notes ?? []]];
+
+  const size = disk === null || request.size !== undefined ? null : fitSize(disk, trials.reports);
+  if (disk !== null && size !== null && size < disk.size) {
+    // A smaller disk may go to another place, which must be tried too.
+    const notes = [...new Set([...service.notes ?? [], SMALLER_DISK])];
+    const smaller = { ...plan, disk: { ...disk, size }, service: { ...service, notes } };
+    return yield* tryPlan(smaller, cluster);
+  }
+
+  const lacks: string[] = [];
+  const notes = [...service.notes ?? [], ...disk ? describeFileCost(disk, trials.reports) : []];
   for (const finding of [...trials.findings, ...reportBlocked(flows, trials)]) {
     const [{ key, isMinor }, line] = [finding, formatFinding(finding)];
     if (isMinor) notes.push(line);

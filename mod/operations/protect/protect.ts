@@ -130,7 +130,7 @@ export const PROTECT = operation({
         description: "A shell command that asks the service at $PENTAD_ADDRESS; empty: none",
       }),
       size: z.string().max(64).optional().meta({
-        description: "Default: twice the data, and at least 1G",
+        description: "Default: twice the data, if there is room",
       }),
       recover_on: z.enum(["death", "storage"]).optional().meta({
         description: "storage: take over as soon as the old host can no longer write to the disk",

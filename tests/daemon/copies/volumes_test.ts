@@ -14,6 +14,7 @@ import {
   volumeBytes,
   whyNoRoom,
 } from "../../../mod/daemon/copies/volumes.ts";
+import { listFasterPlaces } from "../../../mod/daemon/copies/host/faster_place.ts";
 import { NO_TRIAL } from "../../../mod/base/platform/trial.ts";
 import { runTrial } from "../../../mod/daemon/requirements/trial.ts";
 
@@ -100,6 +101,35 @@ Deno.test("a full volume group gives way to a file, unless it was named", async 
     const wish = { size: MIB, begun: "" };
     assert.equal(await planVolume("example", "*", wish), "/var/lib/pentad-disks/example.img");
     await assert.rejects(planVolume("example", "system", wish), /"system" has room for 0/);
+  });
+});
+
+Deno.test("a trial reports the largest room that its place allows", async () => {
+  const free = 2 ** 45;
+  await withStandIn("vgs", `echo "small 4096 $0"; echo "large ${free} $0"`, async (folder) => {
+    const pool = `large;data;twi-aotz--;;${4 * free};50.00;1.00`;
+    Deno.writeTextFileSync(`${folder}/lvs`, `#!/bin/sh\necho '${pool}'`, { mode: 0o755 });
+    for (const [from, room] of [["small", 4096], ["large", 2 * free], ["*", 2 * free]] as const) {
+      const { roomBytes } = await runTrial({ ...NO_TRIAL, volume: { from, size: 2 ** 50 } });
+      assert.equal(roomBytes, room, from);
+    }
+  });
+});
+
+Deno.test("only an empty local disk is offered in place of a file", async () => {
+  const rows = [
+    "zram0 9 disk 0 0    ",
+    "sdza 9 disk 0 0 sata  gpt ",
+    "sdzb 9 disk 0 0 iscsi   ",
+    "sdzc 9 disk 0 1 sata   ",
+    "vdzd 9 disk 0 0  ext4  /",
+    "vdze 9 disk 0 0    ",
+    "nvme99n1 9 disk 0 0 nvme   ",
+  ];
+  await withStandIn("lsblk", `echo '${rows.join("\n")}'`, async (folder) => {
+    Deno.symlinkSync("/bin/true", `${folder}/vgs`);
+    Deno.writeTextFileSync(`${folder}/cmp`, "#!/bin/sh\n[ $3 != /dev/vdze ]", { mode: 0o755 });
+    assert.deepEqual(await listFasterPlaces(), [{ name: "/dev/nvme99n1", roomBytes: 9 }]);
   });
 });
 

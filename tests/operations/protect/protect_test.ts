@@ -728,3 +728,21 @@ Deno.test("what would harm an unmanaged service is refused, and changes nothing"
     assert.deepEqual(pictureOf(pair.node, world), before);
   }
 });
+
+Deno.test("the default size fits the standby's room, and a size that was asked for stays", async () => {
+  for (
+    const [size, expected] of [[undefined, /disk of 512 MiB/], ["1G", /disk of 1 GiB/]] as const
+  ) {
+    using pair = new Pair();
+    withHosts(pair.node);
+    pair.node.callMember = (name, call) => {
+      const roomBytes = name === "nodeB" ? 7e8 : 7e9;
+      const isFull = call.kind === "try-host" && (call.trial.volume?.size ?? 0) > roomBytes;
+      const report = { findings: [], states: [], firewall: null, ...isFull && { roomBytes } };
+      return Promise.resolve({ outcome: "done", text: JSON.stringify(report) });
+    };
+
+    const { result } = await ended(pair, "/v1/protect", { ...REQUEST, size, plan_only: true });
+    assert.match(result.plan.join("\n"), expected);
+  }
+});

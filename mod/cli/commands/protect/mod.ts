@@ -56,7 +56,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--provider <text>", "the command or OCF agent that routes the address to a host")
     .option("--check <command>", "a client's shell command, which asks it at $PENTAD_ADDRESS")
     .option("--name <name>", "of the group and the disk; default: that of the service")
-    .option("--size <size>", "of the replicated disk; default: twice the data, and at least 1G")
+    .option("--size <size>", "of the replicated disk; default: twice the data, if there is room")
     .option(
       "--place <place>",
       "the volume group, thin pool or directory for that disk on each host",
