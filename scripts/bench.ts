@@ -1,7 +1,7 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage |
- * protect | server | observation | volumes [writes] | proxmox | console | soak [minutes]]`:
+ * place [lab] | protect | server | observation | volumes [writes] | proxmox | console | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -22,6 +22,8 @@
  * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage; it needs lab hosts and qemu-img.
  * `proxmox --hosts pve1,pve2`: allocation, snapshot pauses and speed of guests, beside local-lvm, with the
  * pentad of those hosts; --ssh, --reference, --storage, --first-id and --yes are as in `deno task compare`.
+ * `place`: flushed writes to a disk in a file; with `lab`, PostgreSQL's commits in a whole server on
+ * DRBD, beside a plain server. It needs root.
  * `observation`: what it costs a service to be observed; it needs root, systemd, nginx and wrk.
  *
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
@@ -55,6 +57,8 @@ import { benchKeepalived } from "./bench/keepalived/mod.ts";
 import { benchLoad } from "./bench/load.ts";
 import { benchObservation } from "./bench/observation.ts";
 import { benchOutage } from "./bench/outage/mod.ts";
+import { benchFilePlace } from "./bench/places/file.ts";
+import { benchServerCommits } from "./bench/places/server_commits.ts";
 import { benchPlan } from "./bench/plan.ts";
 import {
   measureFsync,
@@ -113,6 +117,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   witness: benchWitness,
   protect: benchProtect,
   server: benchServer,
+  place: () => words[1] === "lab" ? benchServerCommits() : benchFilePlace(),
   observation: benchObservation,
   console: benchConsole,
   takeover: () => benchTakeover(words.slice(1)),
@@ -128,7 +133,7 @@ const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];
 if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "outage" || words[0] === "soak") await alone();
-else if (["power-cuts", "volumes", "proxmox", "server"].includes(words[0] ?? "")) {
+else if (["power-cuts", "volumes", "proxmox", "server", "place"].includes(words[0] ?? "")) {
   await withLoad(alone);
 } else await withExecutable(alone);
 

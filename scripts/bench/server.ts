@@ -16,9 +16,8 @@ import { buildPackage } from "../../tests/twin/packages.ts";
 import { openBed, PROTECT } from "../../tests/twin/servers/office.ts";
 import { provideServicesRoot } from "../../tests/twin/servers/services/root.ts";
 import { until } from "../lab/shell.ts";
-import { percentile, row } from "./machine_limits.ts";
-
-const ROUNDS = 21;
+import { row } from "./machine_limits.ts";
+import { compareRates } from "./places/turns.ts";
 
 const INSTALL = `echo "listen_addresses = '*'" >> /etc/postgresql/17/main/postgresql.conf
 echo 'host all all samenet trust' >> /etc/postgresql/17/main/pg_hba.conf
@@ -59,20 +58,10 @@ export async function benchServer(): Promise<void> {
   for (const lost of ["nodeA", "nodeB", "nodeA"] as const) await measureTakeover(bed, lost);
 }
 
-/** The two sides take turns in going first, so that a drift of the machine favours neither. */
 async function compare({ rack }: Bed, title: string, load: string): Promise<void> {
-  const ratios: number[] = [];
-  const sides: ("plain" | "nodeA")[] = ["plain", "nodeA"];
-  for (let round = 0; round < ROUNDS; round++) {
-    const rates = { plain: 0, nodeA: 0 };
-    for (const side of sides.reverse()) {
-      rates[side] = parseFloat(await rack.must("client", `HOST=${side}; ${load}`));
-    }
-    ratios.push(rates.plain / rates.nodeA);
-  }
-
-  const [low, median, high] = [0.25, 0.5, 0.75].map((at) => percentile(ratios, at).toFixed(2));
-  row(title, `${median} × the host's (quartiles ${low} to ${high})`);
+  const measureAt = (host: string) => () =>
+    rack.must("client", `HOST=${host}; ${load}`).then(parseFloat);
+  row(title, `${await compareRates(measureAt("plain"), measureAt("nodeA"))} of the host`);
 }
 
 /** Adds up the processes that a host would not need for the same services. */

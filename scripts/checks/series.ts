@@ -8,7 +8,13 @@ const TWIN_PLANS = 5;
 
 /** These belong to no tier. */
 const LONGEST: readonly Step[] = [
-  ...["protect/faults", "protect/databases", "replication/faults", "booted/servers/stories"]
+  ...[
+    "protect/faults",
+    "protect/databases",
+    "replication/faults",
+    "booted/servers/stories",
+    "booted/large/story",
+  ]
     .map((name) => `tests/lab/${name}_main.ts`)
     .map((file) => ({ name: file, arguments: ["run", "-A", "--no-check", file] })),
   {

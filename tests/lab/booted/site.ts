@@ -7,7 +7,11 @@
  */
 import { infoAt } from "../../../mod/host/linux/fs/files.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
-import { provideImage, provideMinimalImage } from "../../../scripts/lab/debian/image.ts";
+import {
+  type DebianImage,
+  provideImage,
+  provideMinimalImage,
+} from "../../../scripts/lab/debian/image.ts";
 import {
   bootMachines,
   editDisk,
@@ -38,6 +42,13 @@ export interface BootedSiteOptions {
   readonly deb: string;
   /** The directory that keeps the site. Without one, it ends with this process. */
   readonly folder?: string;
+}
+
+interface BareSiteOptions extends BootedSiteOptions {
+  /** By default, the minimal one. */
+  readonly image?: DebianImage;
+  /** These run on the nodes' disks before their first boot. */
+  readonly scripts?: Readonly<Record<NodeName, string>>;
 }
 
 export class BootedSite {
@@ -76,14 +87,15 @@ export class BootedSite {
   }
 
   /** Boots new machines that have only the package, in a lab with room for `spares` further ones. */
-  static async makeBare(options: BootedSiteOptions, spares: number): Promise<BootedSite> {
+  static async makeBare(options: BareSiteOptions, spares: number): Promise<BootedSite> {
     const witness = `${INSTALL_PENTAD}; systemctl disable pentad`;
+    const script = (node: NodeName) => `${INSTALL_PENTAD}\n${options.scripts?.[node] ?? ""}`;
     const lab = await bootMachines({
       ...options,
       spares,
-      image: await provideMinimalImage(),
+      image: options.image ?? await provideMinimalImage(),
       files: { "pentad.deb": options.deb },
-      scripts: { nodeA: INSTALL_PENTAD, nodeB: INSTALL_PENTAD, witness },
+      scripts: { nodeA: script("nodeA"), nodeB: script("nodeB"), witness },
     });
     return new BootedSite(lab);
   }

@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { shellWord } from "../../../../mod/base/text/shell_word.ts";
 import { chrootCommand, runWithPrivateMounts } from "../../../../scripts/lab/debian/chroot.ts";
-import { provideMinimalImage } from "../../../../scripts/lab/debian/image.ts";
+import { type DebianImage, provideMinimalImage } from "../../../../scripts/lab/debian/image.ts";
 import { MARK_UPDATED, ROUTER } from "../../../../scripts/lab/debian/machines.ts";
 import type { LabHost } from "../../../../scripts/lab/host.ts";
 import type { Lab } from "../../../../scripts/lab/lab.ts";
@@ -106,22 +106,33 @@ export class Source {
   }
 }
 
-/** Installs a small Debian 13 with nginx and Redis. Its network is as Debian's installer leaves it. */
+/** Installs a small Debian 13 with nginx and Redis. */
 export async function installOffice(office: Source): Promise<void> {
+  const services =
+    `apt-get install -y -o DPkg::Options::=--force-unsafe-io --purge nginx redis-server drbd-utils- systemd-container-
+${CONFIGURE_REDIS}`;
+  await installSource(office, await provideMinimalImage(), services);
+}
+
+/** Runs the script `services` on a copy of the image. Its network is as Debian's installer leaves it. */
+export async function installSource(
+  source: Source,
+  image: DebianImage,
+  services: string,
+): Promise<void> {
   const script = `cat > /etc/network/interfaces <<END
 auto lo
 iface lo inet loopback
 allow-hotplug vec1
 iface vec1 inet static
-  address ${office.address}/24
+  address ${source.address}/24
   gateway ${ROUTER}
 END
-apt-get install -y -o DPkg::Options::=--force-unsafe-io --purge nginx redis-server drbd-utils- systemd-container-
-${CONFIGURE_REDIS}
+${services}
 ${DROP_DOCUMENTS}
 ${DROP_MODULES}
 # A distribution's usual kernel has this built in.
 echo ipv6 > /etc/modules-load.d/ipv6.conf
 ${MARK_UPDATED}`;
-  await office.install(await provideMinimalImage(), script);
+  await source.install(image, script);
 }
