@@ -71,7 +71,7 @@ const PHRASES: Readonly<Record<Usage, string>> = {
 };
 
 /** True if it would go on working with the old directory, and nobody would notice. */
-export function isInTheWay({ usage }: DataUser): boolean {
+export function isInTheWay({ usage }: Pick<DataUser, "usage">): boolean {
   return USAGES.indexOf(usage) <= USAGES.indexOf("works");
 }
 

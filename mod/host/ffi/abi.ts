@@ -11,12 +11,32 @@ const COMMON = {
   O_RDONLY: 0,
   O_WRONLY: 0o1,
   O_RDWR: 0o2,
+  O_CREAT: 0o100,
+  O_EXCL: 0o200,
   O_NONBLOCK: 0o4000,
   O_DSYNC: 0o10000,
   O_CLOEXEC: 0o2000000,
   O_PATH: 0o10000000,
+  // linux/fcntl.h, linux/falloc.h
+  AT_FDCWD: -100,
+  AT_SYMLINK_NOFOLLOW: 0x100,
+  AT_REMOVEDIR: 0x200,
+  AT_SYMLINK_FOLLOW: 0x400,
+  AT_NO_AUTOMOUNT: 0x800,
+  AT_EMPTY_PATH: 0x1000,
+  FALLOC_FL_KEEP_SIZE: 1,
+  FALLOC_FL_PUNCH_HOLE: 2,
+  // sys/stat.h
+  S_IFMT: 0o170000,
+  S_IFDIR: 0o040000,
+  S_IFREG: 0o100000,
+  S_IFLNK: 0o120000,
+  STATX_BASIC_STATS: 0x7ff,
+  UTIME_OMIT: 0x3ffffffe,
   // unistd.h
   SEEK_END: 2,
+  SEEK_DATA: 3,
+  SEEK_HOLE: 4,
   // asm-generic/unistd.h; system call numbers from 424 up are the same on x86-64.
   SYS_pidfd_send_signal: 424,
   SYS_pidfd_open: 434,
@@ -54,8 +74,12 @@ const COMMON = {
   EPOLL_CTL_DEL: 2,
   // asm-generic/errno-base.h, asm-generic/errno.h
   EAGAIN: 11,
+  EEXIST: 17,
+  ENOTDIR: 20,
   EFBIG: 27,
+  ELOOP: 40,
   ECHRNG: 44,
+  ENODATA: 61,
   EMSGSIZE: 90,
   EADDRINUSE: 98,
   ENOBUFS: 105,
@@ -146,9 +170,21 @@ const COMMON = {
 /** All constants, keyed by the runtime's name for the architecture. */
 export const ABI = {
   // arch/x86 uses asm-generic/fcntl.h unchanged.
-  x86_64: { ...COMMON, O_DIRECT: 0o40000, O_DIRECTORY: 0o200000, O_NOFOLLOW: 0o400000 },
+  x86_64: {
+    ...COMMON,
+    O_DIRECT: 0o40000,
+    O_DIRECTORY: 0o200000,
+    O_NOFOLLOW: 0o400000,
+    SYS_mknodat: 259,
+  },
   // arch/arm64/include/uapi/asm/fcntl.h
-  aarch64: { ...COMMON, O_DIRECT: 0o200000, O_DIRECTORY: 0o40000, O_NOFOLLOW: 0o100000 },
+  aarch64: {
+    ...COMMON,
+    O_DIRECT: 0o200000,
+    O_DIRECTORY: 0o40000,
+    O_NOFOLLOW: 0o100000,
+    SYS_mknodat: 33,
+  },
 } as const;
 
 /** The constants of the architecture on which this process runs. */

@@ -4,16 +4,15 @@
  *
  * @module
  */
+import { HERE } from "./abi.ts";
 import { cString, openLibc } from "./libc.ts";
 
-const AT_FDCWD = -100;
-const AT_NO_AUTOMOUNT = 0x800;
+const { AT_FDCWD, AT_NO_AUTOMOUNT, S_IFMT, S_IFDIR, S_IFREG } = HERE;
 const AT_STATX_DONT_SYNC = 0x4000;
-const STATX_TYPE_AND_INO = 0x101;
+const STATX_TYPE_NLINK_INO = 0x105;
 /** `struct statx` has the same layout on all architectures. */
 const STATX_BYTES = 256;
-const OFFSETS = { mode: 28, inode: 32, major: 136, minor: 140 } as const;
-const [S_IFMT, S_IFDIR, S_IFREG] = [0o170000, 0o040000, 0o100000];
+const OFFSETS = { links: 16, mode: 28, inode: 32, major: 136, minor: 140 } as const;
 
 const SYMBOLS = {
   // int statx(int dirfd, const char *path, int flags, unsigned int mask, struct statx *buf);
@@ -24,6 +23,8 @@ export interface Inode {
   /** `DEVICE:INODE`, as find(1) prints `%D:%i`. */
   readonly id: string;
   readonly type: "directory" | "file" | "other";
+  /** How many names it has; none if it has been deleted. */
+  readonly names: number;
 }
 
 const bytes = new Uint8Array(STATX_BYTES);
@@ -34,14 +35,19 @@ let library: Deno.DynamicLibrary<typeof SYMBOLS>["symbols"] | null = null;
 export function identifyFile(path: string): Inode | null {
   const flags = AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
   const { statx } = library ??= openLibc(SYMBOLS);
-  if (statx(AT_FDCWD, cString(path), flags, STATX_TYPE_AND_INO, bytes) !== 0) return null;
+  if (statx(AT_FDCWD, cString(path), flags, STATX_TYPE_NLINK_INO, bytes) !== 0) return null;
   const major = BigInt(view.getUint32(OFFSETS.major, true));
   const minor = BigInt(view.getUint32(OFFSETS.minor, true));
-  // makedev(3), for the 12 bits that the kernel's major numbers have.
-  const device = (minor & 0xffn) | (major << 8n) | ((minor & ~0xffn) << 12n);
+  const links = view.getUint32(OFFSETS.links, true);
   const format = view.getUint16(OFFSETS.mode, true) & S_IFMT;
   return {
-    id: `${device}:${view.getBigUint64(OFFSETS.inode, true)}`,
+    id: `${makeDevice(major, minor)}:${view.getBigUint64(OFFSETS.inode, true)}`,
     type: format === S_IFDIR ? "directory" : format === S_IFREG ? "file" : "other",
+    names: format === S_IFDIR ? Math.min(1, links) : links,
   };
+}
+
+/** makedev(3), for the 12 bits that the kernel's major numbers have. */
+export function makeDevice(major: bigint, minor: bigint): bigint {
+  return (minor & 0xffn) | (major << 8n) | ((minor & ~0xffn) << 12n);
 }

@@ -77,7 +77,7 @@ Deno.test("each local file system is watched, moves with a resource, or is a gap
     "/srv/a-b 8:32 xfs",
   ].map((line, id) => {
     const [target = "", device = "", type = ""] = line.split(" ");
-    return { id, parent: id === 0 ? -1 : 0, target, device, type, source: "none" };
+    return { id, parent: id === 0 ? -1 : 0, root: "/", target, device, type, source: "none" };
   });
   const watched = new Set<string>();
   const coverage = new Coverage({

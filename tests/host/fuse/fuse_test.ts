@@ -382,7 +382,7 @@ Deno.test("parseMounts() handles escapes, optional fields and empty sources", ()
       "37 36 0:40 / /a\\040b\\134 rw - tmpfs none\\011x rw\nnonsense\n\n",
   );
   assert.deepEqual(plain, {
-    ...{ id: 36, parent: 35, device: "0:39", target: "/a" },
+    ...{ id: 36, parent: 35, device: "0:39", root: "/", target: "/a" },
     ...{ type: "fuse.pentad", source: "pentad" },
   });
   assert.deepEqual([escaped?.target, escaped?.source], ["/a b\\", "none\tx"]);

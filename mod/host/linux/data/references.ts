@@ -8,7 +8,11 @@ export interface Reference {
   readonly process: HostProcess;
   /** `DEVICE:INODE` */
   readonly inode: string;
+  /** How many names the inode has, if that is known. */
+  readonly names?: number;
   readonly usage: Usage;
+  /** For anything but a mount: the link to it in the process's directory of /proc. */
+  readonly link?: string;
   /** For a mount: where the process sees it. */
   readonly target?: string;
   /** For an open file, which counts as read until {@link readAccessMode} has looked. */
@@ -25,7 +29,7 @@ export function listOpenFiles(process: HostProcess, isVisitor: boolean): readonl
     if (file === null || file.type === "other") return;
     const inDirectory = isVisitor ? "visits" : "works";
     const usage = file.type === "directory" ? inDirectory : isWritable ? "writes" : "reads";
-    references.push({ process, inode: file.id, usage, descriptor });
+    references.push({ process, inode: file.id, names: file.names, usage, link, descriptor });
   };
   for (const link of ["cwd", "root", "exe"]) add(link, false);
   for (const descriptor of listDescriptors(pid)) add(`fd/${descriptor}`, false, descriptor);
@@ -87,9 +91,10 @@ export function listMounts(processes: readonly HostProcess[], path: string): rea
     );
     const cutOff = above.filter(({ followsHost }) => process.isContainer && !followsHost);
     return [
-      ...direct.map(({ inode, target }): Reference => ({
+      ...direct.map(({ inode, names, target }): Reference => ({
         process,
         inode,
+        names,
         usage: "mounts",
         target,
       })),
@@ -103,6 +108,7 @@ export function listMounts(processes: readonly HostProcess[], path: string): rea
 
 interface IdentifiedMount extends Mount {
   readonly inode: string;
+  readonly names: number;
   readonly isReadOnly: boolean;
   /** True if later mounts propagate to it. */
   readonly followsHost: boolean;
@@ -118,9 +124,10 @@ function readMountTable(
     if (mount === undefined || !(devices.includes(mount.device) || devices.includes(undefined))) {
       return [];
     }
-    const inode = identifyFile(`/proc/${pid}/root${mount.target}`)?.id;
+    const file = identifyFile(`/proc/${pid}/root${mount.target}`);
     const isReadOnly = /^(\S+ ){5}ro\b/.test(line);
     const followsHost = / (master|shared):\d+ .*- /.test(line);
-    return inode === undefined ? [] : [{ ...mount, inode, isReadOnly, followsHost }];
+    if (file === null) return [];
+    return [{ ...mount, inode: file.id, names: file.names, isReadOnly, followsHost }];
   });
 }

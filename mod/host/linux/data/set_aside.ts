@@ -37,7 +37,7 @@ const STAYING = ["lost+found", "debian-*.flag"];
 /** Throws if one of the paths has a user for which `isObstacle` is true. */
 export async function mustBeUnused(
   paths: readonly string[],
-  isObstacle: (user: DataUser) => boolean,
+  isObstacle: (user: Pick<DataUser, "usage">) => boolean,
 ): Promise<void> {
   const users = (await findUsers(paths, { isObstacle })).filter(isObstacle);
   if (users.length === 0) return;
@@ -59,7 +59,7 @@ interface Move {
 }
 
 /** A process that mounts only a parent directory sees the rename, so it does not block the move. */
-function isLeftBehind(user: DataUser): boolean {
+function isLeftBehind(user: Pick<DataUser, "usage">): boolean {
   return isInTheWay(user) && user.usage !== "mounts-parent";
 }
 

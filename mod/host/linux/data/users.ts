@@ -20,6 +20,7 @@ import {
   nameProcess,
 } from "./processes.ts";
 import { listMounts, listOpenFiles, readAccessMode, type Reference } from "./references.ts";
+import { suspectInside } from "./whereabouts.ts";
 
 /** A request that is being served, or a process that is exiting, is gone after this. */
 const PATIENCE_MS = 2000;
@@ -29,25 +30,28 @@ const USERS_MAX = 20;
 export interface UserSearch {
   /** Whose use does not count. */
   readonly scope?: ServiceScope;
-  /** The search is repeated for a moment while it finds such a user. */
-  readonly isObstacle?: (user: DataUser) => boolean;
+  /** The search is repeated for a moment while it finds such a user, and may leave out the others. */
+  readonly isObstacle?: (user: Pick<DataUser, "usage">) => boolean;
 }
 
 /** Returns the users of files and directories, the most harmful of each path first. */
 export async function findUsers(
   paths: readonly string[],
-  { scope = {}, isObstacle = isInTheWay }: UserSearch = {},
+  search: UserSearch = {},
 ): Promise<readonly DataUser[]> {
-  let users = await scan(paths, scope);
+  let users = await scan(paths, search);
   const end = performance.now() + PATIENCE_MS;
-  while (users.some(isObstacle) && performance.now() < end) {
+  while (users.some(search.isObstacle ?? isInTheWay) && performance.now() < end) {
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    users = await scan(paths, scope);
+    users = await scan(paths, search);
   }
   return users;
 }
 
-async function scan(paths: readonly string[], scope: ServiceScope): Promise<readonly DataUser[]> {
+async function scan(
+  paths: readonly string[],
+  { scope = {}, isObstacle = () => true }: UserSearch,
+): Promise<readonly DataUser[]> {
   const table = listProcesses();
   const visitors = findVisitors(table);
   const hostView = table.get(Deno.pid)?.view;
@@ -57,7 +61,11 @@ async function scan(paths: readonly string[], scope: ServiceScope): Promise<read
   const onePerView = [...new Map(others.toReversed().map((each) => [each.view, each])).values()];
   const users: DataUser[] = [];
   for (const path of paths.filter(isThere)) {
-    const found = await keepInside(path, [...listMounts(onePerView, path), ...files]);
+    // The search is part of a service's pause, so the tree is only walked if there is a suspect.
+    const suspects = [...listMounts(onePerView, path), ...files].filter(suspectInside(path));
+    if (!suspects.some((each) => isObstacle(readAccessMode(each)))) continue;
+
+    const found = await keepInside(path, suspects);
     const onHost = found.filter(({ usage, process }) =>
       usage === "mounts" && process.view === hostView
     );

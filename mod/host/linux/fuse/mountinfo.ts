@@ -14,6 +14,8 @@ export interface Mount {
   readonly parent: number;
   /** `MAJOR:MINOR` of the file system. */
   readonly device: string;
+  /** The directory of the file system that the mount shows. */
+  readonly root: string;
   readonly target: string;
   readonly type: string;
   readonly source: string;
@@ -32,13 +34,14 @@ export function parseMounts(text: string): Mount[] {
     // options.
     const fields = line.split(" ");
     const dash = fields.indexOf("-", 6);
-    const [id, parent, device, , target] = fields;
+    const [id, parent, device, root = "/", target] = fields;
     const [type, source] = [fields[dash + 1], fields[dash + 2]];
     if (dash < 0 || !id || !parent || !device || !target || !type || !source) continue;
     mounts.push({
       id: Number(id),
       parent: Number(parent),
       device,
+      root: plain(root),
       target: plain(target),
       type: plain(type),
       source: plain(source),
