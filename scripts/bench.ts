@@ -17,7 +17,7 @@
  * `rest`: the processor time of idle clusters with 50 and with 500 resources.
  * `console`: the heartbeats and the processor time of a node with the web console off, on, and with
  * 20 open pages; the size of the page, and how soon Chromium shows 10 and 1,000 resources.
- * `protect`: the copies of `pentad protect`, beside rsync; it needs root.
+ * `protect`: the copies of `pentad protect`, beside rsync, cmp and find; it needs root.
  * `server`: throughput, memory and takeover of a whole server, beside its host; it needs root.
  * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage; it needs lab hosts and qemu-img.
  * `proxmox --hosts pve1,pve2`: allocation, snapshot pauses and speed of guests, beside local-lvm, with the

@@ -1,92 +1,99 @@
 /**
  * The copies of `pentad protect`, onto ext4 on a loop device: the first one beside plain rsync, and
- * the last one, which is the part of the pause that depends on the data. Needs root.
+ * the last one, which is the part of the pause that depends on the data, beside the least that any
+ * program must read. Each time includes the start of the data worker. Needs root, and 5 GB.
  *
  * @module
  */
 import type { CopyPass } from "../../mod/base/shell/data_verbs.ts";
-import { prepareWorkerCall } from "../../mod/host/linux/data/worker_call.ts";
-import { HostJobs } from "../../mod/daemon/protect/host_jobs.ts";
+import { callDataWorker } from "../../mod/host/linux/data/worker_call.ts";
 import { must } from "../lab/shell.ts";
 import { percentile, row } from "./machine_limits.ts";
 
-const ROUNDS = 3;
-const FILES = 2000;
-const FILE_BYTES = [16 * 1024, 160 * 1024] as const;
-/** What a service changes between the copy before the pause and the one in it. */
-const CHANGED_FILES = 20;
+const ROUNDS = 5;
+const LARGE_BYTES = 2e9;
+const MANY_FILES = 300_000;
 /** Longer than the margin within which a copy takes a file for one that has just changed. */
-const AGE_MS = 2500;
+const AGE_MS = 3000;
 
-/** Mounts the disk in a namespace of its own, and prints the milliseconds that "$2" takes there. */
-const TIMED = `mount -o loop,noinit_itable "$1/disk.img" "$1/disk"
-script=$2; shift 2
-began=$(date +%s%N)
-sh -euc "$script" sh "$@" > /dev/null
-echo $(( ($(date +%s%N) - began) / 1000000 )) >&2`;
-const RSYNC = 'rsync --archive "$1/" "$2/data/"; sync -f "$2"';
+/** The scripts run beside the directory `data`, whose copy is `disk/data`. */
+interface Workload {
+  readonly name: string;
+  readonly fill: string;
+  readonly change: string;
+  readonly limit: string;
+}
+
+const WORKLOADS: readonly Workload[] = [
+  {
+    name: "4 KiB changed in 2 GB",
+    fill: `head -c ${LARGE_BYTES} /dev/urandom > data/large`,
+    change: "dd if=/dev/urandom of=data/large bs=4K seek=99999 count=1 conv=notrunc",
+    limit: "cmp data/large disk/data/large",
+  },
+  {
+    name: "300,000 unchanged files",
+    fill: `for each in $(seq ${MANY_FILES / 500}); do
+      mkdir data/$each; seq 500 | split -l 1 - data/$each/
+    done`,
+    change: ":",
+    limit: "find data -printf '%T@ %C@\\n' > /dev/null",
+  },
+];
 
 export async function benchProtect(): Promise<void> {
   if (Deno.uid() !== 0) return row("the copies of protect", "not measured: needs root");
-  const pauses: number[] = [];
-  for (const bytes of FILE_BYTES) {
-    const { rsync, first, last } = await measure(bytes);
-    const what = `${FILES} files, ${Math.round(FILES * bytes / 1024 ** 2)} MiB`;
-    row(`first copy of ${what}`, `${first} ms   ${(first / rsync).toFixed(2)} × rsync's`);
-    row(`last copy of ${what}`, `${last} ms`);
-    pauses.push(last);
-  }
-  const [small = 1, large = 1] = pauses;
-  row("last copy with ten times the bytes", `${(large / small).toFixed(2)} ×`);
-}
-
-async function measure(bytes: number): Promise<Record<"rsync" | "first" | "last", number>> {
-  const folder = await Deno.makeTempDir({ prefix: "pentad-bench-" });
-  const [data, disk] = [`${folder}/data`, `${folder}/disk`];
-  const times = { rsync: [] as number[], first: [] as number[], last: [] as number[] };
-  // A new file, because the kernel may still be unmounting the previous one.
-  const format = () => must("sh", "-c", 'rm -f "$0"; mkfs.ext4 -q "$0" 1G', `${folder}/disk.img`);
-  const copy = (pass: CopyPass) => {
-    const request = { root: disk, directories: [{ path: data, place: "data" }], pass };
-    const { command, env } = prepareWorkerCall({ verb: "copy-to-disk", request });
-    const variables = Object.entries(env).map((pair) => pair.join("="));
-    return timed(folder, 'exec env "$@"', [...variables, ...command]);
-  };
-  try {
-    await must("mkdir", data, disk);
-    await must(
-      "sh",
-      "-c",
-      `head -c ${FILES * bytes} /dev/urandom | split -a 4 -b ${bytes} - "$0/"`,
-      data,
-    );
-    await must("sync", "-f", data);
-    for (let round = 0; round < ROUNDS; round++) {
-      await format();
-      times.rsync.push(await timed(folder, RSYNC, [data, disk]));
-      await new Promise((resolve) => setTimeout(resolve, AGE_MS));
-      await format();
-      times.first.push(await copy("live"));
-      for (let at = 0; at < CHANGED_FILES; at++) {
-        await Deno.writeFile(`${data}/new-${at}`, new Uint8Array(FILE_BYTES[0]).fill(round + 1));
-      }
-      times.last.push(await copy("last"));
+  for (const workload of WORKLOADS) {
+    const folder = await Deno.makeTempDir({ prefix: "pentad-bench-" });
+    try {
+      await measure(folder, workload);
+    } finally {
+      await must("sh", "-c", 'umount "$0/disk"; rm -r "$0"', folder);
     }
-  } finally {
-    await Deno.remove(folder, { recursive: true });
   }
-  const median = (values: readonly number[]) => percentile(values, 0.5);
-  return { rsync: median(times.rsync), first: median(times.first), last: median(times.last) };
 }
 
-/** Runs as a job, which ends whatever the script leaves in the background. */
-async function timed(folder: string, script: string, args: readonly string[]): Promise<number> {
-  const jobs = new HostJobs();
-  const inside = ["sh", "-euc", TIMED, "sh", folder, script, ...args];
-  for (;;) {
-    const state = await jobs.run({ name: "copy", script: 'unshare --mount "$@"', args: inside });
-    if ("progress" in state) continue;
-    if (state.code !== 0) throw new Error(state.err);
-    return Number(state.err.trim().split("\n").at(-1));
+async function measure(folder: string, { name, fill, change, limit }: Workload): Promise<void> {
+  const path = `${folder}/data`;
+  const sh = (script: string) => must("sh", "-euc", `cd "$0"; ${script}`, folder);
+  const request = { root: `${folder}/disk`, directories: [{ path, place: "data" }] };
+  const copy = (pass: CopyPass) => time(() => callDataWorker("copy-to-disk", { ...request, pass }));
+  const mount = `mkfs.ext4 -q -N ${
+    2 * MANY_FILES
+  } image 4G; mount -o loop,noinit_itable image disk`;
+  const countWritten = async () =>
+    512 * Number(await sh("awk '{ print $7 }' /sys/dev/block/$(mountpoint -d disk)/stat"));
+
+  await sh(`mkdir data disk; ${fill}; ${mount}; sync -f data`);
+  const rsyncMs = await time(() => sh("rsync --archive data disk/; sync -f disk"));
+  await sh(`umount disk; rm image; ${mount}`);
+  await new Promise((resolve) => setTimeout(resolve, AGE_MS));
+  const announcedMs = await callDataWorker("time-last-copy", { path });
+  const firstMs = await copy("live");
+
+  const lasts: number[] = [];
+  const limits: number[] = [];
+  const before = await countWritten();
+  for (let round = 0; round < ROUNDS; round++) {
+    await sh(change);
+    lasts.push(await copy("last"));
+    limits.push(await time(() => sh(limit)));
   }
+  const written = (await countWritten() - before) / ROUNDS;
+  const originals = [{ path, kept: `${path}.kept` }];
+  const asideMs = await time(() => callDataWorker("set-aside", { originals }));
+
+  const lastMs = percentile(lasts, 0.5);
+  const beside = (ms: number, otherMs: number) => `${ms} ms   ${(ms / otherMs).toFixed(2)} ×`;
+  row(`pause, ${name}`, `${beside(lastMs, percentile(limits, 0.5))} ${limit.split(" ")[0]}`);
+  row("  written to the disk", `${Math.round(written / 1024)} KiB`);
+  row("  rehearsed for the plan", `${beside(announcedMs, lastMs)} that pause`);
+  row("  setting the original aside", `${asideMs} ms`);
+  row("  first copy", `${beside(firstMs, rsyncMs)} rsync`);
+}
+
+async function time(work: () => Promise<unknown>): Promise<number> {
+  const began = performance.now();
+  await work();
+  return Math.round(performance.now() - began);
 }

@@ -60,6 +60,7 @@ export interface DataVerbs extends SourceVerbs, ComparisonVerbs, GuestServerVerb
   "grow-file-system"(request: { root: string; device: string }): void;
   "delete-volume"(request: { disk: string; volume: string; root: string }): void;
   "copy-to-disk"(request: DiskCopy): void;
+  "time-last-copy"(request: { path: string }): number;
   "drop-copies"(request: { root: string; places: readonly string[] }): void;
   "keep-disk"(request: { root: string; copy: string; pass: CopyPass }): void;
   "drop-kept-disk"(request: { copy: string }): void;

@@ -23,6 +23,8 @@ const INODES_MAX = 2 ** 30;
 /** What ext4 leaves of a small disk, after its journal and its tables. */
 export const USABLE = 0.8;
 const DIRECTORIES_MAX = 32;
+/** The last copy of less than this is too short to be worth a rehearsal. */
+const REHEARSED = { files: 5000, busyBytes: 10e6 };
 
 /**
  * Prints the bytes, the number of files and the bytes of the files that were written in the last ten
@@ -139,7 +141,9 @@ export function* measureTree(
 ): Asking<{ readonly sums: Required<Omit<DiskPlan, "size">>; readonly owners: readonly string[] }> {
   const [first = "", ...owners] = yield* lookForLines(MEASURE, path);
   const [bytes = 0, files = 0, busyBytes = 0] = first.split(" ").map(Number);
-  return { sums: { bytes, files, busyBytes }, owners };
+  const isLarge = files >= REHEARSED.files || busyBytes >= REHEARSED.busyBytes;
+  const copyMs = isLarge ? yield* askDataWorker("time-last-copy", { path }) : 0;
+  return { sums: { bytes, files, busyBytes, copyMs }, owners };
 }
 
 /** Reads through all directories. Throws if they would not fit on a disk of the size `asked`. */
@@ -148,18 +152,20 @@ export function* measure(service: Service, asked: string | undefined): Asking<Me
   const owners = new Set<string>();
   let [bytes, files] = [service.extraBytes ?? 0, service.extraFiles ?? 0];
   let busyBytes = service.extraBusyBytes ?? 0;
+  let copyMs = service.extraCopyMs ?? 0;
   for (const { path, hasForeignOwners } of service.directories) {
     const { sums, owners: found } = yield* measureTree(path);
     bytes += sums.bytes;
     files += sums.files;
     busyBytes += sums.busyBytes;
+    copyMs += sums.copyMs;
     if (!hasForeignOwners) found.forEach((owner) => owners.add(owner));
   }
   const usual = Math.ceil(2 * Math.max(1, bytes, files * BYTES_PER_INODE) / GIB) * GIB;
   const size = asked === undefined ? usual : parseSize(asked);
   if (size === null) throw cannotProtect(`"${asked}" is not a valid size (for example, 100G)`);
   if (size * USABLE >= bytes) {
-    return { disk: { size, bytes, files, busyBytes }, owners: [...owners] };
+    return { disk: { size, bytes, files, busyBytes, copyMs }, owners: [...owners] };
   }
   throw cannotProtect(
     `${formatBytes(bytes)} of files do not fit on a disk of ${formatBytes(size)}; ` +

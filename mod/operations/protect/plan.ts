@@ -91,6 +91,7 @@ export interface Service<Details = unknown> {
   readonly extraBytes?: number;
   readonly extraFiles?: number;
   readonly extraBusyBytes?: number;
+  readonly extraCopyMs?: number;
   /** Lines of the plan about what the preflight has found. */
   readonly notes?: readonly string[];
   readonly details: Details;
@@ -121,6 +122,8 @@ export interface DiskPlan {
   readonly files: number;
   /** The size of the files that the service keeps changing, which are copied in the pause. */
   readonly busyBytes?: number;
+  /** How long the last copy takes, by a rehearsal. An older node makes none. */
+  readonly copyMs?: number;
 }
 
 /** A service that is in its administrator's hands. */

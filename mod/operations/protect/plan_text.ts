@@ -14,7 +14,7 @@ import { describeRelease } from "../jobs/release.ts";
 const BASE_PAUSE_S = 3;
 /** A whole server also has its source parked, and its system booted. */
 const SERVER_PAUSE_S = 10;
-/** The last copy looks at every file several times. */
+/** A copy by rsync looks at every file several times. */
 const FILES_PER_S = 15_000;
 /** A changed file is copied whole, at about half of what a gigabit link carries. */
 export const BYTES_PER_S = 50e6;
@@ -41,10 +41,10 @@ export function outcomeSchema() {
 export type Outcome = z.infer<ReturnType<typeof outcomeSchema>>;
 
 export function outcomeOf(plan: Plan, lines: readonly string[], standby: string | null): Outcome {
-  const { service, source, address, disk } = plan;
+  const { service, source, address } = plan;
   const fixedS = isServer(plan.request) ? SERVER_PAUSE_S : BASE_PAUSE_S;
   const pauseS = fixedS + plan.service.directories.length +
-    Math.round((disk?.files ?? 0) / FILES_PER_S + (disk?.busyBytes ?? 0) / BYTES_PER_S);
+    Math.round(estimateCopyS(plan));
   const pause = `the service pauses for about ${pauseS} s, plus the time that it needs to stop ` +
     "and start";
   const essence = [
@@ -68,6 +68,13 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     plan_id: hashPlan([...essence, ...listLinkLines(plan)]),
     pause_s: isRestarting(plan) ? pauseS : 0,
   };
+}
+
+/** A whole server is copied by rsync, as is a service on an older node. */
+function estimateCopyS({ request, disk }: Plan): number {
+  const { files = 0, busyBytes = 0, copyMs } = disk ?? {};
+  if (copyMs !== undefined && !isServer(request)) return copyMs / 1000;
+  return files / FILES_PER_S + busyBytes / BYTES_PER_S;
 }
 
 export function hashPlan(essence: unknown): string {

@@ -2,6 +2,7 @@
 import type { Mutant } from "../mutant.ts";
 
 const INTERRUPTED = "tests/operations/interrupted/interrupted_test.ts";
+const COPY = "tests/host/copy/tree_copy_test.ts";
 const SCRIPTS = "tests/daemon/protect/scripts_test.ts";
 
 export const PROTECT_MUTANTS: readonly Mutant[] = [
@@ -79,20 +80,47 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "protect: the last copy trusts a file's size and time",
-    file: "host/linux/data/tree_copy.ts",
-    find: '["--ignore-times", "--ignore-missing-args"]',
-    put: '["--ignore-missing-args"]',
+    file: "host/linux/data/copy/walk.ts",
+    find: "former?.equals(status) === true",
+    put: 'former?.size === status.size && former.long("mtime") === status.long("mtime")',
     shape: SCRIPTS,
     only: "keep a file's size and time",
     seeds: 1,
   },
   {
     name: "protect: the last copy trusts a path that leads to another file now",
+    file: "host/linux/data/copy/update.ts",
+    find: "return isListed;",
+    put: "return true;",
+    shape: COPY,
+    only: "change places",
+    seeds: 1,
+  },
+  {
+    name: "protect: a copy misses a write to a dirty page",
     file: "host/linux/data/tree_copy.ts",
-    find: '"-13"',
-    put: '"-123"',
-    shape: SCRIPTS,
-    only: "changed places",
+    find: 'if (pass === "live") await flush(from);',
+    put: "",
+    shape: COPY,
+    only: "mapped and dirty",
+    seeds: 1,
+  },
+  {
+    name: "protect: a copy writes through a hard link that has been split",
+    file: "host/linux/data/copy/walk.ts",
+    find: "return isOwn && ",
+    put: "return ",
+    shape: COPY,
+    only: "hard links are split",
+    seeds: 1,
+  },
+  {
+    name: "protect: a copy ends before it is durable",
+    file: "host/linux/data/tree_copy.ts",
+    find: "await flush(to);",
+    put: "",
+    shape: "tests/host/copy/power_cut_test.ts",
+    only: "journal lost",
     seeds: 1,
   },
   {

@@ -1,4 +1,4 @@
-/** The scripts and verbs that inspect and move directories, with real rsync and ext4 in a mount namespace. */
+/** The scripts and verbs that inspect and move directories, on real ext4 in a mount namespace. */
 import assert from "node:assert/strict";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { type CopyPass, parseDataResult } from "../../../mod/base/shell/data_verbs.ts";
@@ -16,12 +16,12 @@ import type { Plan } from "../../../mod/operations/protect/plan.ts";
 import { outcomeOf } from "../../../mod/operations/protect/plan_text.ts";
 import { recipeFor } from "../../../mod/operations/protect/recipes.ts";
 import { TRY_AGAIN } from "../../../mod/operations/protect/task.ts";
-import { type Ran, ran } from "../../../scripts/lab/shell.ts";
+import { type Ran, ran, until } from "../../../scripts/lab/shell.ts";
 import { asScript } from "./as_script.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 
 const missing = Deno.uid() === 0
-  ? programsMissing("rsync", "mkfs.ext4", "setfacl", "setfattr", "python3", "busybox", "systemctl")
+  ? programsMissing("mkfs.ext4", "setfacl", "setfattr", "python3", "busybox", "systemctl")
   : "not root";
 
 const DATA = "/mnt/host/my site";
@@ -96,6 +96,12 @@ class Host {
     return this.run(copy("copy-to-disk", when));
   }
 
+  /** Waits until the data is so old that a copy trusts its times. */
+  async settle(): Promise<void> {
+    const recent = `find "${DATA}" -newerct '3 seconds ago'`;
+    await until("the files have aged", 60, async () => await this.must(recent) === "");
+  }
+
   async answer<Result>(asking: Asking<Result>): Promise<Result> {
     let next = asking.next();
     while (!next.done) {
@@ -160,18 +166,19 @@ with open("${DATA}/mapped", "r+b") as file, mmap.mmap(file.fileno(), 0) as page:
 test("the last copy finds directories that have changed places", async (host) => {
   await host.must(`cd "${DATA}"; mkdir live next; echo old > live/page; echo new > next/page
     touch -d @1000 */page`);
+  await host.settle();
   await host.toDisk("live");
-  // As if the files had been there for an hour before that copy.
-  await host.must(`touch -d '1 hour' ${DISK}/.copied/1; cd "${DATA}"; mv live old; mv next live`);
+  await host.must(`cd "${DATA}"; mv live old; mv next live`);
   assert.equal((await host.toDisk("last")).code, 0);
   assert.equal(await host.must(`cat ${COPY}/live/page ${COPY}/old/page`), "new\nold\n");
 });
 
 test("no file of an interrupted copy is trusted", async (host) => {
   await host.must(`echo good > "${DATA}/file"`);
+  await host.settle();
   await host.toDisk("live");
   await host.must(`cd ${DISK}; echo torn > site/file; touch -r "${DATA}/file" site/file
-    touch -d '1 hour' .copied/1; touch .copied/1.next`);
+    mv .copied/1 .copied/1.next`);
   assert.equal((await host.toDisk("last")).code, 0);
   assert.equal(await host.must(`cat ${COPY}/file`), "good\n");
 });
@@ -349,9 +356,10 @@ test("a large file that keeps changing needs its room once, and counts for the p
   await host.must(`head -c 1M /dev/urandom > ${COPY}/old; touch -d yesterday ${COPY}/old`);
   const { sums } = await host.answer(measureTree(COPY));
   assert.equal(Math.round(sums.busyBytes / 1024 ** 2), 16);
-  const pause = (busyBytes: number) =>
-    outcomeOf({ ...DATABASE, disk: { ...sums, size: 0, busyBytes } }, [], null).pause_s;
-  assert.equal(pause(5e9) - pause(0), 100);
+  assert.ok(Number.isInteger(sums.copyMs));
+  const pause = (copyMs: number) =>
+    outcomeOf({ ...DATABASE, disk: { ...sums, size: 0, copyMs } }, [], null).pause_s;
+  assert.equal(pause(100_000) - pause(0), 100);
 });
 
 const DATABASE: Plan = {
@@ -474,10 +482,10 @@ test("a directory may become a link in the middle of a pass, and a directory aga
   await host.must(`cd "${DATA}"; mkdir current; echo one > current/page`);
   await host.must(copy("copy-to-disk", "live"));
   // The deployment comes after the changed files have been listed.
-  const rsync = `#!/bin/sh
-    (cd "${DATA}"; [ -L current ] || { mv current v1; ln -s v1 current; })
-    PATH=\${PATH#*:} exec rsync "$@"`;
-  await host.must(`echo "$1" | install -D /dev/stdin /mnt/bin/rsync`, rsync);
+  const sync = `#!/bin/sh
+    [ -e ${DISK}/.copied/1 ] || (cd "${DATA}"; [ -L current ] || { mv current v1; ln -s v1 current; })
+    PATH=\${PATH#*:} exec sync "$@"`;
+  await host.must(`echo "$1" | install -D /dev/stdin /mnt/bin/sync`, sync);
 
   await host.must(
     `echo two > "${DATA}/current/page"; PATH=/mnt/bin:$PATH; ${copy("copy-to-disk", "live")}`,

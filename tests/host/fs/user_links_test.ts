@@ -19,7 +19,7 @@ import { openDirectory } from "../../../mod/host/linux/fs/resolver.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { isSkipped, programsMissing, ROOT_MISSING } from "../../support/skip.ts";
 
-const ignore = isSkipped("users' links", ROOT_MISSING ?? programsMissing("rsync", "python3"));
+const ignore = isSkipped("users' links", ROOT_MISSING ?? programsMissing("python3"));
 const USER = 65_534;
 const AS_USER = `setpriv --reuid=${USER} --regid=${USER} --clear-groups`;
 
@@ -181,7 +181,7 @@ test(
 
       for (let round = 0; round < 4; round++) {
         await copyTree({ ...copy, pass: "live" }).catch((error) =>
-          assert.match(error.message, /rsync|find/)
+          assert.match(error.message, /^cannot .*"\/tmp\//)
         );
         assert.equal(await sh(PICTURE), before);
       }

@@ -55,32 +55,32 @@ export class CopySandbox implements AsyncDisposable {
     }
   }
 
+  /** Returns the path at which this process sees {@link SOURCE} or {@link TARGET}, equally confined. */
+  reach(place: string): string {
+    return `/proc/${this.#holder.pid}/root${place}`;
+  }
+
   /** Like {@link attempt}, and throws if the program fails. */
-  async run(command: readonly string[], input?: ReadableStream<Uint8Array>): Promise<void> {
-    const { code, err } = await this.attempt(command, input);
+  async run(command: readonly string[]): Promise<void> {
+    const { code, err } = await this.attempt(command);
     if (code !== 0) throw new Error(err || `${command[0]} exited with ${code}`);
   }
 
   /** Runs a program inside, to its end. */
-  async attempt(
-    command: readonly string[],
-    input: ReadableStream<Uint8Array> = ReadableStream.from([]),
-  ): Promise<SandboxResult> {
+  async attempt(command: readonly string[]): Promise<SandboxResult> {
     const { pid } = this.#holder;
     const spaces = ["--mount", "--root", "--wd", `--pid=/proc/${pid}/ns/pid_for_children`];
     const child = commandOf(["nsenter", `--target=${pid}`, ...spaces, ...command], {
-      stdin: "piped",
+      stdin: "null",
       stdout: "null",
       stderr: "piped",
     }).spawn();
-    const feeding = input.pipeTo(child.stdin).then(() => null, (error: Error) => error);
 
     let err = "";
     for await (const text of child.stderr.pipeThrough(new TextDecoderStream())) {
       err = (err + text).slice(-COMPLAINT_CHARACTERS_MAX);
     }
-    const [{ code }, inputError] = await Promise.all([child.status, feeding]);
-    if (code === 0 && inputError !== null) throw inputError;
+    const { code } = await child.status;
 
     err = err.replaceAll(SOURCE, () => this.#source.path).replaceAll(
       TARGET,
@@ -106,7 +106,7 @@ export class CopySandbox implements AsyncDisposable {
   /** The kernel binds no descriptor of another namespace, so this mounts by name, and compares. */
   async #show(directory: PathHandle, place: string): Promise<void> {
     await this.run(["mount", "-n", "-o", MOUNT_OPTIONS, "--", directory.path, place]);
-    const shown = identifyFile(`/proc/${this.#holder.pid}/root${place}`);
+    const shown = identifyFile(this.reach(place));
     if (shown !== null && shown.id === identifyFile(directory.pinned)?.id) return;
     throw new Error(`${directory.path} has been replaced in the meantime`);
   }

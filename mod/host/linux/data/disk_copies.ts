@@ -5,19 +5,17 @@
  * @module
  */
 import type { DataRequest } from "../../../base/shell/data_verbs.ts";
-import { formatBytes } from "../../../base/size.ts";
 import { capacitySync } from "../../ffi/statvfs.ts";
 import { isThere } from "../fs/files.ts";
 import { nullIfAbsent } from "../fs/off_thread.ts";
 import { openDirectory, openEntry, type PathHandle } from "../fs/resolver.ts";
+import { CopyProgress, PROGRESS_MS } from "./copy/progress.ts";
 import { removeChild, removeTree } from "./remove_tree.ts";
 import { mustHaveRoom, NoRoomError } from "./room.ts";
 import { openDisk } from "./service_disk.ts";
 import { mustHaveNoWriter } from "./set_aside.ts";
 import { copyTree, removeStamp } from "./tree_copy.ts";
 import { openWorkDirectory } from "./work_directory.ts";
-
-const PROGRESS_MS = 2000;
 
 /** Makes one pass over each directory. */
 export async function copyToDisk(
@@ -26,7 +24,6 @@ export async function copyToDisk(
   using disk = await openDisk(root);
   await Deno.chmod(disk.pinned, 0o700);
   using stamps = await disk.openBelow(".copied", 0o700);
-  using _progress = pass === "live" ? reportGrowth(disk) : null;
 
   for (const [index, { path, place }] of directories.entries()) {
     using from = await openDirectory(path);
@@ -75,9 +72,10 @@ export async function dropKeptDisk({ copy }: DataRequest<"drop-kept-disk">): Pro
 /** Prints how much has been added to a disk, until it is disposed of. */
 export function reportGrowth(disk: PathHandle): Disposable {
   const before = measureUsedBytes(disk);
+  const progress = new CopyProgress("", null);
   const timer = setInterval(() => {
     const growth = measureUsedBytes(disk) - before;
-    if (growth > 0) console.log(formatBytes(growth));
+    if (growth > 0) progress.report(growth);
   }, PROGRESS_MS);
   return { [Symbol.dispose]: () => clearInterval(timer) };
 }

@@ -59,9 +59,9 @@ export async function keepRestorePoint(request: RestorePointRequest): Promise<vo
     using from = await openDisk(root);
     using work = await openWorkDirectory(copy);
     using to = await work.openChild("files", 0o700);
-    const pass = () => copyTree({ from, to, stamp: work.at("stamp"), pass: "live" });
-    await pass();
-    await whileSuspended(units, pass);
+    const trees = { from, to, stamp: work.at("stamp") };
+    await copyTree({ ...trees, pass: "live" });
+    await whileSuspended(units, () => copyTree({ ...trees, pass: "last" }));
     await replaceFile(work.at("packaged"), [...(await readSums(directories)).keys()].join("\n"));
   } catch (error) {
     await removeTree(copy);

@@ -101,6 +101,7 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
     extraBytes: sum([...sizes.map(({ bytes }) => bytes), ...imageBytes]),
     extraFiles: sum(sizes.map(({ files }) => files)),
     extraBusyBytes: sum(sizes.map(({ busyBytes }) => busyBytes)),
+    extraCopyMs: sum(sizes.map(({ copyMs }) => copyMs)),
     details: {
       ...detailsOf(survey),
       location,

@@ -13,7 +13,6 @@ import type { CopyPass } from "../../../../base/shell/data_verbs.ts";
 import { shellWord } from "../../../../base/text/shell_word.ts";
 import { CopySandbox, TARGET } from "../../data/copy_sandbox.ts";
 import { encodeRecords, readRecords, run } from "../../data/programs.ts";
-import { FILE_VANISHED, PARTIAL_TRANSFER, RSYNC } from "../../data/tree_copy.ts";
 import { syncDirectory } from "../../fs/atomic_write.ts";
 import { folderOf, isThere } from "../../fs/files.ts";
 import { removePath } from "../../fs/off_thread.ts";
@@ -21,6 +20,20 @@ import type { PathHandle } from "../../fs/resolver.ts";
 import { confine, Machine, quoteComplaint, SSH_FAILED, UnreachableError, VIEW } from "./machine.ts";
 import { findExcept } from "./machine_facts.ts";
 
+const RSYNC = [
+  "rsync",
+  "--archive",
+  "--hard-links",
+  "--acls",
+  "--xattrs",
+  "--sparse",
+  "--numeric-ids",
+  "--modify-window=-1",
+  "--force",
+];
+/** rsync exits with these if a file has vanished while its attributes were read, or before that. */
+const PARTIAL_TRANSFER = 23;
+const FILE_VANISHED = 24;
 const ATTEMPTS_MAX = 3;
 /** Such a file may change again within the same step of its file system's clock: three seconds. */
 const JUST_CHANGED = ["-cmin", "-0.05"];

@@ -1,0 +1,80 @@
+/**
+ * Remembers between passes what each directory of a copy holds: the listing of its original.
+ *
+ * A record is found by the version of the copy's directory, so it lapses if anybody else changes or
+ * replaces that. A pass appends the records that it changes. While it runs, the file has another name,
+ * so an interrupted pass leaves nothing to trust.
+ *
+ * @module
+ */
+import type { CopyPass } from "../../../../base/shell/data_verbs.ts";
+import { syncDirectory } from "../../fs/atomic_write.ts";
+import { bytesAt, folderOf, isThere } from "../../fs/files.ts";
+import { removePath } from "../../fs/off_thread.ts";
+import { kernelBoot } from "../../process/proc.ts";
+import { decodeName, encodeName } from "./libc.ts";
+import type { Listing } from "./listing.ts";
+
+const TITLE_BYTES_MAX = 96;
+
+/** Holds the listings by the versions of their copies. */
+export type Records = ReadonlyMap<string, Listing>;
+
+/** Marks a pass as unfinished, and returns the records that it may trust. */
+export async function takeStamp(stamp: string, pass: CopyPass): Promise<Records> {
+  const next = `${stamp}.next`;
+  const records = parseStamp(isThere(next) ? null : bytesAt(stamp), pass);
+  if (records.size > 0) await Deno.rename(stamp, next);
+  else await removeStamp(stamp);
+  syncDirectory(folderOf(stamp));
+  return records;
+}
+
+/** Marks a pass as finished. What the records describe must be durable. */
+export function returnStamp(stamp: string, pass: CopyPass, changed: Records): void {
+  const next = `${stamp}.next`;
+  using file = Deno.openSync(next, { write: true, create: true, mode: 0o600 });
+  const write = (bytes: Uint8Array) => {
+    for (let at = 0; at < bytes.length;) at += file.writeSync(bytes.subarray(at));
+  };
+
+  write(encodeName(formatHeader(pass)));
+  file.seekSync(0, Deno.SeekMode.End);
+  for (const [version, listing] of changed) {
+    write(encodeName(`${version} ${listing.length}`));
+    write(listing);
+  }
+  file.syncSync();
+  Deno.renameSync(next, stamp);
+}
+
+/** Deletes a stamp with the work files of any version, so that the next pass trusts nothing. */
+export async function removeStamp(stamp: string): Promise<void> {
+  for (const path of [stamp, `${stamp}.next`, `${stamp}.list`]) await removePath(path);
+}
+
+/**
+ * Returns a text of constant length. It names the boot, because a power cut can keep a file's new data
+ * and lose its new times.
+ */
+function formatHeader(pass: CopyPass): string {
+  return `pentad-stamp-1 ${kernelBoot()} ${pass}`;
+}
+
+/** After the last pass the service may have run on the copy, so only a repetition trusts that stamp. */
+function parseStamp(bytes: Uint8Array<ArrayBuffer> | null, pass: CopyPass): Records {
+  const records = new Map<string, Listing>();
+  const trusted = [formatHeader("live"), formatHeader(pass)] as const;
+  const { length } = trusted[0];
+  if (bytes === null || !trusted.includes(decodeName(bytes.subarray(0, length)))) return records;
+
+  for (let at = length + 1; at < bytes.length;) {
+    const title = /^(\S+) (\d+)\0/.exec(decodeName(bytes.subarray(at, at + TITLE_BYTES_MAX)));
+    const [whole = "", version = "", size] = title ?? [];
+    const start = at + whole.length;
+    at = start + Number(size);
+    if (title === null || at > bytes.length) return new Map();
+    records.set(version, bytes.subarray(start, at));
+  }
+  return records;
+}
