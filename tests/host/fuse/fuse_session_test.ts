@@ -15,7 +15,15 @@ const RETRY: ReadResult = { got: "retry" };
 const NOTHING: ReadResult = { got: "nothing" };
 const ENODEV: ReadResult = { got: "error", errno: 19 };
 /** A mount that does not exist, so nothing is unmounted. */
-const MOUNT = { id: -1, parent: -1, device: "0:0", target: "/nonexistent", type: "", source: "" };
+const MOUNT = {
+  id: -1,
+  parent: -1,
+  device: "0:0",
+  root: "/",
+  target: "/nonexistent",
+  type: "",
+  source: "",
+};
 
 /** Returns the given results, and records all calls. */
 class Channel implements FuseChannel {

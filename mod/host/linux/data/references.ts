@@ -26,17 +26,21 @@ export function listOpenFiles(process: HostProcess, isVisitor: boolean): readonl
   const references: Reference[] = [];
   const add = (link: string, isWritable: boolean, descriptor?: string) => {
     const file = identifyFile(`/proc/${pid}/${link}`);
-    if (file === null || file.type === "other") return;
+    if (file === null || file.type === "other") return false;
     const inDirectory = isVisitor ? "visits" : "works";
     const usage = file.type === "directory" ? inDirectory : isWritable ? "writes" : "reads";
     references.push({ process, inode: file.id, names: file.names, usage, link, descriptor });
+    return true;
   };
   for (const link of ["cwd", "root", "exe"]) add(link, false);
   for (const descriptor of listDescriptors(pid)) add(`fd/${descriptor}`, false, descriptor);
   // Private mappings are mostly libraries: there are thousands, and none changes its file.
-  const mappings = readProcessFile(pid, "maps").matchAll(/^0*(\w+)-0*(\w+) .(.).s /gm);
-  for (const [, start, end, writes] of mappings) {
-    add(`map_files/${start}-${end}`, writes === "w");
+  const mappings = readProcessFile(pid, "maps").matchAll(/^0*(\w+)-0*(\w+) .(.).s \w+ (.*)/gm);
+  const seen = new Set<string>();
+  for (const [, start, end, writes, file] of mappings) {
+    // A process may map one file in thousands of pieces.
+    const key = `${writes} ${file}`;
+    if (!seen.has(key) && add(`map_files/${start}-${end}`, writes === "w")) seen.add(key);
   }
   return references;
 }
