@@ -1,6 +1,6 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
- * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage |
+ * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage | resync |
  * place [lab] | protect | server | observation | volumes [writes] | proxmox | console | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
@@ -18,6 +18,7 @@
  * `console`: the heartbeats and the processor time of a node with the web console off, on, and with
  * 20 open pages; the size of the page, and how soon Chromium shows 10 and 1,000 resources.
  * `protect`: the copies of `pentad protect`, beside rsync, cmp and find; it needs root.
+ * `resync`: how fast a copy catches up, and what that costs a service, beside DRBD tuned by hand; it needs lab hosts.
  * `server`: throughput, memory and takeover of a whole server, beside its host; it needs root.
  * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage; it needs lab hosts and qemu-img.
  * `proxmox --hosts pve1,pve2`: allocation, snapshot pauses and speed of guests, beside local-lvm, with the
@@ -58,6 +59,7 @@ import { benchLoad } from "./bench/load.ts";
 import { benchObservation } from "./bench/observation.ts";
 import { benchOutage } from "./bench/outage/mod.ts";
 import { benchFilePlace } from "./bench/places/file.ts";
+import { benchResync } from "./bench/resync/mod.ts";
 import { benchServerCommits } from "./bench/places/server_commits.ts";
 import { benchPlan } from "./bench/plan.ts";
 import {
@@ -116,6 +118,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   disks: () => benchDisks({ lab: words[1] === "lab" }),
   witness: benchWitness,
   protect: benchProtect,
+  resync: benchResync,
   server: benchServer,
   place: () => words[1] === "lab" ? benchServerCommits() : benchFilePlace(),
   observation: benchObservation,
@@ -133,7 +136,9 @@ const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];
 if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "outage" || words[0] === "soak") await alone();
-else if (["power-cuts", "volumes", "proxmox", "server", "place"].includes(words[0] ?? "")) {
+else if (
+  ["power-cuts", "resync", "volumes", "proxmox", "server", "place"].includes(words[0] ?? "")
+) {
   await withLoad(alone);
 } else await withExecutable(alone);
 

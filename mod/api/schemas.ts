@@ -382,6 +382,9 @@ function copyFields() {
         doing: z.enum(["copying", "comparing"]),
         percent: z.number(),
         left_ms: z.int().nullable(),
+        left_bytes: z.int().optional(),
+        bytes_per_second: z.int().optional(),
+        waiting: z.boolean().optional(),
       }).nullable(),
       faults: z.array(z.strictObject({ node: z.string(), why: z.string() })),
       pools: z.array(z.strictObject({ node: z.string(), name: z.string(), percent: z.int() }))

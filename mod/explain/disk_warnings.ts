@@ -3,6 +3,7 @@ import { adviseExtension } from "../base/cluster/disk_place.ts";
 import { type CopyFlaw, newestCopies } from "../base/cluster/disk_facts.ts";
 import { isGrowthFault } from "../base/cluster/replicated_disk.ts";
 import { firstOf } from "../base/text/first_of.ts";
+import { formatTransfer } from "../base/text/transfer.ts";
 import { formatMillis } from "../base/time.ts";
 import type { DiskStatus, ScheduledStatus, StatusDocument } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
@@ -21,13 +22,26 @@ export function currentText({ nodes, current }: Pick<DiskStatus, "nodes" | "curr
 }
 
 /**
- * Describes what DRBD is doing with the copies, such as `copying, 42 %, 3min left`; empty if it is
- * idle.
+ * Describes what DRBD is doing with the copies, such as `copying, 8 GiB of 9 GiB, 100 MiB/s, 11 s left`;
+ * empty if it is idle.
  */
-export function workText({ work }: Pick<DiskStatus, "work">): string {
-  if (work === null) return "";
-  const left = work.left_ms === null ? "" : `, ${formatMillis(work.left_ms)} left`;
-  return `${work.doing}, ${Math.floor(work.percent)} %${left}`;
+export function workText(disk: Pick<DiskStatus, "work" | "size_bytes">): string {
+  return disk.work === null ? "" : `${disk.work.doing}, ${formatWork(disk.work, disk.size_bytes)}`;
+}
+
+/** Says how far DRBD has got. Version 0.3.0 reports no bytes. */
+export function formatWork(
+  work: NonNullable<DiskStatus["work"]>,
+  totalBytes: number | null,
+): string {
+  if (work.left_bytes === undefined || totalBytes === null) {
+    const left = work.left_ms === null ? "" : `, ${formatMillis(work.left_ms)} left`;
+    return `${Math.floor(work.percent)} %${left}`;
+  }
+
+  const doneBytes = Math.max(0, totalBytes - work.left_bytes);
+  const text = formatTransfer({ doneBytes, totalBytes, bytesPerS: work.bytes_per_second ?? 0 });
+  return work.waiting ? `${text}, waiting` : text;
 }
 
 /** Returns the warnings about all disks, most severe first. */

@@ -2,7 +2,7 @@
 export { isForOthers, isTelling, isTrouble } from "./causes.ts";
 export { allCodes, meaningOf } from "./codes.ts";
 export { deathText } from "./database_warnings.ts";
-export { currentText, FLAW_TEXTS, workText } from "./disk_warnings.ts";
+export { currentText, FLAW_TEXTS, formatWork, workText } from "./disk_warnings.ts";
 export { groupStatus } from "./group_status.ts";
 export { focusedOn, type Incident, incidentsIn, isAbout, type TimedEvent } from "./incident.ts";
 export { FORMER, outlookOf, whenTaken, wordOf } from "./outlook.ts";

@@ -202,6 +202,10 @@ export interface DiskStatus {
     readonly doing: "copying" | "comparing";
     readonly percent: number;
     readonly left_ms: number | null;
+    readonly left_bytes?: number | undefined;
+    readonly bytes_per_second?: number | undefined;
+    /** True while it waits for its turn, or an administrator has paused it. */
+    readonly waiting?: boolean | undefined;
   } | null;
   /** Errors that leave nodes without a usable copy. */
   readonly faults: readonly { readonly node: string; readonly why: string }[];

@@ -47,7 +47,17 @@ export {
   needsComparison,
   withComparison,
 } from "./copies/comparison.ts";
-export { differing, type DrbdProgress, parseProgress, timeLeft } from "./copies/drbd_progress.ts";
+export { tuneActivityLog } from "./copies/activity_log.ts";
+export { isAttached } from "./copies/disk_states.ts";
+export { differing, type DrbdDevice, type DrbdJob, parseDevices } from "./copies/drbd_progress.ts";
+export { advancePace, BUFFERS, type Pace, tuneForPace } from "./copies/pace.ts";
+export {
+  measureSpeed,
+  orderCopies,
+  type QueuedDisk,
+  SHORT_JOB_BYTES,
+  takesTurn,
+} from "./copies/queue.ts";
 export { type DrbdState, DrbdStates, showsPeerCurrent } from "./copies/drbd_states.ts";
 export type { CopySeals } from "./copies/seals.ts";
 export { ANSWERS } from "./copies/judge.ts";

@@ -9,6 +9,7 @@ const JUDGE = "tests/storage/copies/judge_test.ts";
 const file = "storage/copies/judge.ts";
 const proofs = "storage/copies/disk_proofs.ts";
 const seals = "storage/copies/seals.ts";
+const QUEUE = "tests/daemon/copies/queue_test.ts";
 const PROOFS = "tests/storage/copies/disk_proofs_test.ts";
 
 export const COPIES_MUTANTS: readonly Mutant[] = [
@@ -346,6 +347,22 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     seeds: 1,
     find: "return !unverified.includes(self);",
     put: "return true;",
+  },
+  {
+    name: "a comparison moves past a slice that was interrupted",
+    file: "daemon/copies/queue/comparisons.ts",
+    shape: QUEUE,
+    seeds: 1,
+    find: 'if (findOutcome() === "interrupted") return;',
+    put: "",
+  },
+  {
+    name: "a writer that may be a restored image trims both copies",
+    file: "daemon/copies/queue/trim.ts",
+    shape: QUEUE,
+    seeds: 1,
+    find: "isThin && mayOverwriteDifferences(disk, records.self)",
+    put: "isThin",
   },
   {
     name: "an incomplete copy is used once its loss is accepted",

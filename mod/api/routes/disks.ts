@@ -48,6 +48,9 @@ const DISK = z.lazy(() =>
       doing: z.enum(["copying", "comparing"]),
       percent: z.number(),
       left_ms: z.number().nullable(),
+      left_bytes: z.int().optional(),
+      bytes_per_second: z.int().optional(),
+      waiting: z.boolean().optional(),
     }).nullable().meta({ description: "Known only to the nodes with a copy" }),
     comparison: z.strictObject({
       asked_at: z.string(),

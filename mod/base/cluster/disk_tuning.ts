@@ -51,7 +51,7 @@ export const TUNABLE = {
  * As soon as a program uses the disk, DRBD slows a resynchronization to `c-min-rate`, by default 250
  * KiB/s. That would leave a large disk without a second copy for days. Half of the maximum is half of
  * the idle rate or more on any hardware, and `c-fill-target` keeps the queue short that the program's
- * writes have to wait in.
+ * writes have to wait in. On fast hardware, the daemon replaces these rates (`storage/copies/pace.ts`).
  */
 export const DEFAULT_TUNING: DiskTuning = {
   "ping-int": "2",
@@ -63,6 +63,13 @@ export const DEFAULT_TUNING: DiskTuning = {
 
 /** Limited to values that need no quoting in DRBD's configuration files. */
 const VALUE = /^[\w-]{1,24}$/;
+
+/** Returns one of DRBD's rates in bytes per second; without a unit, it is in KiB. */
+export function parseRate(value: string | undefined): number | null {
+  const [, number, unit = ""] = /^(\d+)([kmg]?)/i.exec(value ?? "") ?? [];
+  if (number === undefined) return null;
+  return Number(number) * 1024 ** ("kmg".indexOf(unit.toLowerCase()) + 1);
+}
 
 export function isTunable(option: string, value: unknown): boolean {
   const isKnown = [...TUNABLE.net, ...TUNABLE.disk].some((each) => each === option);

@@ -82,6 +82,8 @@ export interface DiskComparison {
   readonly ended: number | null;
   /** How many bytes differed between the two copies, and were resynced from the active one. */
   readonly differed: number;
+  /** How many bytes a running comparison has covered. Version 0.3.0 starts from the beginning. */
+  readonly reached?: number;
 }
 
 /** A request to enlarge a disk, which changes nothing until both nodes have found room. */
@@ -275,8 +277,9 @@ function isPart(value: unknown, nodes: readonly string[]): value is readonly str
 
 function isComparison(value: unknown): value is DiskComparison | null {
   if (value === null) return true;
-  const { asked, ended, differed } = Object(value);
-  return isBetween(asked, 0) && (ended === null || isBetween(ended, 0)) && isBetween(differed, 0);
+  const { asked, ended, differed, reached = 0 } = Object(value);
+  return isBetween(asked, 0) && (ended === null || isBetween(ended, 0)) && isBetween(differed, 0) &&
+    isBetween(reached, 0);
 }
 
 function isGrowth(value: unknown): value is DiskGrowth {

@@ -97,8 +97,8 @@ function changes(cli: Cli): readonly CommandUnknownOpts[] {
   const tune = new Command("tune")
     .description("set how fast a disk is resynchronized and compared")
     .argument("<name>")
-    .option("--min-rate <size>", "the rate a second while the disk is in use (default: 100M)")
-    .option("--max-rate <size>", "the rate a second while it is idle (default: 200M)")
+    .option("--min-rate <size>", "the rate a second while the disk is in use (default: measured)")
+    .option("--max-rate <size>", "the rate a second while it is idle (default: no limit)")
     .option("--dry-run", DRY_RUN_HELP)
     .action(async (name, options) => await (await load()).tuneDisk(cli, name, options));
   return [grow, move, adopt, tune];

@@ -7,7 +7,6 @@ import type { Volume } from "../../base/volumes/volume.ts";
 import type { DiskStatus, ScheduledStatus } from "../../node/view.ts";
 import type { DrbdState } from "../../storage/mod.ts";
 import { isPublicAddress } from "../../base/cluster/own_network.ts";
-import type { BlockWork } from "./block_work.ts";
 import { diskBytes } from "./growth/growth.ts";
 
 export function diskStatus(
@@ -19,7 +18,7 @@ export function diskStatus(
     readonly hosts: Readonly<Record<string, string>>;
     readonly self: string;
     readonly state: DrbdState | null;
-    readonly work: BlockWork | null;
+    readonly work: DiskStatus["work"];
   },
 ): DiskStatus {
   const { nodes, current, lastCurrent, at, minor, faults, flaws, identities, addresses } = disk;
@@ -41,7 +40,7 @@ export function diskStatus(
     size_bytes: diskBytes(minor) || null,
     writer: state?.isPrimary ? self : state?.isPeerPrimary ? peer : null,
     waits: state?.isFrozen === true,
-    work: work && { doing: work.doing, percent: work.percent, left_ms: work.leftMs },
+    work,
     faults: Object.entries(faults).map(([node, why]) => ({ node, why })),
     flaws: Object.entries(flaws).map(([node, flaw]) => ({ node, flaw })),
     ...(exposed.length > 0 && { public_addresses: exposed }),

@@ -27,12 +27,13 @@ import type { TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import { AttachBackoff } from "./attach_backoff.ts";
 import { Attention } from "./attention.ts";
-import { BlockWorks } from "./block_work.ts";
 import { diskStatus } from "./disk_status.ts";
 import { DISK_EVENTS } from "./helper.ts";
 import { AnswerPipes } from "./pipes.ts";
 import { type CopyPlaces, copyPlaces } from "./places.ts";
 import { Peers } from "./peers.ts";
+import { QUEUE_HOST } from "./queue/host.ts";
+import { DiskQueue } from "./queue/queue.ts";
 import { CopyRecords } from "./records.ts";
 import { disksHere } from "./marker.ts";
 import { NotYetError } from "./metadata.ts";
@@ -75,7 +76,7 @@ export class ReplicatedDisks {
   readonly #records: CopyRecords;
   readonly #hostWatch: HostWatch;
   readonly #peers: Peers;
-  readonly #work: BlockWorks;
+  readonly #work: DiskQueue;
   readonly #attention: Attention;
   readonly #backoff = new AttachBackoff();
   /** The status of the disks that are at rest. */
@@ -124,7 +125,12 @@ export class ReplicatedDisks {
     this.#hostWatch = new HostWatch(this.#records);
     this.#peers = new Peers(parts);
     this.#attention = new Attention(this.#records);
-    this.#work = new BlockWorks(this.#records, (text, code) => this.#say(text, code));
+    this.#work = new DiskQueue({
+      host: QUEUE_HOST,
+      records: this.#records,
+      say: (text, code) => this.#say(text, code),
+      fail: (error) => this.#fail(error),
+    });
   }
 
   get records(): CopyRecords {
@@ -206,7 +212,7 @@ export class ReplicatedDisks {
     const status = diskStatus(name, shown, {
       self,
       state: states.of(name),
-      work: this.#work.of(name),
+      work: this.#work.describe(name),
       volume: readVolume(this.#parts.runtime.node.config, name),
       hosts: this.#hosts,
     });
@@ -406,7 +412,8 @@ export class ReplicatedDisks {
       if (this.#records.states.of(name)?.own === "Diskless") this.#unfinished.add(name);
       this.#check(name);
     }
-    await this.#records.answerAll();
+    // Replies to DRBD come first, but the queue must also advance while they lack a majority.
+    await this.#records.answerAll().finally(() => this.#work.lookAt(names));
     for (const name of names) {
       // Skip a disk whose other copy has just moved to a different node: DRBD may still be
       // connected to the former peer, whose state says nothing about the new copy.
@@ -415,8 +422,6 @@ export class ReplicatedDisks {
       if (disk?.sole?.node === this.#records.self) this.#report(name, disk);
       await this.#records.record(name);
     }
-    // Track resyncs and comparisons in the background, so that replies to DRBD are never delayed.
-    this.#work.lookAt(names).catch((error) => this.#fail(error));
   }
 
   /** Checks this host's copy in the background, so that replies to DRBD are never delayed. */

@@ -14,7 +14,7 @@ import {
 import { adviseInstall } from "../../base/platform/distribution.ts";
 import { readDistribution } from "../../host/linux/footprint/distribution.ts";
 import type { Finding } from "../../base/requirements/requirement.ts";
-import { describeDispute } from "../../storage/mod.ts";
+import { describeDispute, tuneActivityLog } from "../../storage/mod.ts";
 import type { AttachBackoff } from "./attach_backoff.ts";
 import {
   advanceGrowth,
@@ -165,7 +165,8 @@ export async function setUpCopy(
     ? await measurePool(place, decodePool(disk.devices[self] ?? "") !== null)
     : copy.identity.pool;
   if (pool !== undefined) await limitDiscards(device);
-  const tuning = pool === undefined ? disk.tuning : tuneForPool(disk.tuning);
+  const logged = { bytes: copy.bytes, state: parts.state(), file: old ?? "" };
+  const tuning = tuneActivityLog(pool ? tuneForPool(disk.tuning) : disk.tuning, logged);
   await attach(name, { disk: { ...disk, tuning }, copy, old, parts });
   const lacksOrigin = parts.origin !== undefined && parts.origin.places[self] === undefined;
   const named = copy.identity?.path ? device : place;

@@ -1,7 +1,7 @@
 /** This host's thin pools of LVM and ZFS. @module */
 import { POOL_FULL_PERCENT, type PoolUse } from "../../base/cluster/disk_facts.ts";
 import { findDataset } from "../../base/cluster/disk_place.ts";
-import { DEFAULT_TUNING, type DiskTuning } from "../../base/cluster/disk_tuning.ts";
+import { DEFAULT_TUNING, type DiskTuning, parseRate } from "../../base/cluster/disk_tuning.ts";
 import { LVM } from "./managers/lvm.ts";
 import type { ThinPool, VolumeManager } from "./managers/manager.ts";
 import { ZFS } from "./managers/zfs.ts";
@@ -43,9 +43,7 @@ export function whyPoolUnfit({ name, percent, isZeroing, remedy }: ThinPool): st
  * fixed rate in steps of 10 MiB/s asks for whole MiB, ten times a second.
  */
 export function tuneForPool(tuning: DiskTuning): DiskTuning {
-  const [, number, unit = ""] =
-    /^(\d+)([kmg]?)/i.exec({ ...DEFAULT_TUNING, ...tuning }["c-max-rate"] ?? "") ?? [];
-  const rateMiB = Number(number ?? 0) * 1024 ** ("kmg".indexOf(unit.toLowerCase()) - 1);
+  const rateMiB = (parseRate({ ...DEFAULT_TUNING, ...tuning }["c-max-rate"]) ?? 0) / 1024 ** 2;
   return {
     "rs-discard-granularity": "65536",
     "c-plan-ahead": "0",

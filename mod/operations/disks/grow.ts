@@ -124,7 +124,7 @@ export function awaitGrowth(growth: Growth, cluster: Cluster): Step<Growth, Grow
     if (outcome !== null) return finish(growth, outcome, cluster);
     if (hasNoRoom(disk)) throw new ProblemError("storage.copy-unready", fault ?? "");
     const what = `the nodes have accepted ${formatBytes(size)}, and the disk grows as soon as ` +
-      "both copies are connected and current";
+      "both copies are connected";
     if (fault === null) return waitOrGiveUp(cluster, what);
     return { problem: problem("storage.copy-unready", `${fault}; ${what}`), isUndone: false };
   }

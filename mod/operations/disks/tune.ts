@@ -1,6 +1,6 @@
 /** `disk tune`: sets how fast a replicated disk is resynchronized. Pure. @module */
 import * as z from "zod";
-import { DEFAULT_TUNING, type DiskTuning } from "../../base/cluster/disk_tuning.ts";
+import type { DiskTuning } from "../../base/cluster/disk_tuning.ts";
 import { parseSize } from "../../base/size.ts";
 import { operation } from "../operation.ts";
 import { diskIn, diskName, usage, writeDisk } from "./stored.ts";
@@ -37,10 +37,12 @@ export const DISK_TUNE = operation({
     if (JSON.stringify(tuning) !== JSON.stringify(disk.tuning)) {
       writeDisk(files, name, { ...disk, tuning });
     }
-    const values = { ...DEFAULT_TUNING, ...tuning };
+    const { "c-max-rate": most, "c-min-rate": busy } = tuning;
     note(
-      `${name} resynchronizes at up to ${values["c-max-rate"]} a second, and at up to ` +
-        `${values["c-min-rate"]} while it is in use`,
+      `${name} resynchronizes at ${
+        most ? `up to ${most} a second` : "the speed of the hardware"
+      }, ` +
+        `and ${busy ? `at up to ${busy} a second` : "yields"} while it is in use`,
     );
     return { result: { tuning }, did: "new rates of resynchronization" };
   },

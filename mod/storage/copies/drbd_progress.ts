@@ -1,54 +1,69 @@
 /**
- * DRBD's progress in copying or comparing blocks, from `drbdsetup status --statistics`
- * (drbdsetup(8)), which is the same in versions 8.4 and 9. Pure.
+ * Reads DRBD's progress in copying or comparing blocks from /proc/drbd, which covers all disks
+ * without starting a program. Pure.
  *
  * @module
  */
 const KIB = 1024;
 
-/** The progress of a DRBD operation on all blocks, or on those that differ. */
-export interface DrbdProgress {
+/** A resynchronization or a comparison. */
+export interface DrbdJob {
   readonly doing: "copying" | "comparing";
-  /** Between 0 and 100. */
-  readonly percent: number;
-  /** How many bytes are known to differ. */
-  readonly differing: number;
+  readonly leftBytes: number;
+  /** True if this node is the source of the copy, or has started the comparison. */
+  readonly isSource: boolean;
+  readonly isPaused: boolean;
+  /** How much the source of a copy has read from its device. The counter wraps around. */
+  readonly readBytes?: number | undefined;
 }
 
-/**
- * Returns what DRBD is doing; null if both copies are equal, or not connected. The `done` in `text` is
- * the share of blocks that are not known to differ, so a comparison's progress is taken from
- * `overview`, the content of /proc/drbd.
- */
-export function parseProgress(text: string, overview: string): DrbdProgress | null {
-  const [, doing] = / replication:(Sync|PausedSync|Verify)/.exec(text) ?? [];
-  const [, minor] = / minor:(\d+)/.exec(text) ?? [];
-  const section = overview.split(/\n *(?=\d+: )/).find((each) => each.startsWith(`${minor}: `));
-  const done = doing === "Verify"
-    ? /verified: *([\d.]+)%/.exec(section ?? "")
-    : / done:([\d.]+)/.exec(text);
-  const percent = Number(done?.[1]);
-  if (doing === undefined || !(percent >= 0 && percent <= 100)) return null;
-  return {
-    doing: doing === "Verify" ? "comparing" : "copying",
-    percent,
-    differing: differing(text),
-  };
+export interface DrbdDevice {
+  readonly job: DrbdJob | null;
+  /** True if `resync-after` on this node holds the device back. */
+  readonly isQueued: boolean;
+  /** True if the peer or an administrator holds it back. */
+  readonly isHeld: boolean;
+  /** How much was read and written here, except for the counter that the job itself advances. */
+  readonly usedKiB: number;
 }
 
-/** Returns how many bytes differ between the copies. */
+/** Returns the devices in the content of /proc/drbd, by their minor numbers. */
+export function parseDevices(overview: string): ReadonlyMap<number, DrbdDevice> {
+  const devices = new Map<number, DrbdDevice>();
+  for (const section of overview.split(/\n *(?=\d+: cs:)/)) {
+    const [, minor, state = "", flags = ""] = /^(\d+): cs:(\w+) .* (\S{6})\n/.exec(section) ?? [];
+    if (minor === undefined) continue;
+
+    const written = state === "SyncTarget" ? 0 : readCounter(section, "dw");
+    const read = /^(Sync|Verify)/.test(state) ? 0 : readCounter(section, "dr");
+    devices.set(Number(minor), {
+      job: parseJob(state, section),
+      isQueued: flags[1] === "a",
+      isHeld: flags[2] === "p" || flags[3] === "u",
+      usedKiB: written + read,
+    });
+  }
+  return devices;
+}
+
+function parseJob(state: string, section: string): DrbdJob | null {
+  const [, paused, kind, side] = /^(Paused)?(Sync|Verify)([ST])/.exec(state) ?? [];
+  if (kind === undefined) return null;
+
+  const job = { isSource: side === "S", isPaused: paused !== undefined };
+  if (kind === "Sync") {
+    const readBytes = job.isSource ? KIB * readCounter(section, "dr") : undefined;
+    return { ...job, doing: "copying", leftBytes: KIB * readCounter(section, "oos"), readBytes };
+  }
+  const [, left = 0, unit] = /\((\d+)\/\d+\)([KM])/.exec(section) ?? [];
+  return { ...job, doing: "comparing", leftBytes: Number(left) * (unit === "M" ? KIB ** 2 : KIB) };
+}
+
+function readCounter(text: string, name: string): number {
+  return Number(new RegExp(` ${name}:(\\d+)`).exec(text)?.[1] ?? 0);
+}
+
+/** Returns how many bytes differ between the copies, given `drbdsetup status --statistics`. */
 export function differing(text: string): number {
-  return KIB * Number(/ out-of-sync:(\d+)/.exec(text)?.[1] ?? 0);
-}
-
-/**
- * Estimates the milliseconds until 100 %, from two samples; null if there was no progress between
- * them.
- */
-export function timeLeft(
-  first: { readonly at: number; readonly percent: number },
-  now: { readonly at: number; readonly percent: number },
-): number | null {
-  const done = now.percent - first.percent;
-  return done > 0 ? Math.round((100 - now.percent) / done * (now.at - first.at)) : null;
+  return KIB * readCounter(text, "out-of-sync");
 }

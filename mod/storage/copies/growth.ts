@@ -18,13 +18,20 @@ export interface GrowingCopy {
   /** The size of this node's device. */
   readonly deviceBytes: number;
   readonly state:
-    | Pick<DrbdState, "isPrimary" | "isPeerPrimary" | "isConnected" | "isFrozen">
+    | Pick<
+      DrbdState,
+      "isPrimary" | "isPeerPrimary" | "isConnected" | "isFrozen" | "isReached" | "peer"
+    >
     | null;
 }
 
 export interface Resize {
-  /** `alone`: ahead of the old copy. `behind`: this is the old copy. Both need DRBD disconnected. */
-  readonly mode: "together" | "alone" | "behind";
+  /**
+   * `alone`: ahead of the old copy. `behind`: this is the old copy. Both need DRBD disconnected.
+   * `reconnect`: during a resynchronization. DRBD moves its metadata at one new connection, agrees on
+   * the size at the next, and goes on copying where it was.
+   */
+  readonly mode: "together" | "alone" | "behind" | "reconnect";
   /** True if the disk takes the whole device, whatever DRBD knows of the peer. */
   readonly isForced: boolean;
   /** True if the new part is empty, and need not be copied. */
@@ -38,7 +45,14 @@ export function chooseResize(disk: ReplicatedDisk, copy: GrowingCopy): Resize | 
   if (state?.isFrozen) return null;
 
   if (!isVolume || disk.current.length !== 1) {
-    if (!state?.isPrimary || !state.isConnected) return null;
+    if (!state?.isPrimary) return null;
+    if (!state.isConnected) {
+      const areEnlarged = disk.nodes.every((node) => (disk.offered[node] ?? 0) >= (disk.size ?? 0));
+      const isCopying = state.isReached && state.peer === "Inconsistent";
+      return areEnlarged && isCopying
+        ? { mode: "reconnect", isForced: false, isClean: false }
+        : null;
+    }
     return { mode: "together", isForced: false, isClean: isVolume && thin.length === 2 };
   }
 

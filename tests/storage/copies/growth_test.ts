@@ -7,6 +7,9 @@ import { chooseResize } from "../../../mod/storage/mod.ts";
 const CASES = [
   ["ab", "disk primary connected", 0, "together"],
   ["a", "disk primary", 0, ""],
+  ["a", "disk primary copying", 204, "reconnect"],
+  ["a", "disk primary copying", 104, ""],
+  ["a", "disk primary", 204, ""],
   ["ab", "primary connected", 0, "together clean"],
   ["ab", "primary connected thick", 0, "together"],
   ["ab", "follower connected", 204, ""],
@@ -34,13 +37,15 @@ Deno.test("a current copy is resized with its peer or by force, and an old one n
       isNew: false,
       size: 200,
       current: [...current],
-      offered: { b: offered },
+      offered: { a: 204, b: offered },
       formerPools: { b: "pve/data", ...!words.includes("thick") && { a: "pve/data" } },
     };
     const state = {
       isPrimary: words.includes("primary"),
       isPeerPrimary: words.includes("follower"),
       isConnected: words.includes("connected"),
+      isReached: /connected|copying/.test(words),
+      peer: words.includes("copying") ? "Inconsistent" : "UpToDate",
       isFrozen: words.includes("frozen"),
     };
     const copy = { self: "a", isVolume: !words.includes("disk"), deviceBytes: 204, state };

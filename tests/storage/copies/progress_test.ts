@@ -1,41 +1,40 @@
 /** What DRBD reports about copying and comparing, and when copies are compared. */
 import assert from "node:assert/strict";
 import { needsComparison } from "../../../mod/storage/copies/comparison.ts";
-import { differing, parseProgress, timeLeft } from "../../../mod/storage/copies/drbd_progress.ts";
+import { differing, parseDevices } from "../../../mod/storage/copies/drbd_progress.ts";
 
-/** Printed by drbd-utils 9.22 with the kernel's DRBD 8.4.11. */
-function status(replication: string, done: string, outOfSync: number): string {
-  return `data role:Primary suspended:no
-    write-ordering:flush
-  volume:0 minor:200 disk:UpToDate
-      size:65496 read:17716 written:20480 al-writes:13 bm-writes:0
-  peer connection:Connected role:Secondary congested:no
-    volume:0 replication:${replication} peer-disk:Inconsistent${done}
-        resync-suspended:no
-        received:0 sent:38196 out-of-sync:${outOfSync} pending:0 unacked:0
+/** In the form that DRBD 8.4.11 prints. */
+const OVERVIEW = `version: 8.4.11 (api:1/proto:86-101)
+ 0: cs:PausedSyncS ro:Primary/Secondary ds:UpToDate/Inconsistent C ra----
+    ns:496 nr:0 dw:4 dr:496 al:8 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:16
+ 1: cs:PausedSyncT ro:Secondary/Primary ds:Inconsistent/UpToDate C r-p---
+    ns:0 nr:496 dw:496 dr:0 al:8 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:16
+ 2: cs:Unconfigured
+ 3: cs:SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate C r-----
+    ns:0 nr:756 dw:756 dr:0 al:8 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:8
+\t[====>...............] sync'ed: 25.0% (8/16344)K
+\tfinish: 0:00:58 speed: 252 (252) want: 240 K/sec
+
+200: cs:VerifyS ro:Primary/Secondary ds:UpToDate/UpToDate C r-----
+    ns:22556 nr:0 dw:8 dr:29656 al:24 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:0
+\t[=======>............] verified: 40.0% (15320/20440)M
+201: cs:StandAlone ro:Primary/Unknown ds:UpToDate/Outdated   r--u--
+    ns:0 nr:0 dw:1 dr:2 al:24 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:4
 `;
-}
 
-Deno.test("parseProgress() reads DRBD's progress", () => {
-  assert.deepEqual(
-    parseProgress(status("SyncSource", " done:27.05", 47780), ""),
-    { doing: "copying", percent: 27.05, differing: 47780 * 1024 },
-  );
-  const overview = [[20, "55.0"], [200, " 7.1"], [2000, "90.0"]].map(([minor, percent]) =>
-    `\n${minor}: cs:VerifyS ro:Primary/Secondary\n    ns:0 oos:12\n\t[>...] verified: ${percent}% (1/2)K`
-  ).join("");
-  assert.deepEqual(
-    parseProgress(status("VerifyS", " done:99.98", 12), overview),
-    { doing: "comparing", percent: 7.1, differing: 12 * 1024 },
-  );
-  assert.equal(parseProgress(status("Established", "", 12), ""), null);
-  assert.equal(differing(status("Established", "", 12)), 12 * 1024);
-  assert.equal(parseProgress("no such resource", ""), null);
-});
-
-Deno.test("timeLeft() extrapolates from the progress since the start", () => {
-  assert.equal(timeLeft({ at: 0, percent: 20 }, { at: 10_000, percent: 40 }), 30_000);
-  assert.equal(timeLeft({ at: 0, percent: 20 }, { at: 10_000, percent: 20 }), null);
+Deno.test("parseDevices() reads each device's job, what holds it back, and its other use", () => {
+  const rows = [...parseDevices(OVERVIEW)].map(([minor, { job, isQueued, isHeld, usedKiB }]) => {
+    const flags = Object.entries({ ...job, isQueued, isHeld }).filter(([, is]) => is === true);
+    return [minor, job?.doing, job?.leftBytes, flags.map(([flag]) => flag).join(), usedKiB];
+  });
+  assert.deepEqual(rows, [
+    [0, "copying", 16_384, "isSource,isPaused,isQueued", 500],
+    [1, "copying", 16_384, "isPaused,isHeld", 496],
+    [3, "copying", 8192, "", 0],
+    [200, "comparing", 15_320 * 1024 ** 2, "isSource", 8],
+    [201, undefined, undefined, "isHeld", 3],
+  ]);
+  assert.equal(differing("received:0 sent:38196 out-of-sync:12 pending:0"), 12 * 1024);
 });
 
 Deno.test("copies are compared weekly, at night, and only if both are current", () => {

@@ -89,7 +89,7 @@ export async function advanceGrowth(
   const { bytes, shortage } = copy.shortage === null
     ? copy
     : await enlargeDevice(name, disk, { copy, parts });
-  const isGrowing = isShortOfSize(disk);
+  const isGrowing = isShortOfSize(disk, diskBytes(disk.minor));
   const isReady = isGrowing && shortage === null;
   const resize = chooseResize(disk, { ...parts, deviceBytes: bytes, state: parts.state() });
   const refusal = isReady && resize !== null ? await resizeDisk(name, resize) : null;
@@ -150,6 +150,7 @@ async function resizeDisk(
   const resize = (...options: readonly string[]) =>
     run("drbdadm", "--", ...isForced ? [FORCED] : [], ...options, "resize", name);
   if (mode !== "together") await run("drbdadm", "disconnect", name);
+  if (mode === "reconnect") return await run("drbdadm", "connect", name).then(() => null);
   const first = await (isClean ? resize(CLEAN) : resize());
   const { code, said } = first.errors.includes(UNKNOWN_PROTOCOL) ? await resize() : first;
   // The current copy is connected with the next regular attempt, so the old one has time to follow.
@@ -157,9 +158,9 @@ async function resizeDisk(
   return mode === "alone" && code !== 0 ? said : null;
 }
 
-/** True if DRBD's device on this host has yet to reach the size in the record. */
-export function isShortOfSize({ isNew, minor, size }: ReplicatedDisk): boolean {
-  return !isNew && diskBytes(minor) < (size ?? 0);
+/** True if DRBD's device, which has `bytes`, has yet to reach the size in the record. */
+export function isShortOfSize({ isNew, size }: ReplicatedDisk, bytes: number): boolean {
+  return !isNew && bytes < (size ?? 0);
 }
 
 /** Returns the usable size of the DRBD device; 0 if it does not exist yet. */

@@ -1,4 +1,5 @@
 /** The tasks that give a service a replicated disk with a file system, and take it away. Pure. @module */
+import { formatWork } from "../../../explain/mod.ts";
 import { diskPath } from "../../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { groupId } from "../../../ha/mod.ts";
@@ -191,9 +192,9 @@ export function awaitStandby({ service: { name }, source, standby }: Plan): Task
       if (disk.current.includes(standby)) return DONE;
       const fault = faultOf(disk);
       if (fault !== null) throw new ProblemError("storage.no-copy", fault);
-      const work = statusOfDisk(cluster, name)?.work ?? null;
+      const { work = null, size_bytes: size = null } = statusOfDisk(cluster, name) ?? {};
       if (work !== null) {
-        return { wait: `copying the disk to ${standby}: ${Math.floor(work.percent)} %` };
+        return { wait: `copying the disk to ${standby}: ${formatWork(work, size)}` };
       }
       // The time limit counts from the start of the copy, so it cannot apply to its last moment.
       const isAway = cluster.status.nodes.some((node) =>
