@@ -38,6 +38,7 @@ import { DISK_OPERATION_MUTANTS } from "./operations/disks.ts";
 import { DRILL_OPERATION_MUTANTS } from "./operations/drills.ts";
 import { RUNNER_MUTANTS } from "./operations/runner.ts";
 import { PACEMAKER_MUTANTS } from "./operations/pacemaker.ts";
+import { IN_PLACE_MUTANTS } from "./operations/in_place.ts";
 import { JOB_MUTANTS } from "./operations/jobs.ts";
 import { PROTECT_MUTANTS } from "./operations/protect.ts";
 import { PLACE_MUTANTS } from "./places.ts";
@@ -289,6 +290,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOB_MUTANTS,
   ...CLIENT_MUTANTS,
   ...PROTECT_MUTANTS,
+  ...IN_PLACE_MUTANTS,
   ...PLACE_MUTANTS,
   ...PROTECTION_MUTANTS,
   ...DISK_MUTANTS,

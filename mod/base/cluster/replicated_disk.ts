@@ -8,6 +8,7 @@
 import { decodeText, encodeText } from "../codec/bytes.ts";
 import { isNodeName } from "../id.ts";
 import { parseIp } from "../ip.ts";
+import { type FormerMount, isFormerMount } from "../replication/in_place.ts";
 import { isSoleGrant, type OwnableRecord } from "../replication/sole_owner.ts";
 import { DISKS_FOLDER } from "../tree_paths.ts";
 import { type CopyFacts, NO_FACTS, parseFacts } from "./disk_facts.ts";
@@ -144,6 +145,8 @@ export interface ReplicatedDisk extends DiskCopies, CopyFacts {
   readonly replacedAt?: number;
   /** The DRBD options in which this disk differs from pentad's defaults. */
   readonly tuning: DiskTuning;
+  /** Present if the disk began as a volume with data, which was protected in place. */
+  readonly inPlace?: FormerMount;
 }
 
 /** Default field values for a replicated disk in its normal state. */
@@ -230,6 +233,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
   if (!isSizes(offered) || !isTuning(tuning) || facts === null) return null;
   if (growth !== undefined && !isGrowth(growth)) return null;
   if (sole !== undefined && !isSoleGrant(sole)) return null;
+  if (found.inPlace !== undefined && !isFormerMount(found.inPlace)) return null;
   const isWhole = nodes.length === 2 && nodes.every(isNodeName) &&
     Object.values(devices).every(isPlace) &&
     current.length > 0 &&
@@ -248,6 +252,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
     size: size === null ? null : Number(size),
     ...(growth !== undefined && { growth }),
     ...(sole !== undefined && { sole }),
+    ...(found.inPlace !== undefined && { inPlace: found.inPlace }),
     ...(isBetween(found.replacedAt, 0) && { replacedAt: Number(found.replacedAt) }),
     ...(found.unconfirmed === true && { current: [], lastCurrent: current }),
   };

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { InPlaceVerbs } from "../replication/in_place.ts";
 import type { ComparisonVerbs } from "../server/comparison_verbs.ts";
 import type { GuestServerVerbs } from "../server/guest.ts";
 import type { SourceVerbs } from "../server/source/verbs.ts";
@@ -54,7 +55,7 @@ export interface DatabaseDirectory {
 }
 
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
-export interface DataVerbs extends SourceVerbs, ComparisonVerbs, GuestServerVerbs {
+export interface DataVerbs extends SourceVerbs, ComparisonVerbs, GuestServerVerbs, InPlaceVerbs {
   "start-server"(request: ServerStart): number;
   "format-disk"(request: { device: string; inodes: number; isZeroed?: boolean }): void;
   "grow-file-system"(request: { root: string; device: string }): void;

@@ -372,6 +372,12 @@ export const FEATURES: readonly Feature[] = [
         ...await recordsIn(cluster, DATABASES_FOLDER, (record) => "sole" in record),
       ],
   },
+  {
+    name: "in-place-volumes",
+    what: "volumes that are protected in place",
+    remedy: "pentad unprotect NAME",
+    uses: (cluster) => recordsIn(cluster, DISKS_FOLDER, (record) => "inPlace" in record),
+  },
   ...KINDS.filter(({ feature }) => feature === undefined).map(featureOfKind),
 ];
 

@@ -35,8 +35,11 @@ export async function signatureOf(device: string): Promise<Signature> {
 }
 
 /** Returns the identity of the copy on `device`, which is or backs `place`; null if it has none. */
-export async function identityOf(place: string, device: string): Promise<CopyIdentity | null> {
-  const { uuid } = await signatureOf(device);
+export async function identityOf(
+  place: string,
+  device: string,
+  uuid: string | null,
+): Promise<CopyIdentity | null> {
   if (uuid === null) return null;
   // A link, such as that of a logical volume, already follows its device. So does a file.
   const isKernelName = place.startsWith("/dev/") && await targetOf(place) === place;

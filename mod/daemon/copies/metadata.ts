@@ -3,10 +3,11 @@ import type { CopyIdentity } from "../../base/cluster/disk_facts.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { type DrbdState, showsPeerCurrent } from "../../storage/mod.ts";
 import { type Signature, signatureOf } from "./identity.ts";
+import { chooseAttachment } from "./in_place/attachment.ts";
 import { type CopyMarker, readMarker, writeMarker } from "./marker.ts";
 import type { CopyPlaces } from "./places.ts";
 import { must, run } from "./programs.ts";
-import { readSeal } from "./sealing.ts";
+import { type LocalCopy, readDeviceUuid, readSeal } from "./sealing.ts";
 
 /** How often, and how many times, to look for the peer before a copy is overwritten. */
 const [LOOK_MS, LOOKS] = [250, 20];
@@ -36,6 +37,8 @@ export interface CopyDevice {
   /** Path of the device or file, as the record names it. */
   readonly place: string;
   readonly device: string;
+  /** The device for its metadata, if that is external. */
+  readonly metadata?: string | undefined;
   /** Null if the record knows none. */
   readonly identity: CopyIdentity | null;
   /** True if an administrator has asked for a new copy in place of the one on this device. */
@@ -48,20 +51,23 @@ export interface CopyDevice {
   readonly shortage: string | null;
 }
 
+interface MetadataSubject {
+  readonly disk: ReplicatedDisk;
+  readonly copy: CopyDevice;
+  readonly parts: MetadataParts;
+}
+
 /**
  * Prepares a device for DRBD. Refuses a device that contains other data, which DRBD would damage,
  * and an empty device that should hold a current copy.
  */
 export async function provideMetadata(
   name: string,
-  { disk, copy, parts }: {
-    readonly disk: ReplicatedDisk;
-    readonly copy: CopyDevice;
-    readonly parts: MetadataParts;
-  },
+  { disk, copy, parts }: MetadataSubject,
 ): Promise<void> {
+  if (copy.metadata !== undefined) return await provideExternal(name, { disk, copy, parts });
   const { places, self } = parts;
-  const { place, device, identity, isOverwritten, shortage } = copy;
+  const { place, device, identity, isOverwritten } = copy;
   const marker = await readMarker(places, name);
   const found = await signatureOf(device);
   if (isKnown(identity, marker) && found.uuid !== null && found.uuid !== identity.uuid) {
@@ -80,6 +86,43 @@ export async function provideMetadata(
     const isExpected = disk.current.length === 0 || disk.current.includes(self);
     if (!disk.isNew && isExpected) throw empty(device);
   }
+  await createMetadata(name, { disk, copy, parts }, isBlank);
+}
+
+async function provideExternal(name: string, subject: MetadataSubject): Promise<void> {
+  const { disk, copy, parts } = subject;
+  const { place, device, metadata, identity, isOverwritten } = copy;
+  const local = { name, device, metadata, places: parts.places };
+  const marker = await readMarker(parts.places, name);
+  const found = await signatureOf(device);
+  const uuid = await readDeviceUuid(local);
+
+  const isOwn = found.text.includes(` UUID="${disk.inPlace?.uuid}"`);
+  const content = isOwn ? "own" : found.isBlank ? "blank" : "foreign";
+  const hasMetadata = uuid !== null &&
+    (isKnown(identity, marker) ? uuid === identity.uuid : marker.made === place);
+  const attachment = chooseAttachment({ content, hasMetadata, isOverwritten }, disk, parts.self);
+  if (attachment === "refuse") {
+    if (!isOwn) throw found.isBlank ? empty(device) : notEmpty(device, found, "is not empty");
+    throw new LostCopyError(
+      `DRBD's metadata for "${device}" is gone; to fill that from the other copy, run ` +
+        `pentad disk replace ${name} --on ${parts.self}`,
+    );
+  }
+
+  parts.onSeal(attachment === "keep" ? await readSeal(local) : null);
+  if (attachment !== "keep") await createMetadata(name, subject, attachment === "begin");
+}
+
+/** Unless `isBlank`, this gives up a copy, so the other one must be whole. */
+async function createMetadata(
+  name: string,
+  { disk, copy, parts }: MetadataSubject,
+  isBlank: boolean,
+): Promise<void> {
+  const { places } = parts;
+  const { place, device, metadata, identity, shortage } = copy;
+  const marker = await readMarker(places, name);
   if (shortage !== null) throw new Error(shortage);
   const mayGo = isBlank ||
     (disk.current.length > 0 && await hasWholePeer(name, parts) && await parts.giveUpCopy());
@@ -88,9 +131,15 @@ export async function provideMetadata(
   await writeMarker(places, name, { ...marker, replaced: former });
   await must("drbdadm", "create-md", "--force", name);
   // drbdadm keeps the UUID of the metadata that it overwrites.
-  const replaced = (await signatureOf(device)).uuid === former ? "" : former;
-  const blank = disk.isNew ? place : "";
+  const replaced = await readCopyUuid({ name, device, metadata, places }) === former ? "" : former;
+  const blank = disk.isNew && metadata === undefined ? place : "";
   await writeMarker(places, name, { ...marker, made: place, blank, replaced });
+}
+
+/** Returns the device UUID in a copy's metadata; null if there is none. */
+export async function readCopyUuid(copy: LocalCopy): Promise<string | null> {
+  if (copy.metadata !== undefined) return await readDeviceUuid(copy);
+  return (await signatureOf(copy.device)).uuid;
 }
 
 /** True if the record has an identity for this host's copy, and that identity still applies. */

@@ -41,6 +41,11 @@ export function pairIn(text: string): string | null {
   return named ?? /^ +shared-secret "(pair-\d+)";$/m.exec(text)?.[1] ?? null;
 }
 
+/** Extracts the device with this host's metadata from such a file, if that is external. */
+export function metadataIn(text: string): string | undefined {
+  return /^ +meta-disk (\/\S+);$/m.exec(text)?.[1];
+}
+
 /** Extracts the shared secret from a resource file that pentad wrote. */
 export function secretIn(text: string): string | null {
   return /^ +shared-secret "([\w-]+)";$/m.exec(text)?.[1] ?? null;
@@ -61,6 +66,8 @@ export interface ResourceParts {
   /** The name of the node for which the resource file is written. */
   readonly self: string;
   readonly device: string;
+  /** The device for this node's metadata, if that is external. */
+  readonly metadata?: string | undefined;
   /** DRBD's shared secret; by default, the id of the pair. */
   readonly secret?: string | undefined;
 }
@@ -77,7 +84,8 @@ export function resourceText(
     ReplicatedDisk,
     "nodes" | "devices" | "minor" | "port" | "tuning"
   >,
-  { hosts, helper, self, device, secret = pairOf(name, { nodes }) }: ResourceParts,
+  { hosts, helper, self, device, metadata = "internal", secret = pairOf(name, { nodes }) }:
+    ResourceParts,
 ): string {
   const values = { ...DEFAULT_TUNING, ...tuning };
   const optionsOf = (section: "net" | "disk") => {
@@ -98,7 +106,7 @@ export function resourceText(
       `  floating ${address} {`,
       `    device /dev/drbd${minor};`,
       `    disk ${disk};`,
-      "    meta-disk internal;",
+      `    meta-disk ${node === self ? metadata : "internal"};`,
       "  }",
     ];
   });

@@ -3,6 +3,7 @@ import { type CopyIdentity, findPools } from "../../base/cluster/disk_facts.ts";
 import { decodePool, isFilePath, isToBeMade } from "../../base/cluster/disk_place.ts";
 import { isReservedName, type ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
+import { hasExternalMetadata } from "../../base/replication/in_place.ts";
 import { isThere } from "../../host/linux/fs/files.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import {
@@ -24,11 +25,20 @@ import {
 } from "./growth/growth.ts";
 import { answersPath } from "./helper.ts";
 import { identityOf, locate, signatureOf } from "./identity.ts";
+import { guardVolume, releaseClaim, removeGuards } from "./in_place/guard.ts";
+import { deleteMetadataFile, openMetadataFile } from "./in_place/metadata_file.ts";
 import type { PeerSecret } from "./peer_secret.ts";
 import { type CopyPlaces, installHelper, link } from "./places.ts";
 import { must, run } from "./programs.ts";
 import { readMarker, removeMarker, writeMarker } from "./marker.ts";
-import { type CopyDevice, empty, isKnown, LostCopyError, provideMetadata } from "./metadata.ts";
+import {
+  type CopyDevice,
+  empty,
+  isKnown,
+  LostCopyError,
+  provideMetadata,
+  readCopyUuid,
+} from "./metadata.ts";
 import { deviceIn, hostsIn, pairIn, pairOf, resourceText, secretIn } from "./resource_file.ts";
 import { limitDiscards, tuneForPool } from "./thin_pools.ts";
 import {
@@ -159,7 +169,8 @@ export async function setUpCopy(
     );
   }
   const copy = await volumeOf(name, disk, parts);
-  const { place, device } = copy;
+  const { place, device, metadata } = copy;
+  if (disk.inPlace) await guardVolume(name, disk.inPlace, metadata === undefined ? null : device);
   // A takeover must not wait for LVM, so a known copy's pool is measured only in the background.
   const pool = copy.identity === null || copy.isOverwritten
     ? await measurePool(place, decodePool(disk.devices[self] ?? "") !== null)
@@ -171,7 +182,11 @@ export async function setUpCopy(
   const lacksOrigin = parts.origin !== undefined && parts.origin.places[self] === undefined;
   const named = copy.identity?.path ? device : place;
   const marker = await readMarker(parts.places, name);
-  const identity = isKnown(copy.identity, marker) ? copy.identity : await identityOf(named, device);
+  const identity = isKnown(copy.identity, marker) ? copy.identity : await identityOf(
+    named,
+    device,
+    await readCopyUuid({ name, device, metadata, places: parts.places }),
+  );
   return {
     place,
     identity: identity &&
@@ -195,7 +210,7 @@ async function attach(
     readonly parts: CopyParts;
   },
 ): Promise<void> {
-  const text = textOf(name, { disk, device: copy.device, old: old ?? "", parts });
+  const text = textOf(name, { disk, copy, old: old ?? "", parts });
   const isAttached = !["", "Diskless"].includes(parts.state()?.own ?? "");
   const former = deviceIn(old ?? "");
   const isMoved = former !== "" && former !== copy.device;
@@ -208,6 +223,7 @@ async function attach(
   if (isAnew) parts.backoff.forget(name);
   if (old === text) refuseDuringBackoff(name, disk, parts);
   if (!isAttached || isAnew) await provideMetadata(name, { disk, copy, parts });
+  if (disk.inPlace) await releaseClaim(name);
   await must("drbdadm", "adjust", name);
   if (!isAttached) parts.backoff.noteAttachment(name, performance.now());
 }
@@ -234,9 +250,9 @@ async function takeMinor(name: string, number: number, places: CopyPlaces): Prom
 /** Returns the resource file. What is unknown about the other node stays as in the `old` file. */
 function textOf(
   name: string,
-  { disk, device, old, parts }: {
+  { disk, copy: { device, metadata }, old, parts }: {
     readonly disk: ReplicatedDisk;
-    readonly device: string;
+    readonly copy: CopyDevice;
     readonly old: string;
     readonly parts: CopyParts;
   },
@@ -253,6 +269,7 @@ function textOf(
     helper: parts.places.helper,
     self: parts.self,
     device,
+    metadata,
     secret,
   });
 }
@@ -320,11 +337,14 @@ async function volumeOf(
   }
   const isInDoubt = disk.current.length === 0 && !isOverwritten && metadataEnd === 0;
   const device = await (isInDoubt ? openUnlessLost : openVolume)(located ?? place);
-  const room = await prepareDevice(name, disk, { copy: { place, device }, parts });
+  const isExternal = hasExternalMetadata(name, disk, place);
+  const metadata = isExternal ? await openMetadataFile(name, disk) : undefined;
+  const room = await prepareDevice(name, disk, { copy: { place, device, metadata }, parts });
   // Another device that has taken over the name is used only if it is empty.
   return {
     place,
     device,
+    metadata,
     identity,
     isOverwritten: isOverwritten && located !== null,
     isFreshClone,
@@ -385,6 +405,8 @@ export async function takeDownCopy(name: string, places: CopyPlaces): Promise<vo
   }
   const { made, goes, blank } = await readMarker(places, name);
   await closeVolume(made);
+  await deleteMetadataFile(name);
+  await removeGuards(name);
   if (goes !== "") await deleteVolume(goes);
   // Wipe DRBD's signature, or the next attempt to create the disk would reject the device as not
   // empty.

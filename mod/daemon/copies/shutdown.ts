@@ -4,7 +4,7 @@ import { readSmallText } from "../../host/linux/fs/off_thread.ts";
 import type { CopyPlaces } from "./places.ts";
 import { must } from "./programs.ts";
 import type { CopyRecords } from "./records.ts";
-import { deviceIn } from "./resource_file.ts";
+import { deviceIn, metadataIn } from "./resource_file.ts";
 import { writeSeal } from "./sealing.ts";
 import { resourceFile } from "./setup.ts";
 
@@ -36,11 +36,12 @@ export async function sealCopies(names: readonly string[], parts: ShutdownParts)
 
 async function sealCopy(name: string, { records, places, say }: ShutdownParts): Promise<void> {
   try {
-    const device = deviceIn(await readSmallText(resourceFile(name)) ?? "");
+    const text = await readSmallText(resourceFile(name)) ?? "";
+    const device = deviceIn(text);
     if (device === "" || !records.seals.maySeal(name)) return;
     // This demotes a writer first, and changes nothing if a program still has the disk open.
     await must("drbdsetup", "down", name);
-    await writeSeal({ name, device, places }, records.boot);
+    await writeSeal({ name, device, metadata: metadataIn(text), places }, records.boot);
   } catch (error) {
     say(`disk ${name}: the copies will be compared after the next boot: ${messageOf(error)}`);
   }

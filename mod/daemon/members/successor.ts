@@ -30,6 +30,7 @@ import { diskBytes } from "../copies/growth/growth.ts";
 import { SPARE, volumeBytes } from "../copies/volumes.ts";
 import type { TreeParts } from "./edit_tree_file.ts";
 import { changeRecords } from "./records.ts";
+import { hasExternalMetadata } from "../../base/replication/in_place.ts";
 
 /** Records that the next host with the member's name has empty copies. Throws if that is unsafe. */
 export function passCopiesOn(parts: TreeParts, request: ReplaceRequest): Promise<void> {
@@ -89,12 +90,18 @@ function recordsOf<R>(
 }
 
 function disksOf(tree: RecordTree, node: string): readonly DiskNeed[] {
-  return recordsOf(tree, DISK_KIND, node).map(([name, { devices, size, minor, addresses }]) => ({
+  return recordsOf(tree, DISK_KIND, node).map((
+    [name, { devices, size, minor, addresses, inPlace }],
+  ) => ({
     kind: "disk",
     name,
     place: devices[node] ?? "",
     // A device of the former size has no more room than DRBD's metadata takes.
-    bytes: size === null ? diskBytes(minor) : volumeBytes(size),
+    bytes: size === null
+      ? diskBytes(minor)
+      : hasExternalMetadata(name, { inPlace }, devices[node] ?? "")
+      ? size
+      : volumeBytes(size),
     spare: SPARE,
     address: addresses[node] ?? null,
   }));

@@ -4,7 +4,7 @@ import { ask, type Asking } from "../calls.ts";
 import { newDisk, placeOf } from "../disks/new_disk.ts";
 import { allDisks } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
-import { isGuestServer, isWaived, type Plan } from "../protect/plan.ts";
+import { isGuestServer, isWaived, needsNewVolume, type Plan } from "../protect/plan.ts";
 import { recipeOf } from "../protect/recipes.ts";
 import { describeFileCost, fitSize } from "./places.ts";
 import { listFlows } from "./ports.ts";
@@ -33,11 +33,16 @@ export function* tryPlan(
   const needs = status.nodes.filter(({ name }) => name === source || name === standby).map((
     { name, armed },
   ) =>
-    [name, { module: disk !== null, volume, watchdog: !armed && !fenced.includes(name) }] as const
+    [name, {
+      module: disk !== null,
+      volume: needsNewVolume(plan, name) ? volume : null,
+      watchdog: !armed && !fenced.includes(name),
+    }] as const
   );
   const trials = yield* runTrials(new Map(needs), flows, status);
 
-  const size = disk === null || request.size !== undefined ? null : fitSize(disk, trials.reports);
+  const isFixed = request.size !== undefined || plan.inPlace !== undefined;
+  const size = disk === null || isFixed ? null : fitSize(disk, trials.reports);
   if (disk !== null && size !== null && size < disk.size) {
     // A smaller disk may go to another place, which must be tried too.
     const notes = [...new Set([...service.notes ?? [], SMALLER_DISK])];
@@ -46,7 +51,11 @@ export function* tryPlan(
   }
 
   const lacks: string[] = [];
-  const notes = [...service.notes ?? [], ...disk ? describeFileCost(disk, trials.reports) : []];
+  const content = disk && plan.inPlace ? { ...disk, bytes: disk.size } : disk;
+  const notes = [
+    ...service.notes ?? [],
+    ...content ? describeFileCost(content, trials.reports) : [],
+  ];
   for (const finding of [...trials.findings, ...reportBlocked(flows, trials)]) {
     const [{ key, isMinor }, line] = [finding, formatFinding(finding)];
     if (isMinor) notes.push(line);

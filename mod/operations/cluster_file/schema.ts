@@ -266,6 +266,7 @@ function services(): SectionSchema {
     size: asText(size),
     place: LINE.optional(),
     standby: asText(LINE).optional(),
+    standby_device: LINE.optional(),
   });
   return { description: "Protected services, with the options of pentad protect", name, entry };
 }

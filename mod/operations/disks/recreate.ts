@@ -54,6 +54,12 @@ export function recreated(
     readonly now: number;
   },
 ): ReplicatedDisk {
+  if (disk.inPlace !== undefined) {
+    const why = `${name} was protected in place, and pentad never empties such a volume: run ` +
+      `pentad ha remove group:${name} and pentad disk remove ${name}, restore your files, and ` +
+      "protect the service again";
+    throw new ProblemError("storage.copy-unready", why);
+  }
   const present = disk.nodes.filter((node) => members.includes(node));
   const holder = present.find((node) => disk.flaws[node] !== "incomplete");
   if (holder !== undefined) {

@@ -54,12 +54,14 @@ function describeService(plan: Plan, files: Draft): Entry {
     jobs: request.jobs,
     waive: readRequirements(files, service.resource).waived,
     disk: request.disk,
-    size: disk === null ? undefined : `${disk.size / bytes}${unit}`,
+    // A size would ask a new cluster to copy the volume.
+    size: disk === null || plan.inPlace ? undefined : `${disk.size / bytes}${unit}`,
     recover_on: disk !== null && readRecovery(plan, { files }) === "storage"
       ? "storage"
       : undefined,
     place: request.place,
     standby: request.standby,
+    standby_device: request.standby_device,
   });
 }
 

@@ -9,15 +9,10 @@ import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { membersOf, mustBeMembers, usage } from "../disks/stored.ts";
 import { mustKnowRouting } from "../files/hook_checks.ts";
 import type { Cluster } from "../operation.ts";
-import {
-  describeVolumes,
-  measure,
-  mustBeApart,
-  mustStay,
-  resolveDirectories,
-} from "./directories.ts";
+import { describeVolumes, mustBeApart, mustStay, resolveDirectories } from "./directories.ts";
 import { describeCheck } from "./group/check.ts";
 import { describeOutlook } from "./advice.ts";
+import { planDisk } from "./in_place/planning.ts";
 import { addLink } from "./link.ts";
 import { describeRecovery } from "./group/recovery.ts";
 import { addChecksums, findNeeds, type Needs } from "./needs.ts";
@@ -25,6 +20,7 @@ import {
   applyChange,
   isRestarting,
   isServer,
+  listCopied,
   pickRouting,
   type Plan,
   type ProtectRequest,
@@ -68,8 +64,8 @@ export function* firstLook(
   if (request.place !== undefined) {
     yield* mustStay(request.place, [service, ...others.map((each) => each.service)]);
   }
-  const { disk, owners } = yield* measure(service, request.size);
-  const plan = { recipe: recipe.name, request, service, address, source, standby, hosts: {}, disk };
+  const outline = { recipe: recipe.name, request, service, address, source, standby, hosts: {} };
+  const { plan, owners } = yield* planDisk({ ...outline, disk: null }, cluster);
   return yield* addNeeds(yield* addLink(plan, cluster), owners, cluster);
 }
 
@@ -82,7 +78,7 @@ export function* addNeeds(
   const needs = yield* findNeeds(plan, owners, files);
   const notes = [
     ...plan.service.notes ?? [],
-    ...yield* describeVolumes(plan.service, "protect"),
+    ...yield* describeVolumes({ ...plan.service, directories: listCopied(plan) }, "protect"),
     ...describeCheck(plan, plan.request.check, cluster),
     ...yield* describeClients(plan, needs.requirements ?? []),
     ...describeOutlook({ plan, needs }, [], cluster),

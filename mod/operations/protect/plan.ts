@@ -1,4 +1,5 @@
 /** What `protect` has found out, from which its tasks follow. Pure. @module */
+import type { OwnVolume } from "../../base/replication/in_place.ts";
 import { readProtectedRecord } from "../../base/requirements/protected_record.ts";
 import { matchesWaiver } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
@@ -40,6 +41,8 @@ export interface ProtectRequest {
   /** The volume group or directory in which each host creates the disk. */
   readonly place?: string | undefined;
   readonly standby?: string | undefined;
+  /** The empty device on which the standby keeps its copy of a volume that is protected in place. */
+  readonly standby_device?: string | undefined;
   /** The interface or network for replication. */
   readonly link?: string | undefined;
 }
@@ -151,6 +154,8 @@ export interface Plan<Details = unknown> {
   readonly hosts: Readonly<Record<string, HostFacts>>;
   /** Null if the service has no directories. */
   readonly disk: DiskPlan | null;
+  /** The volume that becomes the disk. `disk` then counts only what is copied or renamed. */
+  readonly inPlace?: OwnVolume;
   /** Where its data is replicated. Not recorded, and absent from a change. */
   readonly link?: Link;
   readonly unmanaged?: Unmanaged | undefined;
@@ -255,6 +260,16 @@ export function readChecksums({ details }: Service): Checksums {
 
 export function listFiles(service: Service): readonly string[] {
   return service.files ?? Object.keys(readChecksums(service));
+}
+
+/** Returns the directories that are copied to the disk, or back from it. */
+export function listCopied({ service, inPlace }: Plan): readonly Directory[] {
+  return service.directories.filter(({ path }) => path !== inPlace?.path);
+}
+
+/** Returns false if the node's copy is on a device of the administrator's, which pentad never deletes. */
+export function needsNewVolume({ inPlace, source, request }: Plan, node: string): boolean {
+  return inPlace === undefined || (node !== source && request.standby_device === undefined);
 }
 
 /** Where the original of a directory with data is kept. */

@@ -6,7 +6,15 @@ import { holdsLogins } from "../../base/requirements/places.ts";
 import { formatBytes } from "../../base/size.ts";
 import { counted } from "../../base/text/counted.ts";
 import { listLinkLines } from "./link.ts";
-import { isGrowing, isRestarting, isServer, originalOf, pickRouting, type Plan } from "./plan.ts";
+import {
+  isGrowing,
+  isRestarting,
+  isServer,
+  listCopied,
+  originalOf,
+  pickRouting,
+  type Plan,
+} from "./plan.ts";
 import { nameSource, type ServerPlan } from "./server/plan.ts";
 import { describeRelease } from "../jobs/release.ts";
 
@@ -14,6 +22,8 @@ import { describeRelease } from "../jobs/release.ts";
 const BASE_PAUSE_S = 3;
 /** A whole server also has its source parked, and its system booted. */
 const SERVER_PAUSE_S = 10;
+/** A volume that stays in place also changes hands, and DRBD is set up or taken down. */
+const IN_PLACE_PAUSE_S = 7;
 /** A copy by rsync looks at every file several times. */
 const FILES_PER_S = 15_000;
 /** A changed file is copied whole, at about half of what a gigabit link carries. */
@@ -42,7 +52,8 @@ export type Outcome = z.infer<ReturnType<typeof outcomeSchema>>;
 
 export function outcomeOf(plan: Plan, lines: readonly string[], standby: string | null): Outcome {
   const { service, source, address } = plan;
-  const fixedS = isServer(plan.request) ? SERVER_PAUSE_S : BASE_PAUSE_S;
+  const serviceS = plan.inPlace && !plan.before ? IN_PLACE_PAUSE_S : BASE_PAUSE_S;
+  const fixedS = isServer(plan.request) ? SERVER_PAUSE_S : serviceS;
   const pauseS = fixedS + plan.service.directories.length +
     Math.round(estimateCopyS(plan));
   const pause = `the service pauses for about ${pauseS} s, plus the time that it needs to stop ` +
@@ -57,6 +68,7 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     ...Object.values(pickRouting(plan.request)),
     ...plan.request.source === undefined ? [] : [plan.request.source],
     ...plan.request.privileged ? ["privileged"] : [],
+    ...plan.inPlace ? [plan.inPlace.device, plan.request.standby_device] : [],
   ];
   return {
     name: service.name,
@@ -135,8 +147,8 @@ function diskLines(plan: Plan): string[] {
   const copy = `${files} ${disk.files === 1 ? "is" : "are"} copied to ${target}`;
   return [
     ...isGrowing(plan) ? [`its disk and the file system grow to ${formatBytes(disk.size)}`] : [],
-    ...plan.service.directories.length === 0 ? [] : [copy],
-    ...plan.service.directories.map(({ path, role }) => {
+    ...describeOwnVolume(plan) ?? (plan.service.directories.length === 0 ? [] : [copy]),
+    ...listCopied(plan).map(({ path, role }) => {
       const having = [source, standby].filter((node) => hosts[node]?.directories.includes(path));
       return role === "data"
         ? `${path} comes from that disk; the present one is kept as ${originalOf(path)} on ` +
@@ -146,11 +158,30 @@ function diskLines(plan: Plan): string[] {
   ];
 }
 
+/** Returns null unless the plan turns a volume into the disk. */
+function describeOwnVolume(
+  { inPlace, before, request, hosts, source, standby }: Plan,
+): string[] | null {
+  if (inPlace === undefined || before !== undefined) return null;
+  const { path, device, bytes } = inPlace;
+  const copy = request.standby_device ?? hosts[standby]?.volume ?? "a new volume";
+  const hasOwn = hosts[standby]?.directories.includes(path);
+  return [
+    `${path} is protected where it lies: ${device} (${
+      formatBytes(bytes)
+    }) becomes the replicated ` +
+    `disk, and ${source} no longer mounts it at boot` + (holdsLogins(path) ? NO_LOGIN : ""),
+    `after the pause, the disk is copied to ${copy} on ${standby}`,
+    ...hasOwn ? [`${standby} keeps its present ${path} as ${originalOf(path)}`] : [],
+  ];
+}
+
 export function unprotectLines(plan: Plan): string[] {
-  const { service, source, address, disk } = plan;
-  const paths = plan.service.directories.map(({ path }) => path).join(", ");
+  const { service, source, address, disk, inPlace } = plan;
+  const paths = listCopied(plan).map(({ path }) => path).join(", ");
   return [
     `${service.resource} is removed; ${source} keeps the service, and starts it at boot`,
+    ...(inPlace ? [`${source} mounts ${inPlace.device} at ${inPlace.path}, also at boot`] : []),
     ...(paths === "" ? [] : [`${source} gets the present content of ${paths}`]),
     ...(disk === null ? [] : ["the disk is no longer replicated; both hosts keep their volumes"]),
     ...(plan.request.jobs ?? []).map((job) => describeRelease(job, source)),

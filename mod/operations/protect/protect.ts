@@ -1,5 +1,6 @@
 /** `protect`: inspects every host, and then takes the tasks of the service's recipe. Pure. @module */
 import * as z from "zod";
+import { isStablePath } from "../../base/cluster/disk_facts.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { GUEST_ID } from "../../base/proxmox/drives.ts";
 import { isAccountNeed } from "../../base/requirements/record.ts";
@@ -27,6 +28,7 @@ import { findActiveNode, findPlan, isBare, lookAgain, wantsChange } from "./chan
 import { firstLook } from "./first_look.ts";
 import { growDisk } from "./group/extend.ts";
 import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
+import { explainCopy } from "./in_place/planning.ts";
 import type { Needs } from "./needs.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import {
@@ -44,7 +46,7 @@ import { listGuestServers, removeRecord, writeRecord } from "./record.ts";
 import { checkServerOptions, mustAskForSame } from "./server/request.ts";
 import { beginRollback, type Rollback, rollBack } from "./server/rollback.ts";
 import { survey } from "./survey.ts";
-import type { DONE, Task } from "./task.ts";
+import { DONE, type Task } from "./task.ts";
 import {
   checkTasks,
   handOver,
@@ -140,6 +142,8 @@ export const PROTECT = operation({
       }),
       link: linkText().optional(),
       standby: nodeName().optional().meta({ description: "Needed with more than two nodes" }),
+      standby_device: z.string().refine(isStablePath, "must be a device under /dev").optional()
+        .meta({ description: "An empty device of the standby, for data on a volume of its own" }),
       plan_only: z.boolean().optional().meta({
         description: "End with the plan. Unlike dry_run, this inspects the other hosts too",
       }),
@@ -291,6 +295,11 @@ function* undo(state: State, cluster: Cluster): Asking<UndoStep<State, Outcome>>
   if (isServer(state.plan.request) && isPastReturn(tasksOf(state.plan), state.position)) {
     return beginRollback(state.plan, cluster);
   }
+  const isFirstCopy = state.plan.inPlace !== undefined && state.plan.before === undefined;
+  if (isFirstCopy && isPastReturn(tasksOf(state.plan), state.position)) {
+    // Only the wait for the standby's copy is left, which may take hours.
+    return settle(state.plan, DONE, cluster);
+  }
   const step = yield* undoTasks(tasksOf(state.plan), state.position, cluster);
   return "isUndone" in step ? step : settle(state.plan, step, cluster);
 }
@@ -310,9 +319,12 @@ function* inspect(state: Inspecting, cluster: Cluster): Asking<Inspecting> {
   };
 }
 
-function mustLackNothing({ lacks, outlook = [] }: Inspecting): void {
+function mustLackNothing({ plan, lacks, outlook = [] }: Inspecting): void {
   if (lacks.length === 0) return;
-  throw new ProblemError("ha.hosts-unready", [...lacks, ...outlook].join("\n"));
+  throw new ProblemError(
+    "ha.hosts-unready",
+    [...lacks, ...explainCopy(plan), ...outlook].join("\n"),
+  );
 }
 
 function beginTasks(state: Inspecting, cluster: Cluster): FirstStep<State, Outcome> {

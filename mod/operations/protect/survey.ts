@@ -8,9 +8,17 @@ import { inspectDirectory } from "./directories.ts";
 import type { Lack } from "./host_calls.ts";
 import { checkNeeds, type Needs, reportAbsent } from "./needs.ts";
 import { judgeUsers, listUsers } from "./other_users.ts";
-import { type HostFacts, isGuestServer, pickRouting, type Plan, type UnitFacts } from "./plan.ts";
+import {
+  type HostFacts,
+  isGuestServer,
+  listCopied,
+  needsNewVolume,
+  pickRouting,
+  type Plan,
+  type UnitFacts,
+} from "./plan.ts";
 import { handsAddressOver } from "./server/source_node.ts";
-import { lookForLines } from "./task.ts";
+import { askDataWorker, lookForLines } from "./task.ts";
 
 /** The programs that a host with a copy of the disk needs, each with its package in Debian. */
 const TOOLS: Readonly<Record<string, string>> = {
@@ -46,7 +54,7 @@ export function* survey(
     ...yield* reportAbsent(tools.flatMap((program) => TOOLS[program] ?? [])),
   ];
   const directories: string[] = [];
-  for (const directory of plan.service.directories) {
+  for (const directory of node === plan.source ? listCopied(plan) : plan.service.directories) {
     const found = yield* inspectDirectory(directory);
     // An earlier mount leaves an empty directory on the standby, which is not worth keeping.
     if (found.exists && (node === plan.source || !found.isEmpty)) directories.push(directory.path);
@@ -64,7 +72,11 @@ export function* survey(
   if (plan.before !== undefined || isGuestServer(plan)) {
     return { facts: { units, directories, settings, volume: null }, lacks };
   }
-  const volume = yield* volumeOf(plan);
+  if (plan.inPlace !== undefined && node === plan.standby) {
+    const request = { volume: plan.inPlace, device: plan.request.standby_device ?? null };
+    lacks.push(...yield* askDataWorker("check-volume-standby", request));
+  }
+  const volume = needsNewVolume(plan, node) ? yield* volumeOf(plan) : null;
   if (volume !== null && typeof volume !== "string") lacks.push(volume);
   const obstacle = plan.address === null || handsAddressOver(plan)
     ? null

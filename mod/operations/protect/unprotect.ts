@@ -17,10 +17,12 @@ import {
 import { describeVolumes, measureTree } from "./directories.ts";
 import { isWanted, partsOfService, rootOf } from "./group/members.ts";
 import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
+import { measureCopied } from "./in_place/planning.ts";
+import { chooseReturnedCopy } from "./in_place/tasks.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
 import { mustPass } from "./preflight.ts";
-import { isGuestServer, type Plan, PROTECT_LOCK } from "./plan.ts";
+import { isGuestServer, listCopied, type Plan, PROTECT_LOCK } from "./plan.ts";
 import { recipeOf } from "./recipes.ts";
 import { listGuestServers, mustBeManaged, removeRecord } from "./record.ts";
 import type { ServerPlan } from "./server/plan.ts";
@@ -72,7 +74,7 @@ export const UNPROTECT = operation({
     const { service, plan_id: agreed, plan_only: isPlanOnly } = input;
     if (GUEST_ID.test(service)) return beginGuest("unprotect", input, cluster);
     mustBeArmed(cluster);
-    const recorded = expectAnswers(planFor(service, cluster), cluster);
+    const recorded = expectAnswers(chooseReturnedCopy(planFor(service, cluster), cluster), cluster);
     checkTasks(tasksOf(recorded), cluster);
     // A first step cannot travel. On another node, the look just before the stop has to do.
     const plan = cluster.status.node?.name === recorded.source
@@ -159,9 +161,10 @@ function* inspect(plan: Plan): Asking<Plan> {
   const preflight = recipeOf(plan).inspectWayBack?.(plan);
   const notes = [
     ...preflight === undefined ? [] : mustPass(yield* preflight, "unprotect"),
-    ...yield* describeVolumes(plan.service, "unprotect"),
+    ...yield* describeVolumes({ ...plan.service, directories: listCopied(plan) }, "unprotect"),
   ];
-  const disk = plan.disk && { ...plan.disk, ...(yield* measureTree(rootOf(plan))).sums };
+  const measuring = plan.inPlace ? measureCopied(plan) : measureTree(rootOf(plan));
+  const disk = plan.disk && { ...plan.disk, ...(yield* measuring).sums };
   return { ...plan, service: { ...plan.service, notes }, disk };
 }
 

@@ -368,13 +368,17 @@ function isBlank({ isReached, own, peer }: DrbdState): boolean {
   return isReached && own === "Inconsistent" && peer === "Inconsistent";
 }
 
-/** True if this node's copy is new and recorded, and the other node has yet to get a device for its own. */
+/**
+ * True if this node's copy is new and recorded, and the other node has yet to get a device for its own.
+ * A volume that is protected in place never waits for that node, because its service is paused.
+ */
 function isBlankAlone(
   { isReached, own }: DrbdState,
-  { relocating, devices }: ReplicatedDisk,
+  { relocating, devices, inPlace }: ReplicatedDisk,
   self: string,
 ): boolean {
-  return !isReached && own === "Inconsistent" && relocating.some((node) => node !== self) &&
+  return !isReached && own === "Inconsistent" &&
+    (inPlace !== undefined || relocating.some((node) => node !== self)) &&
     !isToBeMade(devices[self] ?? "");
 }
 

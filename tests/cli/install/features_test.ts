@@ -139,6 +139,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
   "volumes": [{ files: { "ha/volumes/vm-100-disk-0": "{}" } }, "vm-100-disk-0"],
   "volume-labels": [{ files: { "ha/volumes/a": '{"device": "a"}', "ha/volumes/b": "{}" } }, "a"],
   "sole-owners": [{ files: { "ha/disks/a": '{"sole": {}}', "ha/disks/b": "{}" } }, "a"],
+  "in-place-volumes": [{ files: { "ha/disks/a": '{"inPlace": {}}', "ha/disks/b": "{}" } }, "a"],
   "kind-server": [resources("server: office\n\taddress 10.0.0.5\n"), "server:office"],
 };
 

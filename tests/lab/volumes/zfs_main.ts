@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { encodePool, encodePoolStrictly } from "../../../mod/base/cluster/disk_place.ts";
 import { checkNeed } from "../../../mod/daemon/members/successor_check.ts";
-import { identityOf } from "../../../mod/daemon/copies/identity.ts";
+import { identityOf, signatureOf } from "../../../mod/daemon/copies/identity.ts";
 import { nameSnapshot } from "../../../mod/daemon/copies/managers/manager.ts";
 import { ZFS } from "../../../mod/daemon/copies/managers/zfs.ts";
 import { must } from "../../../mod/daemon/copies/programs.ts";
@@ -88,7 +88,10 @@ async function create(): Promise<void> {
     await volumes.makeVolume(copy.path, SMALL, wish);
     await assert.rejects(plan("web", wish), /exists, and may hold/);
     await attach(copy);
-    assert.equal((await identityOf(copy.path, copy.path))?.path, null);
+    assert.equal(
+      (await identityOf(copy.path, copy.path, (await signatureOf(copy.path)).uuid))?.path,
+      null,
+    );
     assert.deepEqual(await volumes.measurePool(copy.path), { name: copy.dataset, percent: 0 });
   }
   const properties = await shell(`zfs get -Ho value sync,compression ${SECOND.dataset}/pentad-web`);

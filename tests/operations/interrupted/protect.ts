@@ -2,7 +2,14 @@
 import assert from "node:assert/strict";
 import { PROTECTED_FILE } from "../../../mod/operations/protect/record.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
-import { manage, REQUEST, withHosts, type World, worldOf } from "../protect/world.ts";
+import {
+  manage,
+  REQUEST,
+  withHosts,
+  withOwnVolume,
+  type World,
+  worldOf,
+} from "../protect/world.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
 import { Pair, setNode } from "./pair.ts";
 import type { Row } from "./row.ts";
@@ -38,6 +45,7 @@ async function recordOutcome(
 
 /** nginx is protected, and its site has changed since. */
 export const withProtected = await recordOutcome(withHosts, PROTECT);
+export const withProtectedVolume = await recordOutcome(withOwnVolume, PROTECT);
 export const withUnmanaged = await recordOutcome(withProtected, UNMANAGE);
 
 function observe(node: FakeNode): unknown {
@@ -50,6 +58,14 @@ const COMMON = { react: manage, observe, needsBothNodes: true } as const;
 
 export const PROTECT_ROWS: readonly Row[] = [
   { ...COMMON, kind: "protect", request: PROTECT, prepare: withHosts },
+  { ...COMMON, kind: "protect", variant: "in place", request: PROTECT, prepare: withOwnVolume },
+  {
+    ...COMMON,
+    kind: "unprotect",
+    variant: "in place",
+    request: UNPROTECT,
+    prepare: withProtectedVolume,
+  },
   {
     ...COMMON,
     kind: "protect",

@@ -10,6 +10,7 @@ import {
   listShortfalls,
   needPackage,
 } from "../../../mod/base/requirements/compare.ts";
+import type { VolumeFinding } from "../../../mod/base/replication/in_place.ts";
 import type { InspectorQuestions } from "../../../mod/base/requirements/inspector_calls.ts";
 import { parseSections, propertiesOf, RESOURCES_FILE } from "../../../mod/ha/mod.ts";
 import { idOf } from "../../../mod/operations/files/resource_edits.ts";
@@ -106,6 +107,33 @@ export function withHosts(node: FakeNode): World {
   };
   const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.3.0" }));
   node.document = { ...node.document, nodes, resources: [] };
+  return world;
+}
+
+export const OWN_VOLUME: VolumeFinding = {
+  path: "/var/www",
+  usedBytes: 1024 ** 3,
+  freeBytes: 99 * 1024 ** 3,
+  topEntries: 3,
+  volume: {
+    path: "/var/www",
+    device: "/dev/sdb",
+    bytes: 100 * 1024 ** 3,
+    type: "xfs",
+    uuid: "01234567-89ab-cdef-0123-456789abcdef",
+    unit: "var-www.mount",
+    entry: { source: "LABEL=www", options: "defaults,noatime,nofail", pass: 0 },
+    token: "0123",
+  },
+};
+
+/** The same, with the site of nodeA on a volume of its own. */
+export function withOwnVolume(node: FakeNode): World {
+  const world = withHosts(node);
+  const outputs = { "inspect-volumes": JSON.stringify(OWN_VOLUME) };
+  Object.assign(world.hosts.nodeA ?? {}, { outputs, hasVolume: true });
+  const nodes = node.document.nodes.map((each) => ({ ...each, version: "0.4.0" }));
+  node.document = { ...node.document, nodes };
   return world;
 }
 
@@ -209,6 +237,14 @@ function run(node: FakeNode, host: FakeHost, command: HostCommand): number {
     for (const { path, kept: original } of request.originals) {
       if (!(original in directories)) move(path, original);
     }
+  } else if (verb === "take-volume") {
+    if (host.isActive) world.wrongs.push("a running service lost its volume");
+    world.disk ??= { "var/www": directories["/var/www"] ?? "" };
+    delete directories["/var/www"];
+  } else if (verb === "return-volume") {
+    if (diskOn(node, "nginx") !== null) world.wrongs.push("it was mounted behind DRBD's back");
+    directories["/var/www"] ??= world.disk?.["var/www"] ?? "";
+    world.disk = null;
   } else if (verb === "put-back") {
     for (const { path, kept: original } of request.originals) {
       if (original in directories) move(original, path);

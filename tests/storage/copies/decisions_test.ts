@@ -312,3 +312,13 @@ Deno.test("a new disk starts only once the devices that it uses are recorded", (
     assert.equal(scene.look().some(({ step }) => step === "first-sync"), starts);
   }
 });
+
+Deno.test("a volume in place starts without the other node, but the empty side never does", () => {
+  for (const holder of ["a", "b"]) {
+    const scene = new Scene();
+    const inPlace = { uuid: "", unit: "" };
+    scene.disk = { ...DISK, size: 4096, isNew: true, current: [holder], inPlace };
+    scene.show("Secondary", "no", "Connecting", "Inconsistent", "DUnknown");
+    assert.equal(scene.look().some(({ step }) => step === "first-sync"), holder === "a");
+  }
+});

@@ -63,6 +63,7 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     )
     .addOption(new Option("--from <place>", "the same as --place").conflicts("place"))
     .option("--standby <node>", "the node that takes over, if there are more than two")
+    .option("--standby-device <device>", "an empty device there, for data on a volume of its own")
     .option("--link <link>", "the interface or network for replication; default: a private one")
     .addOption(
       new Option(
@@ -78,12 +79,13 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .option("--yes", YES_HELP)
     .option("--dry-run", DRY_RUN_HELP)
     .action(async (service, units, { prove: mustProve, yes, dryRun, ...given }) => {
-      const { from, job, recoverOn, ...options } = given;
+      const { from, job, recoverOn, standbyDevice, ...options } = given;
       const more = {
         ...units.length > 0 && { with: units },
         ...job !== undefined && { jobs: job },
         ...from !== undefined && { place: from },
         ...recoverOn !== undefined && { recover_on: recoverOn },
+        ...standbyDevice !== undefined && { standby_device: standbyDevice },
       };
       const call = callOf("/v1/protect", { service: serviceOf(cli, service), ...more, ...options });
       const planning = askForPlan(call);

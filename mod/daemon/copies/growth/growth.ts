@@ -2,6 +2,7 @@
 import { isFilePath } from "../../../base/cluster/disk_place.ts";
 import { GROWTH_FAULT, type ReplicatedDisk } from "../../../base/cluster/replicated_disk.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
+import { formatBytes } from "../../../base/size.ts";
 import { isThere, smallText } from "../../../host/linux/fs/files.ts";
 import { inMemory } from "../../../host/linux/fs/lease_thread.ts";
 import { readableNames } from "../../../host/linux/fs/readable.ts";
@@ -39,7 +40,7 @@ export interface GrowthReport {
 
 type DeviceRoom = Pick<CopyDevice, "bytes" | "shortage">;
 
-interface GrowthSubject<Copy = Pick<CopyDevice, "place" | "device">> {
+interface GrowthSubject<Copy = Pick<CopyDevice, "place" | "device" | "metadata">> {
   readonly copy: Copy;
   readonly parts: GrowthParts;
 }
@@ -55,6 +56,7 @@ export async function prepareDevice(
 ): Promise<DeviceRoom> {
   const local = { name, device: copy.device, places: parts.places };
   let room = await measureDevice(disk, { copy, parts });
+  if (copy.metadata !== undefined) return room;
   if (room.shortage !== null) {
     const isKept = !disk.isNew && !disk.overwritten.includes(parts.self) &&
       await hasSuperblock(local);
@@ -86,7 +88,8 @@ export async function advanceGrowth(
   { copy, parts }: GrowthSubject<CopyDevice>,
 ): Promise<GrowthReport> {
   const { place, device } = copy;
-  const { bytes, shortage } = copy.shortage === null
+  const isExternal = copy.metadata !== undefined;
+  const { bytes, shortage } = copy.shortage === null || isExternal
     ? copy
     : await enlargeDevice(name, disk, { copy, parts });
   const isGrowing = isShortOfSize(disk, diskBytes(disk.minor));
@@ -97,7 +100,11 @@ export async function advanceGrowth(
   const isLeading = parts.isVolume && disk.current.join() === parts.self &&
     diskBytes(disk.minor) === usableBytes(bytes);
   const isOffered = isLeading || isReady || (disk.isNew && disk.size === null);
-  const asked = disk.growth === undefined ? null : await whyNoRoom(place, device, disk.growth.size);
+  const asked = disk.growth === undefined
+    ? null
+    : isExternal
+    ? whyShort(copy, disk.growth.size)
+    : await whyNoRoom(place, device, disk.growth.size);
   const obstacle = asked ?? refusal ?? (isGrowing ? shortage : null);
   return {
     offered: isOffered ? bytes : null,
@@ -112,10 +119,20 @@ async function measureDevice(
 ): Promise<DeviceRoom> {
   const needed = Math.max(disk.size ?? 0, usableBytes(findLeadingBytes(disk, parts)));
   const bytes = await bytesOf(copy.device);
+  if (copy.metadata !== undefined) return { bytes, shortage: whyShort({ ...copy, bytes }, needed) };
   return {
     bytes,
     shortage: usableBytes(bytes) < needed ? tooSmall(copy.place, bytes, needed) : null,
   };
+}
+
+/** With external metadata, the disk has the whole device, which only its administrator enlarges. */
+function whyShort(
+  { place, bytes }: Pick<CopyDevice, "place" | "bytes">,
+  size: number,
+): string | null {
+  if (bytes >= size) return null;
+  return `"${place}" is only ${formatBytes(bytes)}; first enlarge it to ${formatBytes(size)}`;
 }
 
 /** Never throws for lack of room, because a copy that cannot grow is as good as before. */

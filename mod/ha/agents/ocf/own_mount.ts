@@ -26,9 +26,10 @@ export function findOwnMount(action: OcfAction): Omit<MountSpec, "id"> | null {
   return options === undefined ? findServiceDisk(action) : null;
 }
 
-/** True for such a mount even with an administrator's mount options. It can do without the agent. */
+/** True for such a mount even with an administrator's mount options, or XFS. It needs no agent. */
 export function isServiceMount(action: OcfAction): boolean {
   const { options = "", ...rest } = action.parameters;
+  if (rest.fstype === "xfs") rest.fstype = "ext4";
   const parameters = options.split(",").includes("bind") ? { ...rest, options: "bind" } : rest;
   return findOwnMount({ ...action, parameters }) !== null;
 }

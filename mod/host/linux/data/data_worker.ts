@@ -16,6 +16,8 @@ import {
 import { NO_ROOM } from "../../../base/shell/data_worker.ts";
 import { nullIfAbsent } from "../fs/off_thread.ts";
 import { openDirectory, openOwnedPath, UntrustedLinkError } from "../fs/resolver.ts";
+import { returnVolume, takeVolume } from "../in_place/handover.ts";
+import { checkVolumeStandby, inspectVolumes } from "../in_place/inspection.ts";
 import { repairSkippedUpdates } from "../packages/repair.ts";
 import { keepRestorePoint, revertPackagedFiles } from "../packages/restore_point.ts";
 import { listServicePackages } from "../packages/service_packages.ts";
@@ -57,6 +59,10 @@ const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
   "stage-from-disk": stageFromDisk,
   "drop-staged": dropStaged,
   "use-staged": useStaged,
+  "inspect-volumes": inspectVolumes,
+  "check-volume-standby": checkVolumeStandby,
+  "take-volume": takeVolume,
+  "return-volume": returnVolume,
   "copy-volumes": copyVolumes,
   "adopt-volumes": adoptVolumes,
   "reclaim-volumes": reclaimVolumes,

@@ -4,6 +4,7 @@ import { TRY_AGAIN } from "../../../base/shell/data_worker.ts";
 import { infoAt, isThere } from "../fs/files.ts";
 import { nullIfAbsent, removePath } from "../fs/off_thread.ts";
 import { openDirectory, openEntry, type PathHandle } from "../fs/resolver.ts";
+import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
 import { run } from "./programs.ts";
 import { DataWorkerError } from "./worker_call.ts";
@@ -43,7 +44,9 @@ export async function formatDisk(
 export async function growFileSystem(
   { root, device }: DataRequest<"grow-file-system">,
 ): Promise<void> {
-  using _disk = await openDisk(root);
+  using disk = await openDisk(root);
+  if (mountAt(readMounts(), disk.path)?.type === "xfs") return void await run("xfs_growfs", root);
+
   // resize2fs prints its version first, so the error keeps every line.
   const { code, err } = await outputOf(["resize2fs", "--", device]);
   if (code !== 0) throw new Error(err.trim());

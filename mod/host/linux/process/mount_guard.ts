@@ -43,6 +43,7 @@ export interface MountOperation {
   readonly isBind: boolean;
   readonly source: string;
   readonly target: string;
+  readonly type: string;
   readonly options: string;
   readonly timeoutMs: Millis;
 }
@@ -60,11 +61,12 @@ export function findMountOperation(
   const source = environment.OCF_RESKEY_device ?? "";
   const target = (environment.OCF_RESKEY_directory ?? "").replace(/\/+$/, "");
   const options = environment.OCF_RESKEY_options ?? "";
+  const type = environment.OCF_RESKEY_fstype ?? "ext4";
   const isBind = isWithin(source, MOUNTS_FOLDER) && options.split(",").includes("bind");
   const isGuarded = (isBind || isWithin(target, MOUNTS_FOLDER)) &&
     ["start", "stop", "monitor"].includes(verb);
   return isGuarded && target.startsWith("/")
-    ? { agent, verb, isBind, source, target, options, timeoutMs }
+    ? { agent, verb, isBind, source, target, type, options, timeoutMs }
     : null;
 }
 
@@ -117,7 +119,7 @@ async function findRealPath(path: string): Promise<string> {
 
 /** mount(8) reads the administrator's options, and says why the kernel has refused the disk. */
 async function mountDisk(operation: MountOperation, create?: MountCreator): Promise<void> {
-  const { source, options } = operation;
+  const { source, type, options } = operation;
   using target = await openDirectory(operation.target, { create: 0o755 });
   const mounted = mountAt(readMounts(), target.path);
   if (mounted !== null && mounted.source !== source) {
@@ -127,7 +129,7 @@ async function mountDisk(operation: MountOperation, create?: MountCreator): Prom
   let why = "the start was called off";
   const call = async () => {
     if (mounted !== null) return true;
-    const words = ["--no-canonicalize", "-t", "ext4", "-o", options || "defaults"];
+    const words = ["--no-canonicalize", "-t", type, "-o", options || "defaults"];
     const { code, err } = await outputOf(["mount", ...words, "--", source, target.mountPoint]);
     if (code !== 0) why = err.trim();
     return code === 0;

@@ -1,11 +1,14 @@
 /** The tasks that give a service a replicated disk with a file system, and take it away. Pure. @module */
 import { formatWork } from "../../../explain/mod.ts";
-import { diskPath } from "../../../base/cluster/replicated_disk.ts";
+import { ANYWHERE, isToBeMade } from "../../../base/cluster/disk_place.ts";
+import { diskPath, type ReplicatedDisk } from "../../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
+import { hasExternalMetadata, listMountOptions } from "../../../base/replication/in_place.ts";
 import { groupId } from "../../../ha/mod.ts";
 import { isThere } from "../../../node/votes.ts";
 import type { Asking } from "../../calls.ts";
 import { beginDisk } from "../../disks/add.ts";
+import type { DiskDefinition } from "../../disks/definition.ts";
 import { newDisk, whyNoCopy } from "../../disks/new_disk.ts";
 import {
   allDisks,
@@ -46,14 +49,10 @@ import {
   untilStarted,
 } from "./members.ts";
 
-/** After these, the new file system is mounted on the source, and cannot leave it. */
+/** After these, the file system is mounted on the source, and cannot leave it. */
 export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
-  const { source, standby, service: { name } } = plan;
   const [resource, files] = storageOf(plan);
-  const inodes = countInodes(disk);
   return [
-    // Undone in reverse, so that a standby that is away delays nothing else.
-    ...[standby, source].map((node) => volumeTask(plan, node)),
     {
       name: "creating the disk",
       check: (cluster) => checkDisk(plan, disk, cluster),
@@ -61,24 +60,30 @@ export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
       undo: (cluster, { mayHaveServed }) => removeDisk(plan, cluster, mayHaveServed),
     },
     { name: "starting the disk", run: (cluster) => startOnSource(plan, resource, cluster) },
-    {
-      name: "creating the file system",
-      node: source,
-      run(cluster) {
-        const record = diskIn(cluster.files, name);
-        // A new thin volume reads as zeros, and so does the copy that is filled from it.
-        const isZeroed = record.identities[source]?.pool !== undefined;
-        const request = { device: deviceOf(record), inodes, isZeroed };
-        return runJob(
-          plan,
-          { name: "creating the file system", verb: "format-disk", request },
-          cluster,
-        );
-      },
-      undo: (cluster) => runJob(plan, { name: "ending mkfs", script: ":", args: [] }, cluster),
-    },
+    ...plan.inPlace ? [] : [formatTask(plan, disk)],
     { name: "mounting the disk", run: (cluster) => startOnSource(plan, files, cluster) },
   ];
+}
+
+function formatTask(plan: Plan, disk: DiskPlan): Task {
+  const { source, service: { name } } = plan;
+  const inodes = countInodes(disk);
+  return {
+    name: "creating the file system",
+    node: source,
+    run(cluster) {
+      const record = diskIn(cluster.files, name);
+      // A new thin volume reads as zeros, and so does the copy that is filled from it.
+      const isZeroed = record.identities[source]?.pool !== undefined;
+      const request = { device: deviceOf(record), inodes, isZeroed };
+      return runJob(
+        plan,
+        { name: "creating the file system", verb: "format-disk", request },
+        cluster,
+      );
+    },
+    undo: (cluster) => runJob(plan, { name: "ending mkfs", script: ":", args: [] }, cluster),
+  };
 }
 
 /** Mounts the disk of a service whose resources have been removed by hand. */
@@ -102,7 +107,7 @@ export function remountDisk(plan: Plan): readonly Task[] {
 }
 
 /** Its undo deletes a node's volume, unless the service may have written to it. */
-function volumeTask(plan: Plan, node: string): Task {
+export function volumeTask(plan: Plan, node: string): Task {
   const { name } = plan.service;
   const volume = plan.hosts[node]?.volume ?? null;
   return {
@@ -136,15 +141,14 @@ function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<T
   if (!hasOwnDisk(plan, cluster)) {
     const definition = {
       name,
-      nodes: [source, standby],
+      ...choosePlaces(plan),
       size: String(size),
-      from: plan.request.place,
       addresses: plan.link?.addresses,
       resource: false,
     };
     yield* beginDisk(definition, { ...cluster, note: () => {} });
     // Only the copy that the other one is filled from can be used at once.
-    const disk = { ...diskIn(cluster.files, name), current: [source] };
+    const disk = { ...diskIn(cluster.files, name), current: [source], ...describeOrigin(plan) };
     writeDisk(cluster.files, name, disk);
     defineStorage(plan, deviceOf(disk), cluster);
     return { wait: waiting };
@@ -156,11 +160,30 @@ function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<T
   return waitOrFail(cluster, `${waiting}; they must reach each other on TCP port ${disk.port}`);
 }
 
+function choosePlaces({ source, standby, inPlace, request }: Plan): Partial<DiskDefinition> {
+  if (inPlace === undefined) return { nodes: [source, standby], from: request.place };
+  return { places: { [source]: inPlace.device, [standby]: request.standby_device ?? ANYWHERE } };
+}
+
+/** A copy with a flaw is never the source of a synchronization, whatever DRBD thinks of it. */
+function describeOrigin({ inPlace, standby }: Plan): Partial<ReplicatedDisk> {
+  if (inPlace === undefined) return {};
+  const { uuid, unit } = inPlace;
+  return { inPlace: { uuid, unit }, flaws: { [standby]: "incomplete" } };
+}
+
 function defineStorage(plan: Plan, device: string, cluster: Cluster): void {
   const { name } = plan.service;
   const members = storageOf(plan);
   defineParts(cluster, name, { nodes: [plan.source], properties: { state: "stopped" } });
-  const properties = fileSystem({ device, directory: rootOf(plan), fstype: "ext4" });
+  const fstype = plan.inPlace?.type ?? "ext4";
+  const options = plan.inPlace && listMountOptions(plan.inPlace).join();
+  const properties = fileSystem({
+    device,
+    directory: rootOf(plan),
+    fstype,
+    ...options && { options },
+  });
   defineResource(cluster, members[1], { ...properties, state: "stopped" });
   editGroup(cluster, { edit: "add", name, members });
 }
@@ -215,7 +238,11 @@ export function removeDisk(plan: Plan, cluster: Cluster, isKept: boolean): TaskS
   if ("wait" in stopped) return stopped;
   const volumes = Object.entries(readDisk(cluster.files, name)?.devices ?? {});
   for (const [node, volume] of isKept ? volumes : []) {
-    cluster.note(`${node} keeps its copy of the disk until you run ${deleteCommand(volume)} there`);
+    if (plan.inPlace && (node === plan.source || isToBeMade(volume))) continue;
+    const end = hasExternalMetadata(name, plan, volume)
+      ? `on ${volume}, and does not mount it`
+      : `until you run ${deleteCommand(volume)} there`;
+    cluster.note(`${node} keeps its copy of the disk ${end}`);
   }
   if (isDefined(cluster, groupId(name))) editGroup(cluster, { edit: "dissolve", name });
   dropResource(cluster, storage[1]);

@@ -10,13 +10,14 @@ import {
   editRule,
 } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
+import { prepareVolume, takeVolume } from "../in_place/tasks.ts";
 import { planWatch } from "../outline.ts";
-import { applyChange, originalOf, type Plan } from "../plan.ts";
+import { applyChange, listCopied, originalOf, type Plan } from "../plan.ts";
 import { endWithPreflight, type Preflight } from "../preflight.ts";
 import { isRecorded, removeRecord, restartInspection, writeRecord } from "../record.ts";
 import { hostTask, type Task } from "../task.ts";
 import { setCheck } from "./check.ts";
-import { awaitStandby, confineDisk, makeDisk } from "./disk_tasks.ts";
+import { awaitStandby, confineDisk, makeDisk, volumeTask } from "./disk_tasks.ts";
 import {
   isDefined,
   type Member,
@@ -46,7 +47,25 @@ export function protectAsGroup(plan: Plan, recipe: GroupRecipe): Task[] {
   const { disk, source, standby } = plan;
   const start = startTask(plan, [...mountsOf(plan), ...members]);
   if (disk === null) return [...prepare, ...stop, start];
+  if (plan.inPlace !== undefined) {
+    const { node: _, ...synchronize } = awaitStandby(plan);
+    return [
+      volumeTask(plan, standby),
+      ...prepare,
+      ...setAside(plan, standby),
+      ...prepareVolume(plan, plan.inPlace, preflight),
+      ...stop,
+      ...setAside(plan, source),
+      takeVolume(plan, plan.inPlace),
+      ...makeDisk(plan, disk),
+      ...listCopied(plan).length > 0 ? [copyTask(plan, "copying the other files", "last")] : [],
+      start,
+      synchronize,
+    ];
+  }
   return [
+    // Undone in reverse, so that a standby that is away delays nothing else.
+    ...[standby, source].map((node) => volumeTask(plan, node)),
     ...makeDisk(plan, disk),
     copyTask(plan, "copying the files", "live"),
     awaitStandby(plan),
@@ -62,7 +81,7 @@ export function protectAsGroup(plan: Plan, recipe: GroupRecipe): Task[] {
 }
 
 export function copyTask(plan: Plan, name: string, pass: CopyPass): Task {
-  const directories = plan.service.directories.map((directory) => {
+  const directories = listCopied(plan).map((directory) => {
     const { path, role } = directory;
     const isSetAside = pass === "last" && role === "data";
     return { path: isSetAside ? originalOf(path) : path, place: placeOf(directory) };
@@ -96,7 +115,9 @@ function startTask(plan: Plan, members: readonly Member[]): Task {
     *run(cluster) {
       if (isRecorded(cluster.files, plan)) {
         const step = untilStarted(cluster, ids);
-        if (!("wait" in step)) dropFirstStartRule(plan, ids, cluster);
+        if ("wait" in step) return step;
+        dropFirstStartRule(plan, ids, cluster);
+        if (plan.inPlace) confineDisk(plan, [plan.source, plan.standby], cluster);
         return step;
       }
       defineMembers(plan, members, cluster);
@@ -129,7 +150,8 @@ function defineMembers(plan: Plan, members: readonly Member[], cluster: Cluster)
   const ids = members.map(({ id }) => id);
   if (disk !== null) {
     editGroup(cluster, { edit: "set", name, members: [...storageOf(plan), ...ids] });
-    confineDisk(plan, [source, standby], cluster);
+    // A failed start gives the source's volume back, so the standby must not have served by then.
+    if (!plan.inPlace) confineDisk(plan, [source, standby], cluster);
     if (plan.request.recover_on === "storage") setRecovery(plan, "storage", cluster);
     return;
   }

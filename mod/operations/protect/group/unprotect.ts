@@ -5,7 +5,8 @@ import type { Asking } from "../../calls.ts";
 import { diskIn } from "../../disks/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
-import { type Plan } from "../plan.ts";
+import { mustHaveAllData, returnVolume } from "../in_place/tasks.ts";
+import { listCopied, type Plan } from "../plan.ts";
 import { mustPass, type Preflight } from "../preflight.ts";
 import { unitsOf } from "../survey.ts";
 import { DONE, hostTask, type Task } from "../task.ts";
@@ -47,7 +48,7 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
     return [...prepare, ...planJobWait(plan), stop, ...stopped, remove, goneTask(ids), ...start];
   }
   const node = plan.source;
-  const directories = plan.service.directories.map((each) => ({
+  const directories = listCopied(plan).map((each) => ({
     path: each.path,
     place: placeOf(each),
   }));
@@ -59,6 +60,10 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
   const undo: WorkerCall = { verb: "drop-staged", request: { paths } };
   const last = hostTask(plan, { name: "copying the last changes", node, run: copy("last") });
   const use: WorkerCall = { verb: "use-staged", request: { paths } };
+  const removal: Task = {
+    name: "removing the disk",
+    run: (cluster) => removeDisk(plan, cluster, true),
+  };
   return [
     ...plan.isOrphaned ? [...expectUnitsDown(plan, "looking"), ...remountDisk(plan)] : [],
     hostTask(plan, { name: "copying the files", node, run: copy("live"), undo }),
@@ -72,8 +77,7 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
     remove,
     goneTask(ids),
     hostTask(plan, { name: "putting the files in place", node, run: use }),
-    ...start,
-    { name: "removing the disk", run: (cluster) => removeDisk(plan, cluster, true) },
+    ...plan.inPlace ? [...returnVolume(plan, plan.inPlace), ...start] : [...start, removal],
   ];
 }
 
@@ -145,6 +149,7 @@ function removeTask(plan: Plan, ids: readonly string[]): Task {
       if (started !== undefined) {
         throw new ProblemError("ha.task-failed", `${started} has been started in the meantime`);
       }
+      mustHaveAllData(plan, cluster);
       dropMembers(plan, ids, cluster);
       return DONE;
     },

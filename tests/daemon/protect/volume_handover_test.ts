@@ -1,0 +1,58 @@
+/** A real volume leaves its host's boot and returns, in a mount namespace with its own /etc. */
+import assert from "node:assert/strict";
+import type { OwnVolume } from "../../../mod/base/replication/in_place.ts";
+import { workerEnvironment } from "../../../mod/host/linux/data/worker_command.ts";
+import { ran } from "../../../scripts/lab/shell.ts";
+import { isSkipped, programsMissing } from "../../support/skip.ts";
+import { asScript } from "./as_script.ts";
+
+const missing = Deno.uid() === 0 ? programsMissing("rsync", "mkfs.ext4") : "not root";
+
+const VOLUME: OwnVolume = {
+  path: "/mnt/my data",
+  device: "/mnt/device",
+  bytes: 8 * 1024 ** 2,
+  type: "ext4",
+  uuid: crypto.randomUUID(),
+  unit: "mnt-my\\x20data.mount",
+  entry: { source: "/mnt/device", options: "noatime,nofail", pass: 2 },
+  token: "0123",
+};
+
+const HOST = String.raw`mount -t tmpfs -o mode=755 tmpfs /mnt; mount -t tmpfs tmpfs /run; cd /mnt
+mkdir upper work 'my data'; mount -t overlay -o lowerdir=/etc,upperdir=upper,workdir=work etc /etc
+mkfs.ext4 -q -U ${VOLUME.uuid} image 8M; ln -s $(losetup --find --show image) device
+trap 'losetup -d /mnt/device' EXIT
+printf '%s\n' '/mnt/device  /mnt/my\040data/  ext4  noatime,nofail  0  2' '# the end' > table
+cp table /etc/fstab; mount device 'my data'; echo mine > 'my data/file'`;
+const AS_BEFORE = "cmp table /etc/fstab; grep mine 'my data/file'; test ! -e disk.handover";
+
+function call(verb: "take-volume" | "return-volume", change: Partial<OwnVolume> = {}): string {
+  const request = { volume: { ...VOLUME, ...change }, root: "/mnt/disk", copies: [] };
+  return asScript({ verb, request }).script;
+}
+
+const CASES = {
+  "a volume is taken and given back, each of them twice": `
+    ${call("take-volume")}; ${call("take-volume")}
+    mount -a; test -z "$(ls -A 'my data')"
+    ${call("return-volume")}; ${call("return-volume")}; ${AS_BEFORE}`,
+  "a volume that is in use stays as it is": `exec 8< 'my data/file'
+    ${call("take-volume")} 2>&1 | grep 'cannot unmount'
+    ${call("return-volume")}; ${AS_BEFORE}`,
+  "a device with another file system is left alone": `
+    ${call("take-volume", { uuid: "other" })} 2>&1 | grep 'does not hold'; ${AS_BEFORE}`,
+  "the line of a replaced device does not return": String.raw`
+    ${call("take-volume")}; cp device copy; ${call("return-volume", { device: "/mnt/copy" })}
+    test "$(grep -v '^#' /etc/fstab)" = '/mnt/copy /mnt/my\040data ext4 noatime,nofail,loop 0 0'
+    grep mine 'my data/file'`,
+};
+
+for (const [name, script] of Object.entries(CASES)) {
+  Deno.test({ name, ignore: isSkipped(name, missing) }, async () => {
+    const worker = `PENTAD_DATA_WORKER=${workerEnvironment().PENTAD_DATA_WORKER}`;
+    const shell = ["unshare", "--mount", "--propagation=private", "sh", "-euc"];
+    const { code, err, out } = await ran(["env", worker, ...shell, `${HOST}\n${script}`]);
+    assert.equal(code, 0, out + err);
+  });
+}
