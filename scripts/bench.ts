@@ -19,6 +19,7 @@
  * 20 open pages; the size of the page, and how soon Chromium shows 10 and 1,000 resources.
  * `protect`: the copies of `pentad protect`, beside rsync, cmp and find; it needs root.
  * `resync`: how fast a copy catches up, and what that costs a service, beside DRBD tuned by hand; it needs lab hosts.
+ * `in-place [ROUNDS]`: the pause of a service on a volume of its own, on lab hosts.
  * `server`: throughput, memory and takeover of a whole server, beside its host; it needs root.
  * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage; it needs lab hosts and qemu-img.
  * `proxmox --hosts pve1,pve2`: allocation, snapshot pauses and speed of guests, beside local-lvm, with the
@@ -54,6 +55,7 @@ import { benchConsole } from "./bench/console/mod.ts";
 import { benchCost } from "./bench/cost/mod.ts";
 import { benchDatabase } from "./bench/database.ts";
 import { benchDisks } from "./bench/disks.ts";
+import { benchInPlace } from "./bench/in_place/mod.ts";
 import { benchKeepalived } from "./bench/keepalived/mod.ts";
 import { benchLoad } from "./bench/load.ts";
 import { benchObservation } from "./bench/observation.ts";
@@ -121,6 +123,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   resync: benchResync,
   server: benchServer,
   place: () => words[1] === "lab" ? benchServerCommits() : benchFilePlace(),
+  "in-place": () => benchInPlace(words.slice(1)),
   observation: benchObservation,
   console: benchConsole,
   takeover: () => benchTakeover(words.slice(1)),
@@ -137,7 +140,9 @@ const alone = words[0] === undefined ? all : ALONE[words[0]];
 if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "outage" || words[0] === "soak") await alone();
 else if (
-  ["power-cuts", "resync", "volumes", "proxmox", "server", "place"].includes(words[0] ?? "")
+  ["power-cuts", "resync", "volumes", "proxmox", "server", "place", "in-place"].includes(
+    words[0] ?? "",
+  )
 ) {
   await withLoad(alone);
 } else await withExecutable(alone);

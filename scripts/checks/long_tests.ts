@@ -13,7 +13,7 @@ export const SERIES_ONLY: readonly string[] = [
   "tests/lab: two machines and a witness",
   ...nameTests("lab", "machines", "san", "thin_copies", "judgement"),
   ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin", "booted/single_unit"),
-  ...nameTests("lab", "volumes/alone", "drbd/queue"),
+  ...nameTests("lab", "volumes/alone", "drbd/queue", "booted/in_place/in_place"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs", "drawn"),
   ...nameTests("twin", "remedies"),

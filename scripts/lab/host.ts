@@ -82,6 +82,11 @@ export class LabHost {
     return `${this.#own}/disk`;
   }
 
+  /** Path of the file that is /dev/ubdb, if it exists at a boot. */
+  get secondDisk(): string {
+    return `${this.#own}/second-disk`;
+  }
+
   /** Creates the host's disk, keys and network interfaces. `linux` starts its kernel. */
   async make(diskBytes: number, linux: readonly string[]): Promise<void> {
     await Deno.mkdir(`${this.#own}/kernel`, { recursive: true });
@@ -298,8 +303,9 @@ is_on() { grep -qs "ubda=${this.#own}/disk" "/proc/$pid/cmdline"; }
 case $1 in
 on)
   is_on && exit
+  second=; [ ! -e ${this.secondDisk} ] || second=ubdb=${this.secondDisk}
   rm -rf ${this.#box}/* ${this.#own}/kernel/*
-  ${kernel.map(shellWord).join(" ")} < /dev/null > /dev/null 2>&1 8<&- &
+  ${kernel.map(shellWord).join(" ")} $second < /dev/null > /dev/null 2>&1 8<&- &
   pid=$!
   echo $pid > ${this.#own}/pid
   for round in $(seq 100); do grep -qsa ^unshare "/proc/$pid/cmdline" && break; sleep 0.01; done

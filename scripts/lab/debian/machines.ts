@@ -29,6 +29,8 @@ export interface MachinesOptions {
   readonly files: Readonly<Record<string, string>>;
   /** What the administrator has done to each disk before its first boot. */
   readonly scripts: Readonly<Record<MachineName, string>>;
+  /** The size of an empty second disk for each machine, such as `1G`. */
+  readonly secondDisk?: string;
   /** The number of further hosts, which the caller makes. */
   readonly spares?: number;
   /** With a directory, the lab outlives this process. */
@@ -84,6 +86,9 @@ async function installDisk(lab: Lab, name: MachineName, options: MachinesOptions
     Deno.writeTextFileSync(staged, text, { mode: text.includes("PRIVATE KEY") ? 0o600 : 0o644 });
   }
 
+  if (options.secondDisk) {
+    await must("truncate", "-s", options.secondDisk, findHost(lab, name).secondDisk);
+  }
   await must("cp", "--sparse=always", options.image.disk, findHost(lab, name).disk);
   await editDisk(lab, name, `cp -rT /mnt/${name} /\n${options.scripts[name]}\n${MARK_UPDATED}`);
 }

@@ -18,6 +18,7 @@ import {
   findHost,
   MACHINE_NAMES,
   type MachineName,
+  type MachinesOptions,
 } from "../../../scripts/lab/debian/machines.ts";
 import type { LabHost } from "../../../scripts/lab/host.ts";
 import { Lab } from "../../../scripts/lab/lab.ts";
@@ -44,7 +45,7 @@ export interface BootedSiteOptions {
   readonly folder?: string;
 }
 
-interface BareSiteOptions extends BootedSiteOptions {
+interface BareSiteOptions extends BootedSiteOptions, Pick<MachinesOptions, "secondDisk"> {
   /** By default, the minimal one. */
   readonly image?: DebianImage;
   /** These run on the nodes' disks before their first boot. */
