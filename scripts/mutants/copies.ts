@@ -361,8 +361,8 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     file: "daemon/copies/queue/trim.ts",
     shape: QUEUE,
     seeds: 1,
-    find: "isThin && mayOverwriteDifferences(disk, records.self)",
-    put: "isThin",
+    find: "isPeerNew || mayOverwriteDifferences(disk, records.self)",
+    put: "true",
   },
   {
     name: "an incomplete copy is used once its loss is accepted",

@@ -56,7 +56,9 @@ function parseJob(state: string, section: string): DrbdJob | null {
     return { ...job, doing: "copying", leftBytes: KIB * readCounter(section, "oos"), readBytes };
   }
   const [, left = 0, unit] = /\((\d+)\/\d+\)([KM])/.exec(section) ?? [];
-  return { ...job, doing: "comparing", leftBytes: Number(left) * (unit === "M" ? KIB ** 2 : KIB) };
+  // DRBD rounds down to whole MiB, which would count blocks as compared too early.
+  const leftBytes = unit === "M" ? (Number(left) + 1) * KIB ** 2 : Number(left) * KIB;
+  return { ...job, doing: "comparing", leftBytes };
 }
 
 function readCounter(text: string, name: string): number {

@@ -9,6 +9,7 @@
  */
 import { findPools } from "../../base/cluster/disk_facts.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
+import { isAttached } from "./disk_states.ts";
 import type { DrbdState } from "./drbd_states.ts";
 
 export interface GrowingCopy {
@@ -48,7 +49,8 @@ export function chooseResize(disk: ReplicatedDisk, copy: GrowingCopy): Resize | 
     if (!state?.isPrimary) return null;
     if (!state.isConnected) {
       const areEnlarged = disk.nodes.every((node) => (disk.offered[node] ?? 0) >= (disk.size ?? 0));
-      const isCopying = state.isReached && state.peer === "Inconsistent";
+      // If only the peer has grown at a connection, DRBD is stuck before it has begun to copy.
+      const isCopying = state.isReached && isAttached(state.peer) && state.peer !== "UpToDate";
       return areEnlarged && isCopying
         ? { mode: "reconnect", isForced: false, isClean: false }
         : null;

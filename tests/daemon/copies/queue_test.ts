@@ -177,6 +177,39 @@ Deno.test("an unverified writer sets the other copy aside after the first slice 
   assert.deepEqual(node.disks.get("0")?.disputed, ["b"]);
 });
 
+Deno.test("differences are repaired after their slice, and counted at the end", async () => {
+  const node = new QueueNode();
+  node.add(0, { comparison: { ...ASKED.comparison, reached: 8 * GIB } });
+  await node.look();
+  node.differingKiB = 4;
+  assert.deepEqual((await node.endSlice(0)).slice(0, 2), ["disconnect 0", "connect 0"]);
+  node.differingKiB = 0;
+  await node.endSlice(0);
+  assert.equal(node.disks.get("0")?.comparison?.differed, 4096);
+});
+
+Deno.test("a comparison makes way for growth, and goes on where it was", async () => {
+  const node = new QueueNode();
+  node.add(0, ASKED);
+  await node.look();
+  node.add(0, { ...ASKED, size: 11 * GIB });
+  node.show(0, "VerifyS", 9.5);
+  assert.deepEqual(await node.look(), ["disconnect 0"]);
+  node.show(0, "Off");
+  node.add(0, ASKED);
+  assert.deepEqual(await node.look(), [slice(0, 0.5, 1.5)]);
+});
+
+Deno.test("the new part of a disk is trimmed as soon as that is possible", async () => {
+  const node = new QueueNode();
+  node.show(0, "SyncSource", 2);
+  assert.deepEqual(await node.look(), []);
+  node.add(0, { identities: { a: THIN, b: THIN } });
+  node.show(0, "SyncSource", 2);
+  assert.match((await node.look(10)).join(), new RegExp(`--offset=${8 * GIB} `));
+  assert.deepEqual(await node.look(10), []);
+});
+
 Deno.test("only a verified writer trims, and only if both copies are thin", async () => {
   const identities = { a: THIN, b: THIN };
   const cases: [Partial<ReplicatedDisk>, number][] = [
@@ -196,6 +229,6 @@ Deno.test("only a verified writer trims, and only if both copies are thin", asyn
   await node.look();
   assert.deepEqual(
     await node.endSlice(0),
-    [0, 8 * GIB].map((offset) => `--minimum=1M --offset=${offset} --length=${8 * GIB} /srv`),
+    [0, 8 * GIB].map((at) => `--minimum=1M --offset=${at} --length=${at + 8 * GIB} /srv`),
   );
 });

@@ -31,7 +31,7 @@ Deno.test("parseDevices() reads each device's job, what holds it back, and its o
     [0, "copying", 16_384, "isSource,isPaused,isQueued", 500],
     [1, "copying", 16_384, "isPaused,isHeld", 496],
     [3, "copying", 8192, "", 0],
-    [200, "comparing", 15_320 * 1024 ** 2, "isSource", 8],
+    [200, "comparing", 15_321 * 1024 ** 2, "isSource", 8],
     [201, undefined, undefined, "isHeld", 3],
   ]);
   assert.equal(differing("received:0 sent:38196 out-of-sync:12 pending:0"), 12 * 1024);

@@ -45,10 +45,9 @@ interface Comparing {
   slice: Slice | null;
   restsUntil: number;
   storedAt: number;
-  /** How many bytes differed between the disk's two copies; null until the comparison ends. */
-  differed: number | null;
-  /** True if a slice has made way for growth before it found a difference, so it need not start over. */
-  isSuspended: boolean;
+  /** How many bytes have differed so far. */
+  differed: number;
+  hasEnded: boolean;
 }
 
 interface QueueScene {
@@ -62,6 +61,8 @@ interface Candidate {
   readonly name: string;
   readonly pair: string;
   readonly leftBytes: number;
+  /** True if a copy may be a restored image. */
+  readonly isUrgent: boolean;
   readonly comparing: Comparing;
 }
 
@@ -92,7 +93,9 @@ export class Comparisons {
       if (candidate) candidates.push(candidate);
     }
 
-    this.#candidates = candidates.toSorted((a, b) => a.leftBytes - b.leftBytes);
+    this.#candidates = candidates.toSorted((a, b) =>
+      Number(b.isUrgent) - Number(a.isUrgent) || a.leftBytes - b.leftBytes
+    );
     for (const candidate of this.#candidates) {
       const { pair, leftBytes, comparing } = candidate;
       const isLong = leftBytes > SHORT_JOB_BYTES;
@@ -112,7 +115,8 @@ export class Comparisons {
 
     const size = host.diskBytes(disk.minor);
     if (isShortOfSize(disk, size) && Object.keys(disk.faults).length === 0) {
-      if (devices.get(disk.minor)?.job?.doing === "comparing") await this.#suspend(name, disk);
+      const job = devices.get(disk.minor)?.job;
+      if (job?.doing === "comparing") await this.#suspend(name, disk, size - job.leftBytes);
       return;
     }
     if (!state.isConnected || disk.current.length !== 2) return;
@@ -121,10 +125,11 @@ export class Comparisons {
       const comparing = this.#track(name, disk.comparison);
       await this.#finishSlice(name, disk, comparing);
       // The resync of differing blocks also updates the record, so this may take several attempts.
-      if (comparing.differed !== null) return this.#note(name, comparing.asked, comparing.differed);
+      if (comparing.hasEnded) return this.#note(name, comparing.asked, comparing.differed);
       if (comparing.slice !== null) return;
       const leftBytes = Math.max(0, size - comparing.reached);
-      return { name, pair: disk.nodes.join(), leftBytes, comparing };
+      const isUrgent = disk.unverified.length > 0;
+      return { name, pair: disk.nodes.join(), leftBytes, isUrgent, comparing };
     }
 
     const now = Date.now();
@@ -144,8 +149,8 @@ export class Comparisons {
       slice: null,
       restsUntil: 0,
       storedAt: this.#parts.host.now(),
-      differed: null,
-      isSuspended: false,
+      differed: 0,
+      hasEnded: false,
     };
     this.#comparing.set(name, comparing);
     return comparing;
@@ -153,16 +158,14 @@ export class Comparisons {
 
   async #beginSlice({ name, leftBytes, comparing }: Candidate): Promise<void> {
     const { host, records } = this.#parts;
-    const { reached, sliceBytes, isSuspended } = comparing;
+    const { reached, sliceBytes } = comparing;
     const end = leftBytes > sliceBytes + SHORT_JOB_BYTES ? reached + sliceBytes : null;
     const counts = records.states.comparisonsOf(name);
-    // Without `--start`, DRBD resumes where an earlier comparison stopped.
-    const start = isSuspended ? [] : [`--start=${Math.floor(reached / SECTOR)}`];
+    const start = `--start=${Math.floor(reached / SECTOR)}`;
     const stop = end === null ? [] : [`--stop=${Math.floor(end / SECTOR)}`];
 
-    await host.must("drbdadm", "--", ...start, ...stop, "verify", name);
+    await host.must("drbdadm", "--", start, ...stop, "verify", name);
     comparing.slice = { counts, startedAt: host.now(), end };
-    comparing.isSuspended = false;
   }
 
   /** Moves past a slice that DRBD has completed. One that was interrupted is repeated. */
@@ -176,13 +179,12 @@ export class Comparisons {
     const differed = await this.#countDiffering(name);
     comparing.slice = null;
     if (findOutcome() === "interrupted") return;
+
+    await this.#heal(name, disk, differed);
+    comparing.differed += differed;
     // Any reconnection would overwrite the differing blocks, so a dispute cannot wait for the end.
     const isDisputed = differed > 0 && !mayOverwriteDifferences(disk, records.self);
-    if (slice.end === null || isDisputed) {
-      await this.#heal(name, disk, differed);
-      comparing.differed = differed;
-      return;
-    }
+    if (slice.end === null || isDisputed) return void (comparing.hasEnded = true);
 
     const now = host.now();
     const growth = Math.min(SLICE.growthMax, SLICE.ms / (now - slice.startedAt));
@@ -205,7 +207,7 @@ export class Comparisons {
    * DRBD does not resize a disk that it is comparing. Moving the comparison's end forward would
    * stall writes for 0.1 s per block in flight, so the connection is dropped; it is retried shortly.
    */
-  async #suspend(name: string, disk: ReplicatedDisk): Promise<void> {
+  async #suspend(name: string, disk: ReplicatedDisk, reached: number): Promise<void> {
     const { host, records } = this.#parts;
     const differed = await this.#countDiffering(name);
     // The next connection would overwrite those blocks, so the other copy is set aside first.
@@ -214,9 +216,12 @@ export class Comparisons {
       return await this.#note(name, disk.comparison?.asked ?? 0, differed);
     }
 
-    await host.must("drbdadm", "disconnect", name);
     const comparing = this.#comparing.get(name);
-    if (comparing?.slice) comparing.isSuspended = differed === 0;
+    const counts = records.states.comparisonsOf(name);
+    const isOwn = comparing?.slice &&
+      comparisonOutcome(comparing.slice.counts, counts) === "running";
+    if (isOwn && differed === 0) comparing.reached = Math.max(comparing.reached, reached);
+    await host.must("drbdadm", "disconnect", name);
   }
 
   /** Stores the result of a comparison, unless another one has been requested since. */

@@ -20,14 +20,14 @@ import {
 import { Comparisons } from "./comparisons.ts";
 import type { QueueParts } from "./host.ts";
 import { Pacer } from "./pacer.ts";
-import { trimDisk } from "./trim.ts";
+import { trimDisk, type TrimPass } from "./trim.ts";
 
 /** The value of `resync-after` for a disk that waits for no other. */
 const NO_MINOR = -1;
 /** The disks are in use if most of the latest samples say so, which a journal's commit does not. */
 const USE = { samples: 5, busyFrom: 3 } as const;
-/** A resynchronization of so many bytes, and such a share of its disk, begins with a trim. */
-const TRIM_FROM = { bytes: 1024 ** 3, share: 0.25 } as const;
+/** A resynchronization of so many bytes gets a trim, as soon as the file system is mounted or has grown. */
+const TRIM = { fromBytes: 1024 ** 3, againMs: 10_000 } as const;
 
 interface Entry extends QueuedDisk {
   readonly name: string;
@@ -43,11 +43,15 @@ export class DiskQueue {
   readonly #entries = new Map<string, Entry>();
   /** For each disk that this daemon has queued, the minor number that it waits for. */
   readonly #after = new Map<string, number>();
+  readonly #trims = new Map<string, { readonly pass: TrimPass; readonly dueAt: number }>();
   readonly #running = new Set<string>();
 
   constructor(parts: QueueParts) {
     this.#parts = parts;
-    this.#comparisons = new Comparisons(parts, (name) => this.#trim(name, false));
+    this.#comparisons = new Comparisons(
+      parts,
+      (name) => this.#trim(name, { offset: 0, isRepeated: false }),
+    );
   }
 
   /** Returns the progress of a disk's job, as `pentad status` shows it. */
@@ -107,9 +111,22 @@ export class DiskQueue {
     this.#entries.set(name, entry);
 
     if (this.#isAdjustable(name)) this.#pace(entry, rate);
-    if (job?.doing !== "copying" || before?.device.job?.doing === "copying") return;
-    const least = Math.max(TRIM_FROM.bytes, TRIM_FROM.share * host.diskBytes(minor));
-    if (job.isSource && job.leftBytes >= least) this.#trim(name, true);
+    this.#trimAhead(entry);
+  }
+
+  /** A new or grown copy lacks the end of the disk. DRBD need not read what is trimmed there. */
+  #trimAhead({ name, minor, device: { job } }: Entry): void {
+    const { host } = this.#parts;
+    if (job?.doing !== "copying" || !job.isSource || job.leftBytes < TRIM.fromBytes) {
+      return void this.#trims.delete(name);
+    }
+
+    const offset = Math.max(0, host.diskBytes(minor) - job.leftBytes);
+    const { pass, dueAt } = this.#trims.get(name) ??
+      { pass: { offset, isRepeated: true }, dueAt: 0 };
+    if (host.now() < dueAt) return;
+    this.#trims.set(name, { pass, dueAt: host.now() + TRIM.againMs });
+    this.#trim(name, pass);
   }
 
   /** `rate` is null between two samples. A comparison keeps its pace from one slice to the next. */
@@ -149,8 +166,8 @@ export class DiskQueue {
     return state?.isReached === true && isAttached(state.own);
   }
 
-  #trim(name: string, isRepeated: boolean): void {
-    this.#start(`trim ${name}`, () => trimDisk(name, { isRepeated }, this.#parts));
+  #trim(name: string, pass: TrimPass): void {
+    this.#start(`trim ${name}`, () => trimDisk(name, pass, this.#parts));
   }
 
   /** Starts a task unless it is still running, so that a device that hangs holds up no other task. */

@@ -4,36 +4,43 @@
  *
  * @module
  */
+import { messageOf } from "../../../base/problem/message_of.ts";
 import { mayOverwriteDifferences } from "../../../storage/mod.ts";
 import type { QueueParts } from "./host.ts";
 
-/** fstrim keeps the file system from being unmounted, so each run must be short. */
-const RANGE_BYTES = 8 * 1024 ** 3;
+/** fstrim keeps the file system from being unmounted, so a range grows only while runs are short. */
+const RANGE = { least: 8 * 1024 ** 3, most: 64 * 1024 ** 3, shortMs: 500 } as const;
 
-/**
- * Trims the disk if it is mounted here. During a resynchronization, DRBD then need not read the free
- * space, so `isRepeated` also covers what has been trimmed before.
- */
-export async function trimDisk(
-  name: string,
-  { isRepeated }: { readonly isRepeated: boolean },
-  parts: QueueParts,
-): Promise<void> {
+/** A pass over a disk, which goes on where it has stopped. */
+export interface TrimPass {
+  offset: number;
+  /** True if it also covers what has been trimmed before, which a resynchronization then skips. */
+  readonly isRepeated: boolean;
+}
+
+/** Advances the pass as far as a file system is mounted here. */
+export async function trimDisk(name: string, pass: TrimPass, parts: QueueParts): Promise<void> {
   const { host } = parts;
-  for (let offset = 0;; offset += RANGE_BYTES) {
-    const point = findTrimmable(name, offset, parts);
+  let length: number = RANGE.least;
+  while (true) {
+    const point = findTrimmable(name, pass.offset, parts);
     if (point === undefined) return;
 
-    const range = [`--offset=${offset}`, `--length=${RANGE_BYTES}`];
+    const startedAt = host.now();
+    const range = [`--offset=${pass.offset}`, `--length=${length}`];
     try {
       // ext4 skips what it has trimmed, unless the minimum is lower than in the previous run.
-      if (isRepeated) await host.must("fstrim", "--minimum=2M", "--length=2M", point);
+      if (pass.isRepeated) await host.must("fstrim", "--minimum=2M", "--length=2M", point);
       await host.must("fstrim", "--minimum=1M", ...range, point);
     } catch (error) {
       // The file system may end before its disk does.
-      if (offset === 0) throw error;
-      return;
+      if (messageOf(error).endsWith("Invalid argument")) return;
+      throw error;
     }
+
+    pass.offset += length;
+    const wasShort = host.now() - startedAt < RANGE.shortMs;
+    length = wasShort ? Math.min(2 * length, RANGE.most) : RANGE.least;
   }
 }
 
@@ -51,6 +58,7 @@ function findTrimmable(
   if (disk === null || !state?.isPrimary || !state.isReached) return undefined;
 
   const isThin = disk.nodes.every((node) => disk.identities[node]?.pool !== undefined);
-  const isSafe = isThin && mayOverwriteDifferences(disk, records.self);
+  const isPeerNew = disk.replacedAt === disk.at && state.peer === "Inconsistent";
+  const isSafe = isThin && (isPeerNew || mayOverwriteDifferences(disk, records.self));
   return isSafe && offset < host.diskBytes(disk.minor) ? host.findMount(disk.minor) : undefined;
 }
