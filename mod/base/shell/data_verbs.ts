@@ -57,7 +57,9 @@ export interface DatabaseDirectory {
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
 export interface DataVerbs extends SourceVerbs, ComparisonVerbs, GuestServerVerbs, InPlaceVerbs {
   "start-server"(request: ServerStart): number;
-  "format-disk"(request: { device: string; inodes: number; isZeroed?: boolean }): void;
+  "format-disk"(
+    request: { device: string; inodes: number; isZeroed?: boolean; isInFiles?: boolean },
+  ): void;
   "grow-file-system"(request: { root: string; device: string }): void;
   "delete-volume"(request: { disk: string; volume: string; root: string }): void;
   "copy-to-disk"(request: DiskCopy): void;

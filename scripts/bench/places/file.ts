@@ -6,6 +6,7 @@
  */
 import { createVolume, deleteVolume, openVolume } from "../../../mod/daemon/copies/volumes.ts";
 import { formatDisk } from "../../../mod/host/linux/data/service_disk.ts";
+import { fillWithZeros } from "../../../mod/host/linux/data/zero_fill.ts";
 import { loopMissing } from "../../../tests/support/small_disk.ts";
 import { must } from "../../lab/shell.ts";
 import { row } from "../machine_limits.ts";
@@ -24,33 +25,34 @@ export async function benchFilePlace(): Promise<void> {
   const folder = await Deno.makeTempDir({ dir: "/var/tmp", prefix: "pentad-bench-" });
   cleanup.defer(() => Deno.remove(folder, { recursive: true }));
   const host = `${folder}/host`;
-  await mountDisk(host, { bytes: 4 * DISK_BYTES, isUsed: true }, cleanup);
+  await mountDisk(host, { bytes: 4 * DISK_BYTES, isFilled: true }, cleanup);
 
-  for (const age of ["new", "used"]) {
-    const disk = `${host}/${age}`;
-    await mountDisk(disk, { bytes: DISK_BYTES, isUsed: age === "used" }, cleanup);
+  for (const state of ["filled", "preallocated"]) {
+    const disk = `${host}/${state}`;
+    await mountDisk(disk, { bytes: DISK_BYTES, isFilled: state === "filled" }, cleanup);
     for (const kind of ["append", "overwrite"]) {
       using own = await Deno.open(`${disk}/log`, { create: true, write: true });
       using plain = await Deno.open(`${disk}.log`, { create: true, write: true });
       const ratio = await compareRates(() => measureWrites(own), () => measureWrites(plain));
-      row(`${kind} 4 KiB and fsync, in a ${age} file`, `${ratio} of the host's file system`);
+      row(`${kind} 4 KiB and fsync, in a ${state} file`, `${ratio} of the host's file system`);
     }
   }
 }
 
-/** Sets a disk up as `protect` does. If it `isUsed`, each of its blocks has been written before. */
+/** Sets a disk up as `protect` does, which fills it with zeros unless that takes too long. */
 async function mountDisk(
   root: string,
-  { bytes, isUsed }: { readonly bytes: number; readonly isUsed: boolean },
+  { bytes, isFilled }: { readonly bytes: number; readonly isFilled: boolean },
   cleanup: AsyncDisposableStack,
 ): Promise<void> {
   const file = `${root}.img`;
   await createVolume(file, bytes, file);
   cleanup.defer(() => deleteVolume(file));
-  if (isUsed) await must("shred", "--iterations=0", "--zero", file);
 
   const device = await openVolume(file);
-  await formatDisk({ device, inodes: INODES, isZeroed: isUsed });
+  const isZeroed = isFilled && await fillWithZeros(device, () => {});
+  if (isFilled && !isZeroed) throw new Error("This machine is too slow to fill a disk with zeros");
+  await formatDisk({ device, inodes: INODES, isZeroed });
   await must("mount", "--mkdir", device, root);
   cleanup.defer(async () => void await must("umount", root));
 }

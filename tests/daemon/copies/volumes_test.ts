@@ -15,6 +15,8 @@ import {
   whyNoRoom,
 } from "../../../mod/daemon/copies/volumes.ts";
 import { listFasterPlaces } from "../../../mod/daemon/copies/host/faster_place.ts";
+import { fillWithZeros } from "../../../mod/host/linux/data/zero_fill.ts";
+import { must } from "../../../scripts/lab/shell.ts";
 import { NO_TRIAL } from "../../../mod/base/platform/trial.ts";
 import { runTrial } from "../../../mod/daemon/requirements/trial.ts";
 
@@ -59,6 +61,29 @@ Deno.test({
     }
   },
 });
+
+Deno.test(
+  "a disk is filled with zeros, but never while it is mounted",
+  { ignore: !hasLoops },
+  async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const folder = cleanup.adopt(Deno.makeTempDirSync(), (path) => Deno.remove(path));
+    const file = cleanup.adopt(`${folder}/data.img`, deleteVolume);
+    await makeVolume(file, 8 * MIB);
+    const device = await openVolume(file);
+    await must("shred", "--iterations=1", device);
+
+    assert.ok(await fillWithZeros(device, () => {}));
+    assert.ok(Deno.readFileSync(device).every((byte) => byte === 0));
+
+    await must("mkfs.ext4", "-q", device);
+    await must("mount", device, folder);
+    await assert.rejects(
+      fillWithZeros(device, () => {}).finally(() => must("umount", folder)),
+      /busy/,
+    );
+  },
+);
 
 Deno.test("planVolume() reports what is missing", async () => {
   const size = 2 ** 50;

@@ -8,6 +8,7 @@ import { mountAt, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
 import { run } from "./programs.ts";
 import { DataWorkerError } from "./worker_call.ts";
+import { fillWithZeros, isOnDirectFile } from "./zero_fill.ts";
 
 const ZVOLS = "/dev/zvol/";
 
@@ -21,7 +22,7 @@ export async function openDisk(root: string): Promise<PathHandle> {
 
 /** Creates the file system on a device that nothing else has used yet. */
 export async function formatDisk(
-  { device, inodes, isZeroed }: DataRequest<"format-disk">,
+  { device, inodes, isZeroed, isInFiles }: DataRequest<"format-disk">,
 ): Promise<void> {
   const isWritable = infoAt(device)?.isBlockDevice &&
     await Deno.open(device, { write: true }).then((file) => file.close()).then(
@@ -30,13 +31,15 @@ export async function formatDisk(
     );
   if (!isWritable) throw new DataWorkerError(`${device} is not writable on this host`, TRY_AGAIN);
 
+  const isFilled = isInFiles && isOnDirectFile(device) && await fillWithZeros(device, console.log);
+
   const layout = ["-b", "4096", "-m", "0", "-N", String(inodes)];
   const format = (options: string) =>
     run("mkfs.ext4", "-q", "-F", ...layout, "-e", "remount-ro", "-E", options, device);
-  if (!isZeroed) return void await format("nodiscard");
+  if (!isZeroed && !isFilled) return void await format("nodiscard");
 
-  // Zeroing the journal and the inode tables would take gigabytes of a thin pool. e2fsprogs has this
-  // option since 1.47.
+  // Zeroing the journal and the inode tables would take gigabytes of a thin pool, and mark those
+  // blocks of a file as unwritten again. e2fsprogs has this option since 1.47.
   await format("nodiscard,assume_storage_prezeroed=1").catch(() => format("nodiscard"));
 }
 

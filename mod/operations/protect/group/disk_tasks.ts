@@ -1,6 +1,7 @@
 /** The tasks that give a service a replicated disk with a file system, and take it away. Pure. @module */
 import { formatWork } from "../../../explain/mod.ts";
 import { ANYWHERE, isToBeMade } from "../../../base/cluster/disk_place.ts";
+import { isFilePath } from "../../../base/cluster/disk_place.ts";
 import { diskPath, type ReplicatedDisk } from "../../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { hasExternalMetadata, listMountOptions } from "../../../base/replication/in_place.ts";
@@ -75,7 +76,8 @@ function formatTask(plan: Plan, disk: DiskPlan): Task {
       const record = diskIn(cluster.files, name);
       // A new thin volume reads as zeros, and so does the copy that is filled from it.
       const isZeroed = record.identities[source]?.pool !== undefined;
-      const request = { device: deviceOf(record), inodes, isZeroed };
+      const isInFiles = Object.values(record.devices).every(isFilePath);
+      const request = { device: deviceOf(record), inodes, isZeroed, isInFiles };
       return runJob(
         plan,
         { name: "creating the file system", verb: "format-disk", request },
