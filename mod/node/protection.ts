@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { predates } from "../base/build/build.ts";
 import { type NodeId, nodeId, type ResourceId } from "../base/id.ts";
 import { formatMillis, type Millis } from "../base/time.ts";
 import type { Gap, HaView, Surroundings, Verdict } from "../ha/mod.ts";
@@ -153,7 +154,7 @@ export function surroundingsOf(overview: Overview, ha: HaView): Surroundings {
     copyGap: (id, node, outageMs) =>
       snapshotGap(overview, { id, node, outageMs }) ?? bootGap(overview, id, node) ??
         findRequirementGap(overview, id, node) ?? findFootprintGap(overview, id, node, ha) ??
-        findKernelGap(endangered.find(({ name }) => ha.disksOf(id).includes(name))),
+        findKernelGap(overview, endangered.find(({ name }) => ha.disksOf(id).includes(name))),
   };
 }
 
@@ -282,8 +283,11 @@ function snapshotGap(
 }
 
 /** Either host counts: after a power cut, it may be the one with the only current copy. */
-function findKernelGap(disk: DiskStatus | undefined): Gap | null {
-  const [unfit] = disk?.unfit_kernels ?? [];
+function findKernelGap({ nodes }: Overview, disk: DiskStatus | undefined): Gap | null {
+  // A node that has gone back to an older version would never withdraw its finding.
+  const unfit = disk?.unfit_kernels?.find(({ node }) =>
+    !predates(nodes.find(({ name }) => name === node)?.version, "0.4.0")
+  );
   if (unfit === undefined) return null;
   return {
     cause: "next-boot",

@@ -20,7 +20,7 @@ export const BOOT_PATHS: readonly string[] = ["/boot", ...PROXMOX_PINS, GRUB_STA
 export const FIND_NEXT_KERNEL = `
 list_kernels() { find /boot/ -maxdepth 1 -name 'vmlinuz-*' "$@" | sed 's|^/boot/vmlinuz-||'; }
 running=$(uname -r)
-booted=$(TZ=UTC systemctl show --value --property=UserspaceTimestamp)
+booted=$(TZ=UTC systemctl show --value --property=UserspaceTimestamp || echo now)
 pins=$(
   grep -hs . ${PROXMOX_PINS.join(" ")} || :
   grep -s '^next_entry=' ${GRUB_STATE} || :

@@ -8,10 +8,9 @@ import { must } from "../programs.ts";
 const PRINT_UNFIT_KERNEL = `${FIND_NEXT_KERNEL}
 if [ -e "${locateIndex("$kernel")}" ] && ${LACKS_DRBD}; then echo "$kernel"; fi`;
 
-/** Runs no program until a kernel, its modules or the boot loader's settings change. */
+/** While all is well, no program runs until a kernel, its modules or the boot loader changes. */
 export class NextBoot {
-  #stamp = "";
-  #unfitKernel: string | undefined;
+  #fitStamp = "";
 
   /** Returns the release of the next kernel, if that is known to lack DRBD 8.4. */
   async findUnfitKernel(): Promise<string | undefined> {
@@ -21,12 +20,12 @@ export class NextBoot {
 
     const files = await Array.fromAsync([...BOOT_PATHS, ...kernels.map(locateIndex)], statPath);
     const stamp = JSON.stringify(files.map((file) => [file?.ctime, file?.size]));
-    if (stamp !== this.#stamp) {
-      const release = (await must("sh", "-ec", PRINT_UNFIT_KERNEL)).trim();
-      this.#unfitKernel = isKernelRelease(release) ? release : undefined;
-      this.#stamp = stamp;
-    }
-    return this.#unfitKernel;
+    if (stamp === this.#fitStamp) return undefined;
+
+    const release = (await must("sh", "-ec", PRINT_UNFIT_KERNEL)).trim();
+    if (isKernelRelease(release)) return release;
+    this.#fitStamp = stamp;
+    return undefined;
   }
 }
 
