@@ -28,8 +28,8 @@ export function findOwnMount(action: OcfAction): Omit<MountSpec, "id"> | null {
 
 /** True for such a mount even with an administrator's mount options, or XFS. It needs no agent. */
 export function isServiceMount(action: OcfAction): boolean {
-  const { options = "", ...rest } = action.parameters;
-  if (rest.fstype === "xfs") rest.fstype = "ext4";
+  const { options = "", ...given } = action.parameters;
+  const rest = given.fstype === "xfs" ? { ...given, fstype: "ext4" } : given;
   const parameters = options.split(",").includes("bind") ? { ...rest, options: "bind" } : rest;
   return findOwnMount({ ...action, parameters }) !== null;
 }

@@ -109,7 +109,7 @@ async function useWorkMount(
 async function mount(volume: OwnVolume, path: string): Promise<void> {
   using target = await openDirectory(path, { create: 0o755 });
   const options = ["-t", volume.type, "-o", ["rw", ...listMountOptions(volume)].join()];
-  await run("mount", "--no-canonicalize", ...options, "--", volume.device, target.pinned);
+  await run("mount", "--no-canonicalize", ...options, "--", volume.device, target.mountPoint);
 }
 
 async function unmount(volume: OwnVolume, path: string): Promise<void> {
