@@ -57,7 +57,11 @@ export async function guardVolume(
 export async function releaseClaim(name: string): Promise<void> {
   for (const device of readableNames("/sys/block")) {
     const mapping = readableValue(`/sys/block/${device}/dm/name`);
-    if (mapping?.startsWith(prefixClaim(name))) await must(DMSETUP, "remove", "--retry", mapping);
+    if (!mapping?.startsWith(prefixClaim(name))) continue;
+    await must(DMSETUP, "remove", "--retry", mapping).catch((error) => {
+      // A claim that fails, because DRBD has the device, exists for a moment too.
+      if (readableValue(`/sys/block/${device}/dm/name`) === mapping) throw error;
+    });
   }
 }
 
