@@ -20,13 +20,13 @@ def show(path):
         for name in sorted(os.listdir(path)): show(path + b"/" + name)
 os.chdir(sys.argv[1]); show(b".")`;
 
-const IMAGE_SIZES = { ext4: "64M", xfs: "300M" };
+const IMAGE_SIZES = { ext4: "64M", xfs: "300M", btrfs: "120M" };
 const HOUR_MS = 3_600_000;
 
 export type FileSystem = keyof typeof IMAGE_SIZES;
 
 export interface PassOptions {
-  /** Called after each system call of the copy that changes or opens something. */
+  /** Called after each system call of the copy. */
   readonly onCall?: (verb: string) => void;
   /** How far the copy's clock is ahead. By default no file looks new, so all times are trusted. */
   readonly aheadMs?: number;
@@ -47,10 +47,10 @@ export class Bed {
     using from = await openDirectory(`${this.top}/host/data`);
     using to = await openDirectory(`${this.top}/disk/data`);
     const { now } = Date;
-    const { check } = Descriptor.prototype;
+    const { call } = Descriptor.prototype;
     Date.now = () => now() + aheadMs;
-    Descriptor.prototype.check = function (result, verb, options) {
-      check.call(this, result, verb, options);
+    Descriptor.prototype.call = function (make, verb, options) {
+      const result = call.call(this, make, verb, options);
       onCall?.(verb);
       return result;
     };
@@ -59,7 +59,7 @@ export class Bed {
       await copyTree({ from, to, stamp: `${this.top}/disk/stamp`, pass });
     } finally {
       Date.now = now;
-      Descriptor.prototype.check = check;
+      Descriptor.prototype.call = call;
     }
   }
 
@@ -79,7 +79,7 @@ export function testCopy(
   [host, disk]: readonly [FileSystem, FileSystem] = ["ext4", "ext4"],
 ): void {
   const missing = ROOT_MISSING ??
-    programsMissing("python3", "setfacl", "setfattr", `mkfs.${host}`, `mkfs.${disk}`);
+    programsMissing("python3", "xfs_io", `mkfs.${host}`, `mkfs.${disk}`);
   Deno.test({ name, ignore: isSkipped(name, missing) }, async () => {
     using stack = new DisposableStack();
     const bed = stack.adopt(new Bed(), ({ top }) => Deno.removeSync(top));
@@ -87,7 +87,7 @@ export function testCopy(
     stack.defer(() => void bed.sh('umount --lazy "$PWD"'));
 
     for (const [side, type] of Object.entries({ host, disk })) {
-      const format = type === "ext4" ? "mkfs.ext4 -q -b 4096 -I 256" : "mkfs.xfs -q";
+      const format = type === "ext4" ? "mkfs.ext4 -q -b 4096 -I 256" : `mkfs.${type} -q`;
       bed.sh(
         `truncate -s ${IMAGE_SIZES[type]} $1.img; ${format} $1.img
         mkdir $1; mount -o loop $1.img $1; mkdir $1/data`,

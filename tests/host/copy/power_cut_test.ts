@@ -1,6 +1,6 @@
 /**
- * Cuts the power at each step of the last copy. The images of both file systems are copied at that
- * moment, so they lack whatever the kernel has not written yet, and then take the originals' place.
+ * Cuts the power at each step of the last copy. Both file systems are shut down without a flush, and
+ * are mounted again from copies of their images, which no cache of the kernel has seen.
  */
 import assert from "node:assert/strict";
 import { type Bed, testCopy } from "./bed.ts";
@@ -14,7 +14,7 @@ const CHANGING = /^(create|delete|write|set the time)/;
 
 /** Flushing another file commits the journal, so new times outlive the data that belongs to them. */
 const COMMIT = "echo >> disk/other; sync disk/other";
-const CUT = "for side in host disk; do cp $side.img $side.cut; done";
+const CUT = "for side in host disk; do xfs_io -x -c shutdown $side; cp $side.img $side.cut; done";
 const BOOT = `for side in host disk; do
   umount $side; mv $side.cut $side.img; mount -o loop $side.img $side
 done`;

@@ -115,6 +115,13 @@ testCopy("the last pass fails if a file vanishes", async (bed) => {
   await assert.rejects(bed.copy("last", runAt(bed, { write: "rm host/data/*" })), /has vanished/);
 });
 
+testCopy("a subvolume with files is refused", async (bed) => {
+  bed.sh("btrfs subvolume create host/data/sub");
+  await bed.copy("live");
+  bed.sh("echo row > host/data/sub/file");
+  await assert.rejects(bed.copy("live"), /data\/sub", because it is a subvolume/);
+}, ["btrfs", "ext4"]);
+
 testCopy("a writer beside a tree is found only if its file has a name inside", async (bed) => {
   const check = () => mustBeUnused([`${bed.top}/host/data`], ({ usage }) => usage === "writes");
   using _log = Deno.createSync(`${bed.top}/host/log`);

@@ -18,36 +18,38 @@ const times = new BigInt64Array([0n, BigInt(HERE.UTIME_OMIT), 0n, 0n]);
 /** The owner comes first, because setting it clears the setuid bit and the capabilities. */
 export function copyAttributes({ file, status }: Original, copy: Descriptor): void {
   const { fchownat, chmod, utimensat } = libc();
-  copy.check(
-    fchownat(copy.fd, NO_NAME, status.word("uid"), status.word("gid"), HERE.AT_EMPTY_PATH),
+  copy.call(
+    () => fchownat(copy.fd, NO_NAME, status.word("uid"), status.word("gid"), HERE.AT_EMPTY_PATH),
     "set the owner of",
   );
   copyExtendedAttributes(file, copy);
   if (status.type !== HERE.S_IFLNK) {
-    copy.check(chmod(copy.pinned, status.word("mode") & 0o7777), "set the mode of");
+    copy.call(() => chmod(copy.pinned, status.word("mode") & 0o7777), "set the mode of");
   }
 
   times[2] = status.long("mtime");
   times[3] = BigInt(status.word("mtimeNs"));
-  copy.check(utimensat(HERE.AT_FDCWD, copy.pinned, times, 0), "set the time of");
+  copy.call(() => utimensat(HERE.AT_FDCWD, copy.pinned, times, 0), "set the time of");
 }
 
 function copyExtendedAttributes(file: Descriptor, copy: Descriptor): void {
   const { getxattr, setxattr, removexattr } = libc();
   // Even a new file may have some, because it inherits the default ACL of its directory.
   for (const name of listNames(copy).filter((each) => each !== LABEL)) {
-    copy.check(removexattr(copy.pinned, encodeName(name)), "remove an attribute of");
+    copy.call(() => removexattr(copy.pinned, encodeName(name)), "remove an attribute of");
   }
 
   for (const name of listNames(file).map(encodeName)) {
-    const length = getxattr(file.pinned, name, buffer, BigInt(buffer.length));
-    if (file.check(length, "read an attribute of", { expected: [HERE.ENODATA] }) < 0) continue;
-    copy.check(setxattr(copy.pinned, name, buffer, BigInt(length), 0), "set an attribute of");
+    const get = () => getxattr(file.pinned, name, buffer, BigInt(buffer.length));
+    const length = file.call(get, "read an attribute of", { expected: [HERE.ENODATA] });
+    if (length < 0) continue;
+    copy.call(() => setxattr(copy.pinned, name, buffer, BigInt(length), 0), "set an attribute of");
   }
 }
 
 function listNames(file: Descriptor): readonly string[] {
-  const length = libc().listxattr(file.pinned, buffer, BigInt(buffer.length));
-  if (file.check(length, "list the attributes of", { expected: [EOPNOTSUPP] }) <= 0) return [];
+  const list = () => libc().listxattr(file.pinned, buffer, BigInt(buffer.length));
+  const length = file.call(list, "list the attributes of", { expected: [EOPNOTSUPP] });
+  if (length <= 0) return [];
   return decodeName(buffer.subarray(0, length)).split("\0").filter((name) => PORTABLE.test(name));
 }

@@ -75,8 +75,8 @@ function* findData(file: Descriptor, [at, end]: Range): Generator<Range> {
 /** Makes a range a hole, or else fills it with zeros. */
 function clear(copy: Descriptor, range: Range): void {
   for (const [start, end] of findData(copy, range)) {
-    const result = libc().fallocate(copy.fd, PUNCH_HOLE, BigInt(start), BigInt(end - start));
-    if (copy.check(result, "write", { expected: [EOPNOTSUPP] }) === 0) continue;
+    const punch = () => libc().fallocate(copy.fd, PUNCH_HOLE, BigInt(start), BigInt(end - start));
+    if (copy.call(punch, "write", { expected: [EOPNOTSUPP] }) === 0) continue;
 
     present.fill(0);
     for (let at = start; at < end; at += CHUNK_BYTES) {
@@ -105,8 +105,10 @@ function writeDifferences(copy: Descriptor, [start, end]: Range): void {
 function read(file: Descriptor, buffer: Uint8Array<ArrayBuffer>, [start, end]: Range): number {
   let at = start;
   while (at < end) {
-    const count = libc().pread(file.fd, buffer.subarray(at - start), BigInt(end - at), BigInt(at));
-    if (file.check(count, "read") === 0) break;
+    const pread = () =>
+      libc().pread(file.fd, buffer.subarray(at - start), BigInt(end - at), BigInt(at));
+    const count = file.call(pread, "read");
+    if (count === 0) break;
     at += count;
   }
   return at - start;
@@ -115,19 +117,20 @@ function read(file: Descriptor, buffer: Uint8Array<ArrayBuffer>, [start, end]: R
 function write(copy: Descriptor, bytes: Uint8Array<ArrayBuffer>, start: number): void {
   for (let at = 0; at < bytes.length;) {
     const rest = bytes.subarray(at);
-    at += copy.check(
-      libc().pwrite(copy.fd, rest, BigInt(rest.length), BigInt(start + at)),
+    at += copy.call(
+      () => libc().pwrite(copy.fd, rest, BigInt(rest.length), BigInt(start + at)),
       "write",
     );
   }
 }
 
 function resize(copy: Descriptor, size: number): void {
-  copy.check(libc().ftruncate(copy.fd, BigInt(size)), "write");
+  copy.call(() => libc().ftruncate(copy.fd, BigInt(size)), "write");
 }
 
 /** Returns Infinity if the file ends before what is sought. */
 function seek(file: Descriptor, from: number, whence: number): number {
-  const found = Number(libc().lseek(file.fd, BigInt(from), whence));
-  return file.check(found, "read", { expected: [ENXIO] }) < 0 ? Infinity : found;
+  const lseek = () => Number(libc().lseek(file.fd, BigInt(from), whence));
+  const found = file.call(lseek, "read", { expected: [ENXIO] });
+  return found < 0 ? Infinity : found;
 }

@@ -28,10 +28,8 @@ export class Descriptor implements Disposable {
 
   /** Opens the top of a tree at a path that no user can redirect. Messages call it `shown`. */
   static openTop(path: string, shown: string): Descriptor {
-    const fd = libc().openat(AT_FDCWD, cString(path), O_DIRECTORY | O_CLOEXEC, 0);
-    const top = new Descriptor(fd, shown, "");
-    top.check(fd, "open");
-    return top;
+    const open = () => libc().openat(AT_FDCWD, cString(path), O_DIRECTORY | O_CLOEXEC, 0);
+    return new Descriptor(new Descriptor(AT_FDCWD, shown, "").call(open, "open"), shown, "");
   }
 
   /** A path that leads to this very file, even if it is a symbolic link. */
@@ -39,11 +37,18 @@ export class Descriptor implements Disposable {
     return pinnedPaths[this.fd] ??= cString(`/proc/self/fd/${this.fd}`);
   }
 
-  /** Returns the result of a system call. Throws if it has failed, unless its errno is `expected`. */
-  check(result: number, verb: string, { name = "", expected = [] as number[] } = {}): number {
-    if (result >= 0) return result;
-    const code = errno();
-    if (expected.includes(code)) return result;
+  /**
+   * Makes a system call, and throws if it fails, unless its errno is `expected`. The garbage collector
+   * may overwrite errno before it is read, so an unexpected failure must happen twice.
+   */
+  call(make: () => number, verb: string, { name = "", expected = [] as number[] } = {}): number {
+    let code = 0;
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const result = make();
+      if (result >= 0) return result;
+      code = errno();
+      if (expected.includes(code)) return result;
+    }
     const why = Deno.UnsafePointerView.getCString(libc().strerror(code) as Deno.PointerObject);
     throw new Error(`cannot ${verb} ${this.quote(name)}: ${why}`);
   }
@@ -79,14 +84,14 @@ export class Descriptor implements Disposable {
 
   /** Opens the contents of what is known to be a regular file. */
   reopen(access: number): Descriptor {
-    const fd = this.check(libc().openat(AT_FDCWD, this.pinned, access | O_CLOEXEC, 0), "open");
+    const fd = this.call(() => libc().openat(AT_FDCWD, this.pinned, access | O_CLOEXEC, 0), "open");
     return new Descriptor(fd, this.#top, this.#below);
   }
 
   /** Removes an entry, if it exists. */
   unlink(name: string, flags = 0): void {
-    const result = libc().unlinkat(this.fd, encodeName(name), flags);
-    this.check(result, "delete", { name, expected: [ENOENT] });
+    const unlink = () => libc().unlinkat(this.fd, encodeName(name), flags);
+    this.call(unlink, "delete", { name, expected: [ENOENT] });
   }
 
   [Symbol.dispose](): void {
@@ -94,8 +99,10 @@ export class Descriptor implements Disposable {
   }
 
   #open(name: string, flags: number, expected: number[]): Descriptor | null {
-    const fd = libc().openat(this.fd, encodeName(name), flags | O_NOFOLLOW | O_CLOEXEC, 0o600);
-    if (this.check(fd, "open", { name, expected }) < 0) return null;
+    const open = () =>
+      libc().openat(this.fd, encodeName(name), flags | O_NOFOLLOW | O_CLOEXEC, 0o600);
+    const fd = this.call(open, "open", { name, expected });
+    if (fd < 0) return null;
     return new Descriptor(fd, this.#top, name === "." ? this.#below : `${this.#below}/${name}`);
   }
 }

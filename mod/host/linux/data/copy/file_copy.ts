@@ -40,13 +40,13 @@ function createSpecial({ file, status }: Original, { directory, name }: Place): 
   const { readlinkat, symlinkat, syscall } = libc();
   const path = encodeName(name);
   if (status.type === HERE.S_IFLNK) {
-    const length = readlinkat(file.fd, encodeName(""), linkText, BigInt(linkText.length - 1));
-    linkText[file.check(length, "read")] = 0;
-    directory.check(symlinkat(linkText, directory.fd, path), "create", { name });
+    const read = () => readlinkat(file.fd, encodeName(""), linkText, BigInt(linkText.length - 1));
+    linkText[file.call(read, "read")] = 0;
+    directory.call(() => symlinkat(linkText, directory.fd, path), "create", { name });
   } else {
     const device = encodeDevice(status.long("rdev"));
-    const result = syscall(BigInt(HERE.SYS_mknodat), directory.fd, path, status.type, device);
-    directory.check(result, "create", { name });
+    const mknod = () => syscall(BigInt(HERE.SYS_mknodat), directory.fd, path, status.type, device);
+    directory.call(mknod, "create", { name });
   }
   return directory.openEntry(name) ?? directory.reportMissing(name);
 }

@@ -50,13 +50,14 @@ export function linkCopy(top: Descriptor, copy: SharedCopy, { directory, name }:
 
   directory.unlink(name);
   const { AT_FDCWD, AT_SYMLINK_FOLLOW } = HERE;
-  const result = libc().linkat(
-    AT_FDCWD,
-    file.pinned,
-    directory.fd,
-    encodeName(name),
-    AT_SYMLINK_FOLLOW,
-  );
-  directory.check(result, "create", { name });
+  const link = () =>
+    libc().linkat(
+      AT_FDCWD,
+      file.pinned,
+      directory.fd,
+      encodeName(name),
+      AT_SYMLINK_FOLLOW,
+    );
+  directory.call(link, "create", { name });
   return true;
 }

@@ -33,6 +33,7 @@ const AT = {
 /** The offsets in `struct dirent64`. */
 const DIRENT = { length: 16, name: 19 } as const;
 const FLAGS = HERE.AT_SYMLINK_NOFOLLOW | HERE.AT_NO_AUTOMOUNT | HERE.AT_EMPTY_PATH;
+const MAY_VANISH = { expected: [ENOENT] };
 const DOT = SELF.charCodeAt(0);
 const NO_NAME = encodeName("");
 
@@ -54,7 +55,10 @@ export class FileStatus {
 
   static read(file: Descriptor): FileStatus {
     const view = new DataView(new ArrayBuffer(AT.name));
-    file.check(libc().statx(file.fd, NO_NAME, FLAGS, HERE.STATX_BASIC_STATS, status), "inspect");
+    file.call(
+      () => libc().statx(file.fd, NO_NAME, FLAGS, HERE.STATX_BASIC_STATS, status),
+      "inspect",
+    );
     packStatus(view, 0);
     return new FileStatus(view, 0);
   }
@@ -110,19 +114,18 @@ export class FileStatus {
 
 export type Listing = Uint8Array<ArrayBuffer>;
 
-/** Reads a directory that has just been opened. One on another device than `device` counts as empty. */
+/** Reads a directory that has just been opened. */
 export function readListing(
   directory: Descriptor,
-  device?: bigint,
 ): { readonly listing: Listing; readonly subdirectories: readonly string[] } {
   const subdirectories: string[] = [];
   currentName.set([DOT, 0]);
   let end = appendEntry(directory, 0, 1);
 
-  const isOwn = device === undefined || new FileStatus(scratch, 0).long("device") === device;
-  while (isOwn) {
-    const count = libc().getdents64(directory.fd, dirents, BigInt(dirents.length));
-    if (directory.check(count, "list", { expected: [ENOENT] }) <= 0) break;
+  const list = () => libc().getdents64(directory.fd, dirents, BigInt(dirents.length));
+  for (;;) {
+    const count = directory.call(list, "list", MAY_VANISH);
+    if (count <= 0) break;
 
     for (let at = 0; at < count; at += direntView.getUint16(at + DIRENT.length, true)) {
       let length = 0;
@@ -172,11 +175,9 @@ export function isSameListing(first: Listing, second: Listing): boolean {
 
 /** Writes the entry with the current name at `start`, unless it has vanished, and returns its end. */
 function appendEntry(directory: Descriptor, start: number, length: number): number {
-  const result = libc().statx(directory.fd, currentName, FLAGS, HERE.STATX_BASIC_STATS, status);
-  if (result < 0) {
-    directory.check(result, "inspect a file in", { expected: [ENOENT] });
-    return start;
-  }
+  const statx = () =>
+    libc().statx(directory.fd, currentName, FLAGS, HERE.STATX_BASIC_STATS, status);
+  if (directory.call(statx, "inspect a file in", MAY_VANISH) < 0) return start;
 
   const end = start + AT.name + length + 1;
   if (end > scratch.byteLength) scratch = new DataView(scratch.buffer.transfer(2 * end));

@@ -33,7 +33,8 @@ export async function timeLastCopy({ path }: DataRequest<"time-last-copy">): Pro
   const busy = new Map<string, number>();
   const sample = { bytes: 0, ms: 0 };
   const visit = (directory: Descriptor) => {
-    const { listing, subdirectories } = readListing(directory, device);
+    if (FileStatus.read(directory).long("device") !== device) return;
+    const { listing, subdirectories } = readListing(directory);
     for (const [name, status] of hasEntry(listing, isBusy) ? parseListing(listing) : []) {
       if (!isBusy(status)) continue;
       busy.set(status.id, status.dataBytes);

@@ -56,7 +56,8 @@ export function walkTree(top: Pair, records: Records): readonly WalkedDirectory[
   const walked: WalkedDirectory[] = [];
 
   const visit = ({ path, source, target, isNew }: Visit) => {
-    const found = source === null ? VANISHED : readListing(source, device);
+    const found = source === null ? VANISHED : readListing(source);
+    if (source !== null) mustBeOn(device, source, found.listing);
     const recorded = isNew ? undefined : records.get(FileStatus.read(target).version);
     const { listing, changes, subdirectories } = recorded && isSameListing(recorded, found.listing)
       ? { ...found, listing: recorded, changes: null }
@@ -72,6 +73,17 @@ export function walkTree(top: Pair, records: Records): readonly WalkedDirectory[
   };
   visit({ ...top, path: [], isNew: false });
   return walked;
+}
+
+/** Neither the measuring nor the search for writers enters a subvolume, so only an empty one passes. */
+function mustBeOn(device: bigint, directory: Descriptor, listing: Listing): void {
+  if (FileStatus.read(directory).long("device") === device || parseListing(listing).size <= 1) {
+    return;
+  }
+  throw new Error(
+    `cannot copy ${directory.quote()}, because it is a subvolume; move it away, or put its files ` +
+      "into an ordinary directory",
+  );
 }
 
 /** Deletes the useless entries of a copy, and returns what it lacks then. */
@@ -108,7 +120,7 @@ function isReusable(former: FileStatus, status: FileStatus, isTrusted: boolean):
 }
 
 function makeDirectory(parent: Descriptor, name: string): Descriptor {
-  parent.check(libc().mkdirat(parent.fd, encodeName(name), 0o700), "create", { name });
+  parent.call(() => libc().mkdirat(parent.fd, encodeName(name), 0o700), "create", { name });
   return parent.openDirectory([name]) ?? parent.reportMissing(name);
 }
 
