@@ -8,6 +8,7 @@ import { homeOf, isDevicePath } from "../cluster/disk_place.ts";
 
 /** systemd prefers a unit in this directory to the administrator's own, and to /etc/fstab. */
 export const OVERRIDES_FOLDER = "/etc/systemd/system.control";
+export const RULES_FOLDER = "/etc/udev/rules.d";
 
 /** What the record of such a disk knows about the file system. */
 export interface FormerMount {

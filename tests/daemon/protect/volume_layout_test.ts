@@ -92,6 +92,14 @@ test("what the host has nowhere else stays on the volume", async (top) => {
   await runIn(top, "test -f pentad-leftovers-0123/etc/app/copy");
 });
 
+test("a second lost+found is not in the way", async (top) => {
+  await runIn(top, "touch lost+found/found");
+  await interrupt(top, 2, () => nestContent(top, VOLUME));
+  await runIn(top, "mkdir lost+found");
+  await restoreContent(top, VOLUME, []);
+  await runIn(top, "test -f lost+found/found");
+});
+
 test("a file that has appeared in the meantime is not replaced", async (top) => {
   await interrupt(top, 2, () => nestContent(top, VOLUME));
   await runIn(top, "echo new > ./-n");

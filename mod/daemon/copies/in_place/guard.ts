@@ -8,7 +8,11 @@
  *
  * @module
  */
-import { type FormerMount, OVERRIDES_FOLDER } from "../../../base/replication/in_place.ts";
+import {
+  type FormerMount,
+  OVERRIDES_FOLDER,
+  RULES_FOLDER,
+} from "../../../base/replication/in_place.ts";
 import { locateInSysfs } from "../../../host/linux/disk/device_paths.ts";
 import {
   listFolder,
@@ -22,7 +26,6 @@ import {
 import { readableNames, readableValue } from "../../../host/linux/fs/readable.ts";
 import { must } from "../programs.ts";
 
-const RULES_FOLDER = "/etc/udev/rules.d";
 const DMSETUP = "/sbin/dmsetup";
 
 /** Installs the guards. `device` is null for a copy with internal metadata, which hides its UUID. */

@@ -9,6 +9,7 @@ import {
   listMountOptions,
   OVERRIDES_FOLDER,
   type OwnVolume,
+  RULES_FOLDER,
   type VolumeHandover,
 } from "../../../base/replication/in_place.ts";
 import type { DataRequest } from "../../../base/shell/data_verbs.ts";
@@ -56,6 +57,8 @@ export async function returnVolume(
 
   await useWorkMount({ volume, root }, (top) => restoreContent(top, volume, copies));
   await revealFileSystem(device);
+  // A guard that came back after a power cut would keep the volume from being mounted.
+  await outputOf(["sync", OVERRIDES_FOLDER, RULES_FOLDER]);
   await enableBootMount(volume);
 
   if (await isMountedAt(volume, path)) return;

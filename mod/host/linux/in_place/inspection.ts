@@ -77,6 +77,9 @@ async function describeVolume(path: string, mount: Mount): Promise<OwnVolume | s
   if (type === "ext4" && !isThere(`/proc/fs/jbd2/${name}-8`)) {
     return "its file system has no journal of its own";
   }
+  // No rename leaves such a directory, or crosses from one project into another.
+  const [, flag] = /^\S*([iaP])/.exec(await run("lsattr", "-d", path)) ?? [];
+  if (flag !== undefined) return `it has the attribute ${flag} (see lsattr -d)`;
   if (!await isInstalled("dmsetup")) return "dmsetup is not installed";
 
   const uuid = await readUuid(`/dev/${name}`);

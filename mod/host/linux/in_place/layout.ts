@@ -14,6 +14,9 @@ import { run } from "../data/programs.ts";
 import { removeTree } from "../data/remove_tree.ts";
 import { folderOf, isThere } from "../fs/files.ts";
 
+/** Copies and updates keep these at the top of a disk. */
+const NOTES = /^\.(copied|conffile-sums|reverted|unconfigured-.+)$/;
+
 type VolumeNames = Pick<OwnVolume, "path" | "token">;
 
 /** Moves the content of the volume that is mounted at `top` to its path below that. */
@@ -46,7 +49,7 @@ export async function restoreContent(
     if (!isThere(content)) await run("mv", "-T", top + path, content);
     await moveEntries(top, marker, token);
 
-    const notes = listNames(marker).filter((name) => name.startsWith("."));
+    const notes = listNames(marker).filter((name) => NOTES.test(name));
     for (const place of [...copies, ...notes]) await removeTree(`${marker}/${place}`);
     await run("find", marker, "-mindepth", "1", "-type", "d", "-empty", "-delete");
 
@@ -74,6 +77,12 @@ function listNames(directory: string): string[] {
 
 /** Renames all entries but pentad's two, whatever the encoding of their names. It replaces nothing. */
 async function moveEntries(from: string, to: string, token: string): Promise<void> {
+  // After an interruption, e2fsck may have created a second one.
+  for (const directory of [from, to]) {
+    const isTwice = isThere(`${from}/lost+found`) && isThere(`${to}/lost+found`);
+    if (isTwice) await run("rmdir", "--ignore-fail-on-non-empty", `${directory}/lost+found`);
+  }
+
   const find = [
     "find",
     from,

@@ -56,7 +56,9 @@ export function returnVolume(plan: Plan, volume: OwnVolume): Task[] {
     check: (cluster) => mustHaveAllData(plan, cluster),
     run(cluster) {
       const why = diskExists(cluster.files, name) ? whyIncomplete(plan, cluster) : null;
-      return why === null ? removeDisk(plan, cluster, true) : { wait: why };
+      return why === null
+        ? removeDisk(plan, cluster, true)
+        : { wait: `${why} yet; see pentad status` };
     },
   }, hostTask(plan, { name: RETURNING, node, run: { verb: "return-volume", request } })];
 }
