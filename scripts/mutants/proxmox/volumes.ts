@@ -13,8 +13,8 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     file: "storage/copies/growth.ts",
     shape: "tests/storage/copies/growth_test.ts",
     seeds: 1,
-    find: " || !state.isConnected",
-    put: "",
+    find: "!state.isConnected",
+    put: "false",
   },
   {
     name: "identity: a volume follows an owner other than the one that migrates",
