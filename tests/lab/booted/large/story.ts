@@ -17,7 +17,7 @@ const GROWTH = 1.25;
 /** A copy that takes this long hangs. */
 const COPY_SECONDS = 3600;
 /** The kernel has no modules, so it lacks DRBD. */
-const ADD_KERNEL = "mkdir -p /lib/modules/99; depmod 99; touch /boot/vmlinuz-99";
+const ADD_KERNEL = "mkdir -p /lib/modules/99.1; depmod 99.1; touch /boot/vmlinuz-99.1";
 
 /** Returns what it has printed, if that announces a pause. */
 export type StoryStep = (site: BootedSite, diskBytes: number) => Promise<string | void>;
@@ -36,9 +36,9 @@ export const STEPS: Readonly<Record<string, StoryStep>> = {
   async "next-boot"(site) {
     await site.run("nodeB", ADD_KERNEL);
     await site.nodes.nodeA.until("the kernel is noticed", ({ protection }) => {
-      return protection?.summary.includes("nodeB would next boot the kernel 99") === true;
+      return protection?.summary.includes("nodeB would next boot the kernel 99.1") === true;
     }, BEGIN_SECONDS);
-    await site.run("nodeB", "rm /boot/vmlinuz-99");
+    await site.run("nodeB", "rm /boot/vmlinuz-99.1");
     await awaitProtection(site);
   },
   async "power-cut"(site) {
