@@ -7,6 +7,8 @@
  */
 import type { CopyPass } from "../../mod/base/shell/data_verbs.ts";
 import { callDataWorker } from "../../mod/host/linux/data/worker_call.ts";
+import { useSelfCommand } from "../../mod/host/linux/data/worker_command.ts";
+import { executable } from "../../tests/support/pentad_command.ts";
 import { must } from "../lab/shell.ts";
 import { percentile, row } from "./machine_limits.ts";
 
@@ -43,6 +45,9 @@ const WORKLOADS: readonly Workload[] = [
 
 export async function benchProtect(): Promise<void> {
   if (Deno.uid() !== 0) return row("the copies of protect", "not measured: needs root");
+  const file = executable();
+  if (file !== null) useSelfCommand([file]);
+
   for (const workload of WORKLOADS) {
     const folder = await Deno.makeTempDir({ prefix: "pentad-bench-" });
     try {
