@@ -45,7 +45,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("daemon/shadow", "adopt", "adopt_units", "proxmox_host"),
   ...nameTests("daemon/proxmox", "moves", "hand_over", "adoption"),
   ...nameTests("cli", "install_cut"),
-  ...nameTests("host", "compose/compose", "compose/engines"),
+  ...nameTests("host", "compose/compose", "compose/engines", "copy/power_cut"),
 ];
 
 /** Tells whether a test file is too long to share a step with others. */
