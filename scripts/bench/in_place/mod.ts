@@ -1,7 +1,7 @@
 /** The pause of a service whose volume is protected in place, on lab hosts with DRBD. @module */
 import {
-  PROTECT,
   scriptPartition,
+  scriptProtect,
   Tally,
   useSite,
 } from "../../../tests/lab/booted/in_place/tally.ts";
@@ -32,7 +32,7 @@ export function benchInPlace([rounds = "3"]: readonly string[]): Promise<void> {
 /** Returns the longest time between two of the service's flushed writes, in seconds. */
 async function measurePause(site: BootedSite, files: number): Promise<number> {
   const tally = await Tally.install(site, scriptPartition(files * SECTORS_PER_FILE), files);
-  await site.run("nodeA", PROTECT);
+  await site.run("nodeA", scriptProtect());
   const times = (await tally.readLog("nodeA")).map(({ seconds }) => seconds);
   await tally.expectOn("nodeA");
 

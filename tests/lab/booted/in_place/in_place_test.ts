@@ -5,7 +5,7 @@ import { isSkipped, programsMissing } from "../../../support/skip.ts";
 import { log } from "../reader.ts";
 import type { BootedSite, NodeName } from "../site.ts";
 import { type Cuts, runWithCuts } from "./cuts.ts";
-import { DATA, PROTECT, scriptPartition, Tally, useSite } from "./tally.ts";
+import { DATA, scriptPartition, scriptProtect, Tally, useSite } from "./tally.ts";
 
 const NAME = "a volume that is protected in place keeps every file, whatever is cut when";
 const missing = labMissing() ?? programsMissing("debootstrap");
@@ -86,7 +86,7 @@ async function restoredTable(site: BootedSite): Promise<void> {
   const tally = await Tally.install(site, scriptPartition(SECTORS));
   await site.run(
     "nodeA",
-    `cp /etc/fstab /root; ${PROTECT}; test ! -e /var/lib/pentad-disks/tally.img`,
+    `cp /etc/fstab /root; ${scriptProtect()}; test ! -e /var/lib/pentad-disks/tally.img`,
   );
   await site.run(
     "nodeA",
@@ -95,7 +95,9 @@ async function restoredTable(site: BootedSite): Promise<void> {
   );
   await tally.expectOn("nodeA");
 
+  await site.heal();
   await expectUnmountable(site, "nodeA", "/dev/ubdb1 LABEL=tally");
+  await tally.expectOn("nodeB");
   await site.run("nodeA", "systemctl -q enable --now pentad");
   await moveTo(site, tally, "nodeA");
   await moveTo(site, tally, "nodeB");
@@ -108,17 +110,20 @@ async function restoredTable(site: BootedSite): Promise<void> {
 
 async function logicalVolumes(site: BootedSite): Promise<void> {
   const tally = await Tally.install(site, MOUNT_UNIT);
-  const protect = `${PROTECT} --standby-device /dev/data/tally`;
+  const protect = scriptProtect("--standby-device /dev/data/tally");
   await site.run("nodeB", MAKE_LV);
   await site.run("nodeA", `${protect}; ${protect}; pentad export | pentad apply - --dry-run`);
 
-  const grow = "pentad protect tally --size 400M --yes";
+  const grow = scriptProtect("--size 400M");
   await assert.rejects(site.run("nodeA", grow), /first enlarge it to 400 MiB/);
   await site.run("nodeB", "lvextend -q -L 400M data/tally");
-  await site.run("nodeA", `lvextend -q -L 400M data/tally; ${grow} || [ $? = 3 ]`);
+  await site.run("nodeA", `lvextend -q -L 400M data/tally; ${grow}`);
   await site.run("nodeA", `xfs_info ${DATA} | grep blocks=102400`);
   await site.heal();
-  await site.run("nodeA", `mkdir /srv/more; touch /srv/more/file; ${PROTECT} --data /srv/more`);
+  await site.run(
+    "nodeA",
+    `mkdir /srv/more; touch /srv/more/file; ${scriptProtect("--data /srv/more")}`,
+  );
   await site.run("nodeA", "pentad service unmanage tally; pentad service manage tally");
   log("it has grown, and has another directory");
 

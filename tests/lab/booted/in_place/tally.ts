@@ -12,7 +12,6 @@ import {
 } from "../site.ts";
 
 export const DATA = "/srv/tally";
-export const PROTECT = `pentad protect tally --data ${DATA} --yes`;
 
 const INSTALL = `cat > /usr/local/bin/tally <<'END'
 ${Deno.readTextFileSync(new URL("tally.pl", import.meta.url))}END
@@ -27,7 +26,7 @@ sed -i /tally/d /etc/fstab; find /etc/systemd/system -name 'srv-tally*' -delete;
 [ ! -e /dev/data ] || vgremove -qf data
 [ ! -e ${DATA} ] || chattr -R -i ${DATA}
 rm -rf ${DATA}* /etc/tally* /srv/more* /var/lib/pentad-disks/*; : > /var/log/tally.log
-wipefs -qfa /dev/ubdb*; udevadm settle; blockdev --rereadpt /dev/ubdb; sync`;
+for each in $(ls -r /dev/ubdb*); do wipefs -qa --lock $each; udevadm settle; done; sync`;
 
 /** It has the inodes, which no copy would keep. */
 const PICTURE = `cd ${DATA}; stat -c '%a %u' .; cat /etc/tally/settings; ls -Ai
@@ -49,6 +48,11 @@ export async function useSite(play: (site: BootedSite) => Promise<void>): Promis
     site.hangUp();
     if (keep === undefined) await site.lab.close();
   }
+}
+
+/** Its verdict rightly distrusts a host that an earlier story has cut, so `heal` has to judge. */
+export function scriptProtect(options = ""): string {
+  return `pentad protect tally --data ${DATA} --yes ${options} 2>&1 || [ $? = 3 ]`;
 }
 
 /** Returns the script that gives nodeA ext4 on a partition of so many sectors, in /etc/fstab. */
