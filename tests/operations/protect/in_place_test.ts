@@ -77,6 +77,7 @@ Deno.test("the volume is the only source, and its host the only one until the st
   assert.match(said, /\/var\/www is protected where it lies: \/dev\/sdb/);
   assert.deepEqual([...seen], ["nodeA fills nodeB"]);
   assert.match(pair.node.text(RULES_FILE), /nodeA,nodeB/);
+  assert.deepEqual(diskOn(pair.node, "nginx")?.tuning, {});
   assert.match(pair.node.text(RESOURCES_FILE), /fstype=xfs options='?noatime,nouuid/);
 });
 

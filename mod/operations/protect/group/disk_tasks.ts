@@ -50,6 +50,9 @@ import {
   untilStarted,
 } from "./members.ts";
 
+/** A volume's first synchronization begins during the pause, and must not slow the service's start. */
+const PAUSED_TUNING = { "c-max-rate": "250k" };
+
 /** After these, the file system is mounted on the source, and cannot leave it. */
 export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
   const [resource, files] = storageOf(plan);
@@ -171,7 +174,14 @@ function choosePlaces({ source, standby, inPlace, request }: Plan): Partial<Disk
 function describeOrigin({ inPlace, standby }: Plan): Partial<ReplicatedDisk> {
   if (inPlace === undefined) return {};
   const { uuid, unit } = inPlace;
-  return { inPlace: { uuid, unit }, flaws: { [standby]: "incomplete" } };
+  return { inPlace: { uuid, unit }, flaws: { [standby]: "incomplete" }, tuning: PAUSED_TUNING };
+}
+
+/** Lets the standby of a volume catch up at full speed, and then take over. */
+export function admitStandby(plan: Plan, cluster: Cluster): void {
+  const { source, standby, service: { name } } = plan;
+  writeDisk(cluster.files, name, { ...diskIn(cluster.files, name), tuning: {} });
+  confineDisk(plan, [source, standby], cluster);
 }
 
 function defineStorage(plan: Plan, device: string, cluster: Cluster): void {

@@ -17,7 +17,7 @@ import { endWithPreflight, type Preflight } from "../preflight.ts";
 import { isRecorded, removeRecord, restartInspection, writeRecord } from "../record.ts";
 import { hostTask, type Task } from "../task.ts";
 import { setCheck } from "./check.ts";
-import { awaitStandby, confineDisk, makeDisk, volumeTask } from "./disk_tasks.ts";
+import { admitStandby, awaitStandby, confineDisk, makeDisk, volumeTask } from "./disk_tasks.ts";
 import {
   isDefined,
   type Member,
@@ -117,7 +117,7 @@ function startTask(plan: Plan, members: readonly Member[]): Task {
         const step = untilStarted(cluster, ids);
         if ("wait" in step) return step;
         dropFirstStartRule(plan, ids, cluster);
-        if (plan.inPlace) confineDisk(plan, [plan.source, plan.standby], cluster);
+        if (plan.inPlace) admitStandby(plan, cluster);
         return step;
       }
       defineMembers(plan, members, cluster);
