@@ -12,6 +12,7 @@
  * the text. `--except TEXT`: not those steps. Both may be given several times.
  * `--list`: prints the steps instead of running them.
  * `--seed N`: draws other random cases and mutants, or repeats those of a series.
+ * `--resume FILE`: notes the seed and each step that passes in this file, and leaves out those that it has.
  * `--seeds N`: number of seeds for the usual clusters (default 40).
  * `--lanes N`: number of steps with real clocks that run at the same time (default 2), besides one
  * that mostly waits.
@@ -27,6 +28,7 @@ import { existsSync } from "node:fs";
 import { SEED_MAX, SEED_VARIABLE, testSeed } from "../tests/support/seed.ts";
 import { BUILT_VARIABLE } from "./build/build_file.ts";
 import { SERIES_ONLY } from "./checks/long_tests.ts";
+import { PassedSteps } from "./checks/passed_steps.ts";
 import { killGroupsOnExit } from "./checks/process_group.ts";
 import { runAndReport } from "./checks/run.ts";
 import { listSeries } from "./checks/series.ts";
@@ -42,6 +44,7 @@ const { values } = parseArguments({
     series: { type: "boolean", default: false },
     list: { type: "boolean", default: false },
     seed: { type: "string" },
+    resume: { type: "string" },
     seeds: { type: "string", default: "40" },
     lanes: { type: "string", default: "2" },
     strict: { type: "boolean", default: false },
@@ -49,7 +52,8 @@ const { values } = parseArguments({
 });
 const seeds = wholeArgument("seeds", values.seeds);
 const lanes = wholeArgument("lanes", values.lanes);
-const seed = chooseSeed();
+const earlier = values.resume === undefined ? null : openPassedSteps(values.resume);
+const seed = earlier?.seed ?? chooseSeed();
 
 const folder = Deno.makeTempDirSync({ prefix: "pentad-test-" });
 killGroupsOnExit();
@@ -68,6 +72,7 @@ const passed = await runAndReport(steps, {
   build: steps.every((step) => step.computes) || takeBuilt(options) ? null : buildStep(options),
   strict: values.strict,
   omitted,
+  onResult: (result) => earlier?.add(result),
   uncovered: existsSync("/dev/watchdog") ? [] : ["hardware watchdog: no /dev/watchdog"],
 });
 Deno.exit(passed ? 0 : 1);
@@ -75,6 +80,14 @@ Deno.exit(passed ? 0 : 1);
 function chooseSeed(): number {
   if (values.seed !== undefined) return wholeArgument("seed", values.seed, SEED_MAX);
   return values.series ? randomInt(1, SEED_MAX) : testSeed();
+}
+
+function openPassedSteps(path: string): PassedSteps {
+  const wanted = chooseSeed();
+  const found = PassedSteps.open(path, wanted) ??
+    refuseArguments(`${path} was not written by --resume`);
+  if (values.seed === undefined || found.seed === wanted) return found;
+  return refuseArguments(`${path} belongs to the seed ${found.seed}`);
 }
 
 function chooseSteps(options: TierOptions): { steps: Step[]; omitted: string[] } {
@@ -89,11 +102,16 @@ function chooseSteps(options: TierOptions): { steps: Step[]; omitted: string[] }
   const resting = slow && wanted === tier
     ? long.filter(({ name }) => ![...first, ...tier].some((step) => step.name === name))
     : [];
+  const findExcuse = (step: Step) => {
+    const commit = earlier?.findCommit(step);
+    if (commit !== undefined) return `passed at ${commit}`;
+    return matches(step, except) ? "--except" : null;
+  };
   return {
-    steps: wanted.filter((step) => !matches(step, except)),
+    steps: wanted.filter((step) => findExcuse(step) === null),
     omitted: [
       ...resting.map(({ name }) => `${name} (--series runs it)`),
-      ...wanted.filter((step) => matches(step, except)).map(({ name }) => `${name} (--except)`),
+      ...wanted.filter(findExcuse).map((step) => `${step.name} (${findExcuse(step)})`),
     ],
   };
 }

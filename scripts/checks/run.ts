@@ -10,6 +10,8 @@ export interface RunOptions extends ReportOptions {
   readonly lanes: number;
   /** A step that must end before those with real clocks begin. */
   readonly build: Step | null;
+  /** Called as soon as one of the other steps has ended. */
+  readonly onResult?: (result: StepResult) => void;
 }
 
 /** Runs the steps, and prints the last lines. Returns true if nothing has failed. */
@@ -30,7 +32,7 @@ export async function runAndReport(steps: readonly Step[], options: RunOptions):
 
 async function runAll(
   steps: readonly Step[],
-  { lanes, build }: RunOptions,
+  { lanes, build, onResult }: RunOptions,
   logs: string,
 ): Promise<StepResult[]> {
   const results: StepResult[] = [];
@@ -40,7 +42,9 @@ async function runAll(
   const clocked = steps.filter((step) => !step.computes && !step.waits && !step.heavy);
   async function drain(next: () => Step | undefined): Promise<void> {
     for (let step = next(); step !== undefined; step = next()) {
-      results.push(await runStep(step, logs));
+      const result = await runStep(step, logs);
+      onResult?.(result);
+      results.push(result);
     }
   }
   const compute = () => drain(() => computing.shift());
