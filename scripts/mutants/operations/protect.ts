@@ -106,6 +106,15 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "protect: a copy trusts times that the other host may have lost",
+    file: "host/linux/data/copy/stamp.ts",
+    find: "directory?.ino ?? 0",
+    put: "0",
+    shape: COPY,
+    only: "record may be wrong",
+    seeds: 1,
+  },
+  {
     name: "protect: a copy writes through a hard link that has been split",
     file: "host/linux/data/copy/walk.ts",
     find: "return isOwn && ",

@@ -7,6 +7,9 @@ const MAPPER = `import mmap, os
 pages = mmap.mmap(os.open("host/data/file", os.O_RDWR), 0)
 for text in [b"one", b"two", b"end"]:
     open("go").read(); pages[:3] = text; open("done", "w").close()`;
+/** The device keeps its number, and so each file keeps its status. */
+const REMOUNT =
+  `device=$(findmnt -no SOURCE host); exec 3< $device; umount host; mount $device host`;
 
 /** Makes a last pass, and returns how many system calls of each kind it has made. */
 async function countCalls(bed: Bed): Promise<Record<string, number>> {
@@ -53,17 +56,23 @@ testCopy("a sparse file of terabytes costs only its data", async (bed) => {
   assert.equal(bed.sh(`cd disk/data; ${read}`), `\x0023 ${4 * 1024 ** 4} 16\n`);
 });
 
-testCopy("a page that is mapped and dirty during a pass shows its next change", async (bed) => {
-  bed.sh("mkfifo go done; echo old > host/data/file");
-  await using _mapper = new Deno.Command("/usr/bin/python3", { args: ["-c", MAPPER], cwd: bed.top })
-    .spawn();
-  const write = "echo > go; cat done";
-  bed.sh(write);
-  await bed.copy("live", runAt(bed, { inspect: write }));
-  bed.sh(write);
-  await bed.copy("last");
-  assert.equal(bed.sh("cat disk/data/file"), "end\n");
-});
+for (const type of ["ext4", "tmpfs"]) {
+  testCopy(`a page of ${type} that is mapped and dirty shows its next change`, async (bed) => {
+    if (type === "tmpfs") bed.sh("mount -t tmpfs none host/data");
+    bed.sh("mkfifo go done; echo old > host/data/file");
+    await using _mapper = new Deno.Command("/usr/bin/python3", {
+      args: ["-c", MAPPER],
+      cwd: bed.top,
+    })
+      .spawn();
+    const write = "echo > go; cat done";
+    bed.sh(write);
+    await bed.copy("live", runAt(bed, { inspect: write }));
+    bed.sh(write);
+    await bed.copy("last");
+    assert.equal(bed.sh("cat disk/data/file"), "end\n");
+  });
+}
 
 testCopy("directories may change places during a pass, and back", async (bed) => {
   const swap = "cd host/data; mv a c; mv b a; mv c b";
@@ -94,6 +103,7 @@ testCopy("a copy is compared again if its record may be wrong", async (bed) => {
     "the clock has stepped back": () => bed.copy("live", { aheadMs: -3_600_000 }),
     "the service may have run on the copy": () => bed.copy("last"),
     "the host has booted": () => after("printf other | dd of=disk/stamp bs=1 seek=15 conv=notrunc"),
+    "the source may have been on the other host": () => after(REMOUNT),
     "an older version has made a pass": () => after("printf '12 file\\0' > disk/stamp"),
     "an older version was interrupted": () => after("touch disk/stamp.next"),
     "the stamp is cut off": () => after("truncate -s -9 disk/stamp"),

@@ -7,7 +7,7 @@
 import type { CopyPass } from "../../../base/shell/data_verbs.ts";
 import type { PathHandle } from "../fs/resolver.ts";
 import { Descriptor } from "./copy/descriptor.ts";
-import { removeStamp, returnStamp, takeStamp } from "./copy/stamp.ts";
+import { identifySession, removeStamp, returnStamp, takeStamp } from "./copy/stamp.ts";
 import { TreeUpdate } from "./copy/update.ts";
 import { walkTree } from "./copy/walk.ts";
 import { CopySandbox, SOURCE, TARGET } from "./copy_sandbox.ts";
@@ -53,7 +53,8 @@ async function makePass({ from, to, stamp, pass }: TreeCopy, sandbox: CopySandbo
   using target = Descriptor.openTop(sandbox.reach(TARGET), to.path);
   // Some file systems change a file's times only when they write its mapped pages.
   await flush(from);
-  const walked = walkTree({ source, target }, await takeStamp(stamp, pass));
+  const scope = { pass, session: identifySession(from.path) };
+  const walked = walkTree({ source, target }, await takeStamp(stamp, scope));
   const settledBefore = Math.floor(Date.now() / 1000) - TIME_STEP_S;
   // This makes each mapped page report its next change.
   if (pass === "live") await flush(from);
@@ -67,7 +68,7 @@ async function makePass({ from, to, stamp, pass }: TreeCopy, sandbox: CopySandbo
   for (const { status } of walked.flatMap(({ changes }) => changes ?? [])) {
     if (status.long("ctime") >= settledBefore) status.distrust();
   }
-  returnStamp(stamp, pass, update.records);
+  returnStamp(stamp, scope, update.records);
   return { hasLostDirectory: update.hasLostDirectory, copyMs: performance.now() - began };
 }
 

@@ -14,9 +14,12 @@ const BLOCK_BYTES = 4096;
 /** Two of these fit into a processor's cache. */
 const CHUNK_BYTES = 128 * 1024;
 const PUNCH_HOLE = HERE.FALLOC_FL_PUNCH_HOLE | HERE.FALLOC_FL_KEEP_SIZE;
+const ZFS_MAGIC = 0x2fc12fc1n;
 
 const wanted = new Uint8Array(CHUNK_BYTES);
 const present = new Uint8Array(CHUNK_BYTES);
+/** A `struct statfs`, which begins with the type. */
+const fileSystem = new BigInt64Array(15);
 
 type Range = readonly [start: number, end: number];
 
@@ -64,12 +67,20 @@ export function* readChunks({ file, status }: Original): Generator<Range> {
 
 /** Yields the parts of a range that are no holes. */
 function* findData(file: Descriptor, [at, end]: Range): Generator<Range> {
+  if (at < end && !isTruthfulAboutHoles(file)) return yield [at, end];
+
   while (at < end) {
     const start = seek(file, at, HERE.SEEK_DATA);
     if (start >= end) return;
     at = Math.min(end, seek(file, start, HERE.SEEK_HOLE));
     yield [start, at];
   }
+}
+
+/** Before 2.1.14 and 2.2.2, OpenZFS may report data that has just been written as a hole. */
+function isTruthfulAboutHoles(file: Descriptor): boolean {
+  file.call(() => libc().fstatfs(file.fd, fileSystem), "inspect");
+  return fileSystem[0] !== ZFS_MAGIC;
 }
 
 /** Makes a range a hole, or else fills it with zeros. */

@@ -16,6 +16,8 @@ const SYMBOLS = {
   getdents64: { parameters: ["i32", "buffer", "usize"], result: "i32" },
   // int statx(int dirfd, const char *path, int flags, unsigned int mask, struct statx *buf);
   statx: { parameters: ["i32", "buffer", "i32", "u32", "buffer"], result: "i32" },
+  // int fstatfs(int fd, struct statfs *buf);
+  fstatfs: { parameters: ["i32", "buffer"], result: "i32" },
   // int mkdirat(int dirfd, const char *path, mode_t mode);
   mkdirat: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   // long syscall(SYS_mknodat, int dirfd, const char *path, mode_t mode, unsigned int device);

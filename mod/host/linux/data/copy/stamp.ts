@@ -7,10 +7,12 @@
  *
  * @module
  */
+import { basename } from "node:path";
 import type { CopyPass } from "../../../../base/shell/data_verbs.ts";
 import { syncDirectory } from "../../fs/atomic_write.ts";
-import { bytesAt, folderOf, isThere } from "../../fs/files.ts";
+import { bytesAt, folderOf, infoAt, isThere, linkAt } from "../../fs/files.ts";
 import { removePath } from "../../fs/off_thread.ts";
+import { mountBelow, readMounts } from "../../fuse/mountinfo.ts";
 import { kernelBoot } from "../../process/proc.ts";
 import { decodeName, encodeName } from "./libc.ts";
 import type { Listing } from "./listing.ts";
@@ -20,10 +22,32 @@ const TITLE_BYTES_MAX = 96;
 /** Holds the listings by the versions of their copies. */
 export type Records = ReadonlyMap<string, Listing>;
 
+/** What a stamp is valid for. */
+export interface StampScope {
+  readonly pass: CopyPass;
+  /** From {@link identifySession}. */
+  readonly session: string;
+}
+
+/**
+ * Names the time for which the file system of a source has stayed mounted. A power cut can keep a
+ * file's new data and lose its new times, and a replicated disk may have had one on the other host.
+ */
+export function identifySession(source: string): string {
+  const { type, device } = mountBelow(readMounts(), source) ?? {};
+  // A write to a mapped page changes no time there, so no pass may trust another.
+  if (type === "tmpfs") return crypto.randomUUID();
+
+  // ext4 and XFS get a new directory in sysfs each time, which further bind mounts leave alone.
+  const link = linkAt(`/sys/dev/block/${device}`);
+  const directory = link ? infoAt(`/sys/fs/${type}/${basename(link)}`) : null;
+  return `${kernelBoot()}.${directory?.ino ?? 0}`;
+}
+
 /** Marks a pass as unfinished, and returns the records that it may trust. */
-export async function takeStamp(stamp: string, pass: CopyPass): Promise<Records> {
+export async function takeStamp(stamp: string, scope: StampScope): Promise<Records> {
   const next = `${stamp}.next`;
-  const records = parseStamp(isThere(next) ? null : bytesAt(stamp), pass);
+  const records = parseStamp(isThere(next) ? null : bytesAt(stamp), scope);
   if (records.size > 0) await Deno.rename(stamp, next);
   else await removeStamp(stamp);
   syncDirectory(folderOf(stamp));
@@ -31,14 +55,14 @@ export async function takeStamp(stamp: string, pass: CopyPass): Promise<Records>
 }
 
 /** Marks a pass as finished. What the records describe must be durable. */
-export function returnStamp(stamp: string, pass: CopyPass, changed: Records): void {
+export function returnStamp(stamp: string, scope: StampScope, changed: Records): void {
   const next = `${stamp}.next`;
   using file = Deno.openSync(next, { write: true, create: true, mode: 0o600 });
   const write = (bytes: Uint8Array) => {
     for (let at = 0; at < bytes.length;) at += file.writeSync(bytes.subarray(at));
   };
 
-  write(encodeName(formatHeader(pass)));
+  write(encodeName(formatHeader(scope)));
   file.seekSync(0, Deno.SeekMode.End);
   for (const [version, listing] of changed) {
     write(encodeName(`${version} ${listing.length}`));
@@ -53,18 +77,15 @@ export async function removeStamp(stamp: string): Promise<void> {
   for (const path of [stamp, `${stamp}.next`, `${stamp}.list`]) await removePath(path);
 }
 
-/**
- * Returns a text of constant length. It names the boot, because a power cut can keep a file's new data
- * and lose its new times.
- */
-function formatHeader(pass: CopyPass): string {
-  return `pentad-stamp-1 ${kernelBoot()} ${pass}`;
+/** Returns a text that is equally long for either pass. */
+function formatHeader({ pass, session }: StampScope): string {
+  return `pentad-stamp-1 ${session} ${pass}`;
 }
 
 /** After the last pass the service may have run on the copy, so only a repetition trusts that stamp. */
-function parseStamp(bytes: Uint8Array<ArrayBuffer> | null, pass: CopyPass): Records {
+function parseStamp(bytes: Uint8Array<ArrayBuffer> | null, scope: StampScope): Records {
   const records = new Map<string, Listing>();
-  const trusted = [formatHeader("live"), formatHeader(pass)] as const;
+  const trusted = [formatHeader({ ...scope, pass: "live" }), formatHeader(scope)] as const;
   const { length } = trusted[0];
   if (bytes === null || !trusted.includes(decodeName(bytes.subarray(0, length)))) return records;
 
