@@ -23,6 +23,8 @@ export interface OwnVolume extends FormerMount {
   /** A name that the device keeps after a boot. For `unprotect`, this may be a file. */
   readonly device: string;
   readonly bytes: number;
+  /** The least that a program can write. Each copy must accept that. */
+  readonly sectorBytes: number;
   readonly type: "ext4" | "xfs";
   /** The fields of its line in /etc/fstab. A mount unit is described in the same way. */
   readonly entry: { readonly source: string; readonly options: string; readonly pass: number };

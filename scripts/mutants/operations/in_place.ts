@@ -55,6 +55,14 @@ export const IN_PLACE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "in place: an undo gives an old copy back",
+    file: "operations/protect/group/disk_tasks.ts",
+    find: "isBehind ? { wait } : null",
+    put: "null",
+    shape: TASKS,
+    seeds: 1,
+  },
+  {
     name: "in place: the disk is recreated",
     file: "operations/disks/recreate.ts",
     find: "disk.inPlace !== undefined",

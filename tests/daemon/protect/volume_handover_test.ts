@@ -12,6 +12,7 @@ const VOLUME: OwnVolume = {
   path: "/mnt/my data",
   device: "/mnt/device",
   bytes: 8 * 1024 ** 2,
+  sectorBytes: 512,
   type: "ext4",
   uuid: crypto.randomUUID(),
   unit: "mnt-my\\x20data.mount",
@@ -32,7 +33,15 @@ function call(verb: "take-volume" | "return-volume", change: Partial<OwnVolume> 
   return asScript({ verb, request }).script;
 }
 
+const CHECK_STANDBY = asScript({
+  verb: "check-volume-standby",
+  request: { volume: VOLUME, device: "/mnt/standby" },
+}).script;
+
 const CASES = {
+  "a standby's device with larger sectors is refused": `truncate -s 8M empty
+    ln -s $(losetup --find --show --sector-size 4096 empty) standby; exec 8< standby
+    losetup -d /mnt/standby; ${CHECK_STANDBY} | grep 'sectors of 512 bytes'`,
   "a volume is taken and given back, each of them twice": `
     ${call("take-volume")}; ${call("take-volume")}
     mount -a; test -z "$(ls -A 'my data')"

@@ -92,6 +92,22 @@ for (const failing of ["taking over the volume", "copying the other files", "sys
   });
 }
 
+Deno.test("after a failed start, the volume comes back only when it is current again", async () => {
+  using pair = new Pair();
+  withOwnVolume(pair.node).failing = "systemd:nginx";
+  let hasWaited = false;
+  await post(pair, "/v1/protect", REQUEST, (node) => {
+    hasWaited ||= openOperations(node)
+      .some(({ id }) => pair.nodeA.runner.waitOf(id)?.includes("does not have all the data"));
+    manage(node);
+    const isStarting = node.text(RESOURCES_FILE).includes("systemd: nginx");
+    if (diskOn(node, "nginx") === null || !(isStarting || hasWaited)) return;
+    putDisk(node, { current: hasWaited ? ["nodeA", "nodeB"] : ["nodeB"] }, "nginx");
+  });
+  assert.ok(hasWaited);
+  assert.equal(diskOn(pair.node, "nginx"), null);
+});
+
 Deno.test("a fault of the standby's first copy leaves the service running", async () => {
   using pair = new Pair();
   withOwnVolume(pair.node);

@@ -119,6 +119,7 @@ export const OWN_VOLUME: VolumeFinding = {
     path: "/var/www",
     device: "/dev/sdb",
     bytes: 100 * 1024 ** 3,
+    sectorBytes: 512,
     type: "xfs",
     uuid: "01234567-89ab-cdef-0123-456789abcdef",
     unit: "var-www.mount",

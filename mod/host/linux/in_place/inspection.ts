@@ -97,7 +97,7 @@ async function describeVolume(path: string, mount: Mount): Promise<OwnVolume | s
 
   const device = await findStablePath(name);
   const token = crypto.randomUUID().slice(-12);
-  return { path, device, bytes: await measureDevice(device), type, uuid, unit, entry, token };
+  return { path, device, ...await measureDevice(device), type, uuid, unit, entry, token };
 }
 
 /** Returns what mounts the path at boot; null unless that is exactly one thing that pentad can disable. */
@@ -137,7 +137,7 @@ async function findStablePath(name: string): Promise<string> {
 
 /** Returns what keeps this host from mounting a copy of the volume, or from keeping one on `device`. */
 export async function checkVolumeStandby(
-  { volume: { type, bytes, uuid }, device }: DataRequest<"check-volume-standby">,
+  { volume: { type, bytes, sectorBytes, uuid }, device }: DataRequest<"check-volume-standby">,
 ): Promise<DataResult<"check-volume-standby">> {
   const lack = (what: string, remedy: string) => [{ what, remedy }];
   const isKnown = readableText("/proc/filesystems")?.includes(`\t${type}\n`) ||
@@ -150,7 +150,11 @@ export async function checkVolumeStandby(
   if ((await outputOf(["blkid", "-p", device])).code !== BLANK) {
     return lack(`${device} is not empty`, `run wipefs -a ${device}, if its data is not needed`);
   }
-  if (await measureDevice(device) < bytes) {
+  const offered = await measureDevice(device);
+  if (offered.sectorBytes > sectorBytes) {
+    return lack(`${device} cannot store the volume's sectors of ${sectorBytes} bytes`, another);
+  }
+  if (offered.bytes < bytes) {
     return lack(`${device} is smaller than the volume's ${formatBytes(bytes)}`, another);
   }
   const [twin] = await listDevicesWith(uuid);
@@ -158,8 +162,11 @@ export async function checkVolumeStandby(
   return await isInstalled("dmsetup") ? [] : lack("dmsetup is not installed", "install it");
 }
 
-async function measureDevice(device: string): Promise<number> {
-  return Number(await run("blockdev", "--getsize64", device));
+async function measureDevice(device: string): Promise<Pick<OwnVolume, "bytes" | "sectorBytes">> {
+  const [bytes, sectorBytes] = (await run("blockdev", "--getsize64", "--getss", device)).split(
+    "\n",
+  );
+  return { bytes: Number(bytes), sectorBytes: Number(sectorBytes) };
 }
 
 function isInstalled(program: string): Promise<boolean> {

@@ -61,12 +61,23 @@ export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
       name: "creating the disk",
       check: (cluster) => checkDisk(plan, disk, cluster),
       run: (cluster) => createDisk(plan, disk, cluster),
-      undo: (cluster, { mayHaveServed }) => removeDisk(plan, cluster, mayHaveServed),
+      undo: (cluster, { mayHaveServed }) =>
+        awaitOwnVolume(plan, cluster) ?? removeDisk(plan, cluster, mayHaveServed),
     },
     { name: "starting the disk", run: (cluster) => startOnSource(plan, resource, cluster) },
     ...plan.inPlace ? [] : [formatTask(plan, disk)],
     { name: "mounting the disk", run: (cluster) => startOnSource(plan, files, cluster) },
   ];
+}
+
+/** An undo gives the source's volume back, so it waits while only the standby has the last writes. */
+function awaitOwnVolume(plan: Plan, cluster: Cluster): TaskStep | null {
+  const { inPlace, source, standby, service: { name } } = plan;
+  if (inPlace === undefined || !hasOwnDisk(plan, cluster)) return null;
+  const isBehind = [readDisk(cluster.files, name), statusOfDisk(cluster, name)]
+    .some((disk) => disk?.current.join() === standby);
+  const wait = `${inPlace.device} on ${source} does not have all the data yet; see pentad status`;
+  return isBehind ? { wait } : null;
 }
 
 function formatTask(plan: Plan, disk: DiskPlan): Task {
