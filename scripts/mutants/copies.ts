@@ -361,7 +361,7 @@ export const COPIES_MUTANTS: readonly Mutant[] = [
     file: "daemon/copies/queue/trim.ts",
     shape: QUEUE,
     seeds: 1,
-    find: "isPeerNew || mayOverwriteDifferences(disk, records.self)",
+    find: "mayOverwriteDifferences(disk, records.self)",
     put: "true",
   },
   {

@@ -17,6 +17,7 @@ class QueueNode {
   queue: DiskQueue;
   differingKiB = 0;
   trimmedGiB = 0;
+  sizeGiB = 10;
   reads = 0;
   readonly #lines = new Map<number, string>();
   readonly #commands: string[] = [];
@@ -29,7 +30,7 @@ class QueueNode {
           if (words[0] !== "status") this.#commands.push(words.join(" ").replace(/^-- /, ""));
           return Promise.resolve(` out-of-sync:${this.differingKiB}`);
         },
-        diskBytes: () => 10 * GIB,
+        diskBytes: () => this.sizeGiB * GIB,
         now: () => this.#now,
         memoryBytes: () => 16 * GIB,
         readOverview: () => [...this.#lines.values()].join(""),
@@ -208,6 +209,17 @@ Deno.test("the new part of a disk is trimmed as soon as that is possible", async
   node.show(0, "SyncSource", 2);
   assert.match((await node.look(10)).join(), new RegExp(`--offset=${8 * GIB} `));
   assert.deepEqual(await node.look(10), []);
+});
+
+Deno.test("an unverified writer trims what the disk has gained, but nothing before that", async () => {
+  for (const [leftGiB, expected] of [[2, `--offset=${10 * GIB} `], [3, "^$"]] as const) {
+    const node = new QueueNode();
+    node.add(0, { identities: { a: THIN, b: THIN }, unverified: ["a"] });
+    await node.look();
+    node.sizeGiB = 12;
+    node.show(0, "SyncSource", leftGiB);
+    assert.match((await node.look()).join(), new RegExp(expected));
+  }
 });
 
 Deno.test("only a verified writer trims, and only if both copies are thin", async () => {

@@ -33,6 +33,8 @@ interface Entry extends QueuedDisk {
   readonly name: string;
   readonly disk: ReplicatedDisk;
   readonly pacer: Pacer;
+  /** The size at which this node has first seen the disk as its writer; 0 while it is not that. */
+  readonly firstBytes: number;
   /** A counter of the use of all disks, at each of the latest samples. */
   readonly uses: readonly number[];
 }
@@ -107,7 +109,9 @@ export class DiskQueue {
       uses.push(devices.values().reduce((sum, each) => sum + each.usedKiB, host.countReads(minor)));
     }
     const pacer = before?.pacer ?? new Pacer(name, this.#parts);
-    const entry = { name, disk, minor, device, speed, pacer, uses };
+    const isWriter = records.states.of(name)?.isPrimary === true;
+    const firstBytes = isWriter ? before?.firstBytes || host.diskBytes(minor) : 0;
+    const entry = { name, disk, minor, device, speed, pacer, firstBytes, uses };
     this.#entries.set(name, entry);
 
     if (this.#isAdjustable(name)) this.#pace(entry, rate);
@@ -115,7 +119,7 @@ export class DiskQueue {
   }
 
   /** A new or grown copy lacks the end of the disk. DRBD need not read what is trimmed there. */
-  #trimAhead({ name, minor, device: { job } }: Entry): void {
+  #trimAhead({ name, minor, firstBytes, device: { job } }: Entry): void {
     const { host } = this.#parts;
     if (job?.doing !== "copying" || !job.isSource || job.leftBytes < TRIM.fromBytes) {
       return void this.#trims.delete(name);
@@ -123,7 +127,7 @@ export class DiskQueue {
 
     const offset = Math.max(0, host.diskBytes(minor) - job.leftBytes);
     const { pass, dueAt } = this.#trims.get(name) ??
-      { pass: { offset, isRepeated: true }, dueAt: 0 };
+      { pass: { offset, isRepeated: true, grownFrom: firstBytes || undefined }, dueAt: 0 };
     if (host.now() < dueAt) return;
     this.#trims.set(name, { pass, dueAt: host.now() + TRIM.againMs });
     this.#trim(name, pass);

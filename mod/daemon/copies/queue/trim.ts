@@ -16,6 +16,8 @@ export interface TrimPass {
   offset: number;
   /** True if it also covers what has been trimmed before, which a resynchronization then skips. */
   readonly isRepeated: boolean;
+  /** Where the part begins that the disk has gained under this writer. No other has written there. */
+  readonly grownFrom?: number | undefined;
 }
 
 /** Advances the pass as far as a file system is mounted here. */
@@ -23,7 +25,7 @@ export async function trimDisk(name: string, pass: TrimPass, parts: QueueParts):
   const { host } = parts;
   let length: number = RANGE.least;
   while (true) {
-    const point = findTrimmable(name, pass.offset, parts);
+    const point = findTrimmable(name, pass, parts);
     if (point === undefined) return;
 
     const startedAt = host.now();
@@ -50,7 +52,7 @@ export async function trimDisk(name: string, pass: TrimPass, parts: QueueParts):
  */
 function findTrimmable(
   name: string,
-  offset: number,
+  { offset, grownFrom = Infinity }: TrimPass,
   { host, records }: QueueParts,
 ): string | undefined {
   const { disk } = records.read(name);
@@ -59,6 +61,7 @@ function findTrimmable(
 
   const isThin = disk.nodes.every((node) => disk.identities[node]?.pool !== undefined);
   const isPeerNew = disk.replacedAt === disk.at && state.peer === "Inconsistent";
-  const isSafe = isThin && (isPeerNew || mayOverwriteDifferences(disk, records.self));
+  const isSafe = isThin &&
+    (isPeerNew || offset >= grownFrom || mayOverwriteDifferences(disk, records.self));
   return isSafe && offset < host.diskBytes(disk.minor) ? host.findMount(disk.minor) : undefined;
 }
