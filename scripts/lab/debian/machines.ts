@@ -31,6 +31,8 @@ export interface MachinesOptions {
   readonly scripts: Readonly<Record<MachineName, string>>;
   /** The size of an empty second disk for each machine, such as `1G`. */
   readonly secondDisk?: string;
+  /** The memory of each machine; by default `1G`. */
+  readonly memory?: string;
   /** The number of further hosts, which the caller makes. */
   readonly spares?: number;
   /** With a directory, the lab outlives this process. */
@@ -59,7 +61,7 @@ export function bootMachines(options: MachinesOptions): Promise<Lab> {
   };
   const { kernel } = options.image;
   const hosts = MACHINE_NAMES.length + (options.spares ?? 0);
-  return Lab.make({ ...options, hosts, memory: "1G", kernel, installDisks });
+  return Lab.make({ memory: "1G", ...options, hosts, kernel, installDisks });
 }
 
 /** Runs a script on the disk of a machine that is off, with the lab's shared directory at /mnt. */

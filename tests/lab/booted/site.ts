@@ -45,7 +45,8 @@ export interface BootedSiteOptions {
   readonly folder?: string;
 }
 
-interface BareSiteOptions extends BootedSiteOptions, Pick<MachinesOptions, "secondDisk"> {
+interface BareSiteOptions
+  extends BootedSiteOptions, Pick<MachinesOptions, "secondDisk" | "memory"> {
   /** By default, the minimal one. */
   readonly image?: DebianImage;
   /** These run on the nodes' disks before their first boot. */

@@ -11,6 +11,8 @@ const PACKAGES = ["nginx", "lvm2", "thin-provisioning-tools"];
 /** The root needs inodes for the original and for the way back, and has one for each 16 KiB. */
 const ROOT_KIB_PER_FILE = 2 * 16;
 const ROOT_KIB_MIN = 24 * 1024 ** 2;
+/** A million inodes take a gigabyte of the cache, and each file has two during a copy. */
+const MEMORY = "4G";
 
 const PRINT_DIGEST = `(cd ${TREE}; {
   find . -type f -printf '%p %s %m %U %T@\\n'; find . -type f -size +0 -exec md5sum {} +
@@ -51,7 +53,12 @@ export async function makeLargeSite(
     await must("cp", "--sparse=always", image.disk, disk);
     await must("resize2fs", disk, `${ROOT_KIB_MIN + files * ROOT_KIB_PER_FILE}K`);
     const scripts = { nodeA: `${INSTALL}\n${scriptFiles(files)}`, nodeB: INSTALL };
-    return await BootedSite.makeBare({ ...options, image: { ...image, disk }, scripts }, 0);
+    return await BootedSite.makeBare({
+      ...options,
+      image: { ...image, disk },
+      scripts,
+      memory: MEMORY,
+    }, 0);
   } finally {
     Deno.removeSync(disk);
   }
