@@ -21,12 +21,14 @@ const STEP = { rate: 10 * MIB, buffers: 512 } as const;
 export const BUFFERS = { least: 2048, most: 131_072 } as const;
 const TOP_RATE = BUFFERS.most / STEP.buffers * STEP.rate;
 /** The share of the hardware's rate that a job gets while a disk is in use. */
-const BUSY_SHARE = 0.3;
+const BUSY_SHARE = 0.2;
 /** The hardware's rate is known after so many samples without a limit and without a gain. */
 const PROBE_SAMPLES = 3;
 const GAIN = 1.25;
+/** A job that stays below this share of its limit is held back by the hardware. */
+const SLOWER = 0.6;
 /** After so many samples with a limit, the hardware's rate is measured again. */
-const LIMITED_SAMPLES = 180;
+const LIMITED_SAMPLES = 600;
 /** With any of these, the user has set up DRBD's own rate controller. */
 const CONTROLLER = ["c-plan-ahead", "c-fill-target", "c-delay-target", "resync-rate"];
 
@@ -56,7 +58,7 @@ export function advancePace(before: Pace | null, rate: number, isBusy: boolean):
 
   if (!isBusy || pace.samples >= LIMITED_SAMPLES) return { ...next, limit: null, samples: 0 };
   // The hardware can become slower, as when the empty part of a thin disk is followed by data.
-  const limit = recent < pace.limit / 2 ? share : pace.limit;
+  const limit = recent < SLOWER * pace.limit ? share : pace.limit;
   return { ...next, limit, samples: pace.samples + 1 };
 }
 
@@ -64,7 +66,7 @@ export function advancePace(before: Pace | null, rate: number, isBusy: boolean):
 function sizeBuffers(present: number, rate: number): number {
   const steps = rate / STEP.rate;
   const headroom = present / STEP.buffers / steps;
-  if (headroom >= 1.5 && headroom <= 3) return present;
+  if (headroom >= 1.75 && headroom <= 3) return present;
   return Math.min(BUFFERS.most, Math.max(BUFFERS.least, Math.ceil(2 * steps) * STEP.buffers));
 }
 

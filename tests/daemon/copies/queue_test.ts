@@ -143,7 +143,7 @@ Deno.test("a fast copy gets buffers, yields to a reader, and returns its options
   assert.deepEqual([...commands, ...await node.look(), ...await node.look()], [
     "disk-options 0 --c-min-rate=0 --c-plan-ahead=0 --resync-rate=2560M",
     "--max-buffers=26624 net-options 0",
-    "disk-options 0 --c-min-rate=0 --c-plan-ahead=0 --resync-rate=70M",
+    "disk-options 0 --c-min-rate=0 --c-plan-ahead=0 --resync-rate=50M",
     "disk-options 0 --c-min-rate=100M --c-plan-ahead=20 --resync-rate=250K",
     "--max-buffers=2048 net-options 0",
   ]);

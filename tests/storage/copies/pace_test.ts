@@ -16,20 +16,20 @@ function simulate(hardware: readonly number[], isBusy: boolean): number[] {
   });
 }
 
-Deno.test("an idle disk reaches the hardware's rate, and a busy one takes a third at most", () => {
+Deno.test("an idle disk reaches the hardware's rate, and a busy one takes a fifth at most", () => {
   for (const mib of [10, 30, 117, 280, 1100, 2200]) {
     const hardware = Array(600).fill(mib);
     assert.equal(Math.min(...simulate(hardware, false).slice(10)), mib);
     const mean = simulate(hardware, true).reduce((sum, each) => sum + each) / hardware.length;
-    assert.ok(mean >= Math.max(Math.min(mib, 36), mib / 4), `${mean} of ${mib}`);
-    assert.ok(mean <= Math.max(36, mib / 3), `${mean} of ${mib}`);
+    assert.ok(mean >= Math.max(Math.min(mib, 36), mib / 7), `${mean} of ${mib}`);
+    assert.ok(mean <= Math.max(40, mib / 5), `${mean} of ${mib}`);
   }
 });
 
 Deno.test("the limit follows hardware that becomes slower or faster", () => {
-  const [fast, slow] = [1100, 117].map((mib) => Array(120).fill(mib)) as [number[], number[]];
-  assert.equal(simulate([...fast, ...slow], true)[123], 36);
-  assert.equal(simulate([...slow, ...fast], true).at(-1), 297);
+  const [fast, slow] = [1100, 117].map((mib) => Array(400).fill(mib)) as [number[], number[]];
+  assert.equal(simulate([...fast, ...slow], true)[403], 36);
+  assert.equal(simulate([...slow, ...fast], true).at(-1), 198);
 });
 
 Deno.test("the pace leaves a user's own tuning alone", () => {

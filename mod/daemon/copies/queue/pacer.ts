@@ -20,8 +20,8 @@ const DRBD_DEFAULTS = {
 const SHARED = ["c-plan-ahead", "resync-rate"];
 /** `drbdadm adjust` on either node resets the options, so they are repeated. */
 const REPEAT_MS = 30_000;
-/** The buffers take at most an eighth of the memory: 512 pages for each 16 MiB. */
-const MEMORY_STEP = { bytes: 16 * 1024 ** 2, buffers: 512 } as const;
+/** A job fills half of the buffers, which may take an eighth of the memory. */
+const MEMORY_STEP = { bytes: 8 * 1024 ** 2, buffers: 512 } as const;
 
 export interface PaceSample {
   readonly rate: number;
