@@ -6,9 +6,13 @@ const ROUNDS = 21;
 type MeasureRate = () => number | Promise<number>;
 
 /** Returns the median of the ratios, with their quartiles. The sides take turns in going first. */
-export async function compareRates(own: MeasureRate, reference: MeasureRate): Promise<string> {
+export async function compareRates(
+  own: MeasureRate,
+  reference: MeasureRate,
+  rounds = ROUNDS,
+): Promise<string> {
   const ratios: number[] = [];
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < rounds; round++) {
     const early = round % 2 === 0 ? await reference() : null;
     ratios.push(await own() / (early ?? await reference()));
   }

@@ -10,11 +10,14 @@ import { addZeroDisk, makeZeroDevice } from "../../../tests/lab/drbd/large_disks
 import { Trio } from "../../../tests/lab/trio.ts";
 import { must } from "../../lab/shell.ts";
 import { row } from "../machine_limits.ts";
+import { compareRates } from "../places/turns.ts";
 
 const WRITER = new URL("../../lab/sync_writes.pl", import.meta.url).pathname;
 const DISK_GIB = 200;
 const PLAIN_MINOR = 1;
-const SECONDS = { warmUp: 12, measured: 12 } as const;
+/** pentad needs some seconds to find the rate. */
+const SECONDS = { paced: 12, fixed: 3, measured: 10 } as const;
+const TURNS = 5;
 const SHAPING = ["tbf", "rate", "1gbit", "burst", "256k", "limit", "1m"];
 
 /** DRBD's options for the disk, and its `max-buffers`. */
@@ -23,6 +26,8 @@ const BY_HAND = {
   "by hand, controller": ["--c-max-rate=4G --c-min-rate=0 --c-fill-target=24M", 36_864],
   "by hand, fixed rate": ["--c-plan-ahead=0 --c-min-rate=0 --resync-rate=4G", 36_864],
 } as const;
+
+type HandTuning = typeof BY_HAND[keyof typeof BY_HAND];
 
 /** What happens in a second. */
 interface Rates {
@@ -64,17 +69,40 @@ async function compareTunings(trio: Trio, minor: number, link: string): Promise<
   const { writes } = await measureRates(trio, minor, true);
   row(`${link}, limit: 4 KiB and fsync`, `${writes.toFixed(0)}/s`);
 
-  const rates = [];
-  for (const [name, [options, buffers]] of Object.entries(BY_HAND)) {
-    for (const { host } of trio.nodes) {
-      await host.must(`drbdsetup disk-options ${PLAIN_MINOR} --set-defaults ${options} &&
-        drbdadm -- --max-buffers=${buffers} net-options plain`);
-    }
-    rates.push(await reportResync(trio, PLAIN_MINOR, { title: `${link}, ${name}`, writes }));
+  const rates = new Map<HandTuning, number>();
+  for (const [name, tuning] of Object.entries(BY_HAND)) {
+    await tuneByHand(trio, tuning);
+    rates.set(tuning, await reportResync(trio, PLAIN_MINOR, { title: `${link}, ${name}`, writes }));
   }
+  await reportResync(trio, minor, { title: `${link}, pentad`, writes });
 
-  const own = await reportResync(trio, minor, { title: `${link}, pentad`, writes });
-  row(`${link}, idle disk`, `${(own / Math.max(...rates)).toFixed(2)} × the best by hand`);
+  const [best] = rates.entries().reduce((first, second) => second[1] > first[1] ? second : first);
+  await tuneByHand(trio, best);
+  const ratio = await compareRates(
+    () => measureIdleRate(trio, minor),
+    () => measureIdleRate(trio, PLAIN_MINOR),
+    TURNS,
+  );
+  row(`${link}, idle disk`, `${ratio} of the best by hand`);
+}
+
+async function tuneByHand({ nodes }: Trio, [options, buffers]: HandTuning): Promise<void> {
+  for (const { host } of nodes) {
+    await host.must(`drbdsetup disk-options ${PLAIN_MINOR} --set-defaults ${options} &&
+      drbdadm -- --max-buffers=${buffers} net-options plain`);
+  }
+}
+
+async function resumeResync({ nodes: [{ host }] }: Trio, minor: number): Promise<AsyncDisposable> {
+  await host.must(`drbdsetup resume-sync ${minor}`);
+  return {
+    [Symbol.asyncDispose]: async () => void await host.must(`drbdsetup pause-sync ${minor}`),
+  };
+}
+
+async function measureIdleRate(trio: Trio, minor: number): Promise<number> {
+  await using _resync = await resumeResync(trio, minor);
+  return (await measureRates(trio, minor, false)).mib;
 }
 
 /** Lets a resynchronization run, first idle and then under writes. Returns its idle rate. */
@@ -83,12 +111,10 @@ async function reportResync(
   minor: number,
   { title, writes }: { readonly title: string; readonly writes: number },
 ): Promise<number> {
-  const [{ host }] = trio.nodes;
   const lostBefore = await countLostBeats(trio);
-  await host.must(`drbdsetup resume-sync ${minor}`);
+  await using _resync = await resumeResync(trio, minor);
   const idle = await measureRates(trio, minor, false);
   const busy = await measureRates(trio, minor, true);
-  await host.must(`drbdsetup pause-sync ${minor}`);
 
   row(
     title,
@@ -101,8 +127,9 @@ async function reportResync(
 
 async function measureRates({ nodes }: Trio, minor: number, isBusy: boolean): Promise<Rates> {
   const load = isBusy ? `perl /lab/sync_writes.pl /dev/drbd${minor} 1e9 0` : "sleep infinity";
+  const warmUp = minor === PLAIN_MINOR ? SECONDS.fixed : SECONDS.paced;
   const output = await nodes[0].host.must(`: > /tmp/writes; ${load} >> /tmp/writes &
-    for seconds in ${SECONDS.warmUp} ${SECONDS.measured}; do
+    for seconds in ${warmUp} ${SECONDS.measured}; do
       sleep $seconds; echo "@$(wc -l < /tmp/writes)"; cat /proc/uptime /proc/drbd
     done; kill $!`);
 
