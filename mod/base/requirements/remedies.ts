@@ -24,6 +24,8 @@ export const PROTECT_WHOLE_SERVER = "protect the whole server instead (see penta
 /** A new number would leave the account's files with the old one, which may be another's. */
 const ID_CLASH = `install the system afresh with the same IDs, or ${PROTECT_WHOLE_SERVER}`;
 const UNITS_FOLDER = "/etc/systemd/system";
+/** No package of Debian has this file. */
+const LOCALE_ARCHIVE = "/usr/lib/locale/locale-archive";
 
 /** What a remedy depends on, of the host that falls short. */
 interface Standby {
@@ -88,6 +90,10 @@ function adviseFile(
   { path, owner }: Of<"file" | "content">,
   { host, source, all }: RemedyContext,
 ): string {
+  if (path === LOCALE_ARCHIVE && host.distribution.manager !== "dnf") {
+    return `generate the locales that ${source} has (see dpkg-reconfigure locales)`;
+  }
+
   // Only dpkg is asked for the owner of a file, but dnf takes a path in place of a package.
   if (isPackagePath(path)) {
     return host.distribution.manager === "dnf" && !host.exists(path)

@@ -72,6 +72,11 @@ const COURSES: Record<string, readonly [readonly Requirement[], Partial<HostView
     {},
     /^run apt-get install locales-all$/,
   ],
+  "the archive of locales": [
+    [needFile("/usr/lib/locale/locale-archive")],
+    {},
+    /generate the locales/,
+  ],
   "three commands": [[GROUP, USER, needPackage("a", ""), needFile("/etc/a")], {}, /^WHOLE; or run/],
 };
 

@@ -271,10 +271,11 @@ async function mendLibrary(scene: Scene, edit: string, why: RegExp): Promise<voi
 async function mendByHand(scene: Scene): Promise<void> {
   const { bed, active } = scene;
   await publishNextVersions(scene);
+  // Unlike the shell's test, /usr/bin/test would load a locale that only one of the hosts has.
   await bed.repository.publish(
     "nginx",
     `stamp usr/sbin/nginx; mkdir -p ${NGINX_UNIT}.d
-    printf '%s\\n' [Service] 'ExecStartPre=test ! -e /run/broken' > ${NGINX_UNIT}.d/check.conf
+    printf '%s\\n' [Service] 'ExecStartPre=sh -c "test ! -e /run/broken"' > ${NGINX_UNIT}.d/check.conf
     hook postinst 'systemctl daemon-reload'`,
   );
   await bed.shell(active, "touch /run/broken");
