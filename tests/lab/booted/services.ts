@@ -64,7 +64,8 @@ export const SERVICES: Readonly<Record<ServiceName, BootedService>> = {
 
 /** These scripts print the stored numbers, and then make room for those of the next scene. */
 export const TAKE_NUMBERS = {
-  nginx: `find ${UPLOADS} -type f -size 1c -printf '%f\\n' -delete`,
+  // An upload that is still under way has a temporary name, which begins with zeros.
+  nginx: `find ${UPLOADS} ! -name '00*' -type f -size 1c -printf '%f\\n' -delete`,
   postgresql: `cd /; ${PSQL} -c 'DELETE FROM written RETURNING n'`,
 } as const;
 
