@@ -65,7 +65,11 @@ export const STEPS: Readonly<Record<string, StoryStep>> = {
     assert.ok(bytes > diskBytes, "the file system has grown");
     await awaitProtection(site);
   },
-  "unprotect": (site) => command(site, "nodeA", "pentad unprotect nginx --yes"),
+  async "unprotect"(site) {
+    // The comparison goes on for hours, and would take half of a lab host's only processor.
+    await command(site, "nodeA", "pentad disk tune nginx --min-rate 1M --max-rate 10M");
+    return await command(site, "nodeA", "pentad unprotect nginx --yes");
+  },
 };
 
 /** Cuts the power, and checks the files on nodeA's disk. */
