@@ -16,6 +16,7 @@ import { strainOf, withLoad } from "../load/strain.ts";
 import { formatBytes } from "../../base/size.ts";
 import { pointsByLeaders } from "../instances/leaders.ts";
 import { followable, wished } from "../instances/wishes.ts";
+import { isRunningOn } from "../instances/nodes.ts";
 import { pinnedAway } from "../ownership/pinned.ts";
 
 /** The chosen node with the reason; `node` is null if no node may run the resource. */
@@ -106,13 +107,29 @@ export function candidates(
   const without = new Set(tight.map(({ node }) => node));
   const rows = all.filter(({ node }) => !without.has(node));
   // Choose a node that keeps losing its lease only if no other node can run the resource.
-  const steady = ifAny(rows, ({ node }) => situation.unsteady?.(node) !== true);
+  const steady = ifAny(
+    rows,
+    ({ node }) => situation.unsteady?.(node) !== true || isAnchored(situation, draft, { id, node }),
+  );
   return {
     rows: followable(situation, ask, steady),
     tight: tight.sort((a, b) => b.room.free - a.room.free),
     unready: ranked.filter(({ node }) => hindered.has(node)),
     closed,
   };
+}
+
+/** True if a resource must be together with one that runs on this node, and stays there. */
+export function isAnchored(
+  situation: Situation,
+  draft: Draft,
+  { id, node }: { readonly id: ResourceId; readonly node: NodeId },
+): boolean {
+  return situation.rules.together(id).some((other) => {
+    const entry = draft.get(other);
+    return other !== id && entry?.state === "started" && entry.node === node &&
+      isRunningOn(situation, other, node);
+  });
 }
 
 /** Returns a node's load, including resources that are assigned to it but not yet running. */

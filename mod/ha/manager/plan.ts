@@ -37,7 +37,7 @@ import {
   unended,
   wantedMove,
 } from "./moves.ts";
-import { choose } from "./placement.ts";
+import { choose, isAnchored } from "./placement.ts";
 import { mayOutlive, withCoverage } from "../ownership/coverage.ts";
 import { sentWhileStopped, startOf } from "../ownership/leaving.ts";
 import { recoverStopped } from "../ownership/stopped_guests.ts";
@@ -427,7 +427,8 @@ class Planner {
     { node, name }: { readonly node: NodeId; readonly name: string },
   ): ServiceEntry | null {
     const isUnsteady = this.#situation.unsteady?.(node) === true;
-    if (!isUnsteady && !isLeaseless(this.#situation, node)) return null;
+    const isAvoided = isUnsteady && !isAnchored(this.#situation, this.#draft, { id, node });
+    if (!isAvoided && !isLeaseless(this.#situation, node)) return null;
     if (whyPostponed(this.#situation, this.#draft, { id, old, asked: null }) !== null) return null;
     const except = [...old.tried, node];
     const choice = choose(this.#situation, this.#draft, { id, except, idle: !isUnsteady });

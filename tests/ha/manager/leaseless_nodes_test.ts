@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { bootId, nodeId, resourceId } from "../../../mod/base/id.ts";
 import { instant } from "../../../mod/base/time.ts";
 import { LeaselessNodes } from "../../../mod/ha/manager/leaseless_nodes.ts";
+import { plan } from "../../../mod/ha/manager/plan.ts";
 import { reason } from "../../../mod/base/reason.ts";
 import type { MemberHealth } from "../../../mod/streams.ts";
 import { Desk, TIMING } from "../desk.ts";
+import { decided, situationOf } from "../instances/notation.ts";
 import { vitalsOf } from "../vitals.ts";
 
 const NODE = nodeId(2);
@@ -64,4 +66,20 @@ Deno.test("a manager without a lease reassigns the resources that it cannot star
   assert.equal(manager.core.view().dc, manager.id);
   assert.deepEqual(desk.nodes.map(({ running }) => running.has(web)), [false, true, false]);
   assert.deepEqual(desk.broken, []);
+});
+
+Deno.test("a resource starts on an unsteady node only beside a partner that runs there", () => {
+  const rules = [
+    "resource-affinity near resources=a,b affinity=positive",
+    "ordering first resources=a,b strict=1",
+  ];
+  const cases = [
+    ["a@2", "", "a@2 b@2"],
+    ["a@2 b@2", "b@2:stopped", "a@2 b@2"],
+    ["a@2 b@2", "a@2:stopped b@2:stopped", "a@2:relocate>1 b@2:relocate>1"],
+  ] as const;
+  for (const [at, says, expected] of cases) {
+    const situation = situationOf({ of: "a b", rules, at, says });
+    assert.equal(decided(plan({ ...situation, unsteady: (node) => node === NODE })), expected);
+  }
 });
