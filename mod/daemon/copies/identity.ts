@@ -5,14 +5,13 @@
  * @module
  */
 import { type CopyIdentity, isStablePath, isUuid } from "../../base/cluster/disk_facts.ts";
+import { showsBlankDevice } from "../../host/linux/disk/signature.ts";
 import { listFolder, offThread, statPath } from "../../host/linux/fs/off_thread.ts";
 import { run } from "./programs.ts";
 
 const BY_ID = "/dev/disk/by-id";
 /** These names in /dev/disk/by-id follow the content of a device, not the device itself. */
 const BY_CONTENT = /^lvm-pv-uuid-/;
-/** Exit status of blkid(8) if it finds no known signature. */
-const BLANK = 2;
 
 /** What blkid(8) finds on a device. */
 export interface Signature {
@@ -28,7 +27,7 @@ export async function signatureOf(device: string): Promise<Signature> {
     ? / UUID="(\w+)"/.exec(said)?.[1]?.padStart(16, "0")
     : null;
   return {
-    isBlank: code === BLANK,
+    isBlank: showsBlankDevice(code, said),
     uuid: isUuid(uuid) ? uuid : null,
     text: said || `blkid exited with ${code}`,
   };

@@ -14,6 +14,7 @@ import { messageOf } from "../../../base/problem/message_of.ts";
 import { capacitySync } from "../../ffi/statvfs.ts";
 import { run } from "../data/programs.ts";
 import { isInFstab } from "../data/volumes.ts";
+import { showsBlankDevice } from "../disk/signature.ts";
 import { infoAt, isThere } from "../fs/files.ts";
 import { readableText } from "../fs/readable.ts";
 import { isRedirectable } from "../fs/resolver.ts";
@@ -33,8 +34,6 @@ const STABLE_LINKS = [
 ];
 /** With these, it is not simply mounted at boot, or has parts that could not move along. */
 const UNFIT_OPTION = /^(ro|noauto|r?bind|_netdev|.*automount|.*quota.*|(logdev|rtdev|dax)\b.*)$/;
-/** The exit status of blkid(8) if it finds nothing. */
-const BLANK = 2;
 
 /** Returns a finding for each directory that is not on one of the system's own file systems. */
 export async function inspectVolumes(
@@ -77,9 +76,8 @@ async function describeVolume(path: string, mount: Mount): Promise<OwnVolume | s
   if (type === "ext4" && !isThere(`/proc/fs/jbd2/${name}-8`)) {
     return "its file system has no journal of its own";
   }
-  // No rename leaves such a directory, or crosses from one project into another.
-  const [, flag] = /^\S*([iaP])/.exec(await run("lsattr", "-d", path)) ?? [];
-  if (flag !== undefined) return `it has the attribute ${flag} (see lsattr -d)`;
+  const pinned = await findPinnedEntry(path);
+  if (pinned !== null) return pinned;
   if (!await isInstalled("dmsetup")) return "dmsetup is not installed";
 
   const uuid = await readUuid(`/dev/${name}`);
@@ -98,6 +96,18 @@ async function describeVolume(path: string, mount: Mount): Promise<OwnVolume | s
   const device = await findStablePath(name);
   const token = crypto.randomUUID().slice(-12);
   return { path, device, ...await measureDevice(device), type, uuid, unit, entry, token };
+}
+
+/** These attributes forbid the renames at the top of a volume, and so does the border of a project. */
+async function findPinnedEntry(path: string): Promise<string | null> {
+  // lsattr fails for each link, but goes on.
+  const { out } = await outputOf(["lsattr", "-a", path]);
+  for (const [, flags = "", entry] of out.matchAll(/^(\S+) (\/.*)/gm)) {
+    const [flag] = (entry === `${path}/.` ? /[iaP]/ : /[ia]/).exec(flags) ?? [];
+    if (flag === undefined || entry === `${path}/..`) continue;
+    return `${JSON.stringify(entry)} has the attribute ${flag} (see lsattr -a)`;
+  }
+  return null;
 }
 
 /** Returns what mounts the path at boot; null unless that is exactly one thing that pentad can disable. */
@@ -147,7 +157,8 @@ export async function checkVolumeStandby(
 
   const another = "choose another --standby-device";
   if (!infoAt(device)?.isBlockDevice) return lack(`there is no device ${device}`, another);
-  if ((await outputOf(["blkid", "-p", device])).code !== BLANK) {
+  const { code, out } = await outputOf(["blkid", "-p", device]);
+  if (!showsBlankDevice(code, out)) {
     return lack(`${device} is not empty`, `run wipefs -a ${device}, if its data is not needed`);
   }
   const offered = await measureDevice(device);
