@@ -43,11 +43,17 @@ export interface VolumeHandover {
   readonly root: string;
 }
 
+interface VolumeLack {
+  readonly what: string;
+  readonly remedy: string;
+}
+
 export interface InPlaceVerbs {
   "inspect-volumes"(request: { paths: readonly string[] }): readonly VolumeFinding[];
   "check-volume-standby"(
     request: { volume: OwnVolume; device: string | null },
-  ): readonly { readonly what: string; readonly remedy: string }[];
+  ): readonly VolumeLack[];
+  "list-pinned-entries"(request: { path: string }): readonly VolumeLack[];
   "take-volume"(request: VolumeHandover): void;
   /** `copies` are the places on the disk whose content the host has elsewhere. */
   "return-volume"(request: VolumeHandover & { copies: readonly string[] }): void;

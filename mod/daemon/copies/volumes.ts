@@ -27,7 +27,7 @@ import { signatureOf } from "./identity.ts";
 import { LVM } from "./managers/lvm.ts";
 import type { SnapshotName, ThinPool } from "./managers/manager.ts";
 import { ZFS } from "./managers/zfs.ts";
-import { must, runLvm } from "./programs.ts";
+import { must, run, runLvm } from "./programs.ts";
 import { chooseManager, findPool, findPoolUse, listPools, whyPoolUnfit } from "./thin_pools.ts";
 import { locateInSysfs } from "../../host/linux/disk/device_paths.ts";
 import { SECTOR_BYTES } from "../../base/volumes/fields.ts";
@@ -109,6 +109,11 @@ export async function planVolume(
   const path = volumeIn(group?.name ?? folder, name);
   // An inactive volume has no device, and nor has a zvol until udev has seen it.
   if (await pathExists(path) || pool?.volumes.includes(path) || await isOwnVolume(path)) {
+    // After `unprotect`, a former copy may be the host's own volume.
+    const { output } = await run("findmnt", "--fstab", "-fnr", "-o", "TARGET", "--source", path);
+    if (output !== "") {
+      throw new Error(`"${path}" is in use, and holds the data of ${output.trim()}`);
+    }
     throw new Error(`"${path}" exists, and may hold the data of a removed disk: delete it first`);
   }
   const room = group === undefined ? await roomFor(folder) : group.free;

@@ -72,7 +72,7 @@ class RunningJob {
   }
 
   get progress(): string {
-    return this.#tails.out.trim().split(/[\r\n]/).at(-1)?.trim().slice(0, 200) ?? "";
+    return this.#tails.out.trim().split(/[\r\n]/).at(-1)?.trim().slice(0, 400) ?? "";
   }
 
   /** Returns null if the job is still running after a moment. */

@@ -116,6 +116,7 @@ function* volumeOf({ disk, request, service: { name } }: Plan): Asking<string | 
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error;
     const what = error.problem.why.replace(/^\S+: /, "");
+    if (what.includes(" is in use, ")) return { what, remedy: "choose another --name" };
     const [, found, path] = /^("(.+)" exists.*): delete it first$/.exec(what) ?? [];
     if (found === undefined || path === undefined) {
       return { what, remedy: "make room, or choose another --size or --place" };

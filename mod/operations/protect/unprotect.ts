@@ -18,7 +18,7 @@ import { describeVolumes, measureTree } from "./directories.ts";
 import { isWanted, partsOfService, rootOf } from "./group/members.ts";
 import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
 import { measureCopied } from "./in_place/planning.ts";
-import { chooseReturnedCopy } from "./in_place/tasks.ts";
+import { chooseReturnedCopy, mustBeReturnable } from "./in_place/tasks.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
 import { mustPass } from "./preflight.ts";
@@ -158,6 +158,7 @@ function planRescue(plan: Plan, { files, status }: Cluster): Plan {
 
 function* inspect(plan: Plan): Asking<Plan> {
   if (plan.isOrphaned || isGuestServer(plan)) return plan;
+  yield* mustBeReturnable(plan);
   const preflight = recipeOf(plan).inspectWayBack?.(plan);
   const notes = [
     ...preflight === undefined ? [] : mustPass(yield* preflight, "unprotect"),

@@ -38,7 +38,21 @@ const CHECK_STANDBY = asScript({
   request: { volume: VOLUME, device: "/mnt/standby" },
 }).script;
 
+const LIST_PINNED =
+  asScript({ verb: "list-pinned-entries", request: { path: VOLUME.path } }).script;
+
 const CASES = {
+  "the way back names an obstacle, and goes on once that is gone": `${call("take-volume")}
+    mount --mkdir device top; chattr +i 'top/mnt/my data/file'; umount top
+    ${call("return-volume")} | {
+      grep -m 1 'trying again.*not permitted'; chattr -i disk.handover/top/.pentad-*/file; cat
+    }
+    ${AS_BEFORE}`,
+  "an immutable file is found beforehand, and the volume returns without a change": `
+    ln -s file 'my data/link'; ${LIST_PINNED} | grep -F '[]'
+    chattr +i 'my data/file'; ${LIST_PINNED} | grep 'file.* has the attribute i'
+    ${call("take-volume")} 2>&1 | grep 'not permitted'
+    ${call("return-volume")}; ${AS_BEFORE}`,
   "a standby's device with larger sectors is refused": `truncate -s 8M empty
     ln -s $(losetup --find --show --sector-size 4096 empty) standby; exec 8< standby
     losetup -d /mnt/standby; ${CHECK_STANDBY} | grep 'sectors of 512 bytes'`,

@@ -135,6 +135,13 @@ Deno.test("only a current copy is given back", async () => {
   assert.equal(hosts.nodeA?.directories["/var/www"], "newer site");
 });
 
+Deno.test("the way back refuses a file that cannot move", async () => {
+  using pair = new Pair();
+  withProtectedVolume(pair.node);
+  answer("list-pinned-entries", { what: "it is immutable", remedy: "run chattr" })(pair.node);
+  assert.match(await post(pair, ...UNPROTECT), /it is immutable; run chattr/);
+});
+
 Deno.test("such a disk is never started again, empty", async () => {
   using pair = new Pair();
   withProtectedVolume(pair.node);

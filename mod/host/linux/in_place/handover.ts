@@ -5,6 +5,7 @@
  * @module
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { messageOf } from "../../../base/problem/message_of.ts";
 import {
   listMountOptions,
   OVERRIDES_FOLDER,
@@ -29,6 +30,7 @@ import { nestContent, restoreContent } from "./layout.ts";
 /** A process that is exiting, or an unread event of the observer, has let go after this. */
 const PATIENCE_MS = 3000;
 const POLL_MS = 50;
+const RETRY_MS = 1000;
 
 /** Leaves the volume unmounted, also at boot, with the layout of a service's disk. */
 export async function takeVolume({ volume, root }: VolumeHandover): Promise<void> {
@@ -45,13 +47,27 @@ export async function takeVolume({ volume, root }: VolumeHandover): Promise<void
   await useWorkMount({ volume, root }, (top) => nestContent(top, volume));
 }
 
-/** Reverses {@link takeVolume}, or any part of it, on this copy of the volume. */
-export async function returnVolume(
+/**
+ * Reverses {@link takeVolume}, or any part of it, on this copy of the volume. It never gives up,
+ * because no other command could finish its work. What is in the way is shown as its progress.
+ */
+export async function returnVolume(request: DataRequest<"return-volume">): Promise<void> {
+  while (true) {
+    try {
+      return await attemptReturn(request);
+    } catch (error) {
+      console.log(`trying again, because ${messageOf(error).split("\n")[0]}`);
+      await delay(RETRY_MS);
+    }
+  }
+}
+
+async function attemptReturn(
   { volume, root, copies }: DataRequest<"return-volume">,
 ): Promise<void> {
   const { path, device } = volume;
   if (!await becomesTrue(() => isReleased(volume))) {
-    throw new DataWorkerError(`DRBD has not released ${device} yet`, TRY_AGAIN);
+    throw new Error(`DRBD has not released ${device} yet`);
   }
   await mustHoldFileSystem(volume);
 

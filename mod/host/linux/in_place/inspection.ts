@@ -22,6 +22,7 @@ import { type Mount, mountBelow, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
 import { UNITS_FOLDER } from "./boot_mount.ts";
 import { listDevicesWith, readUuid, resolveSource } from "./devices.ts";
+import { listPinnedEntries } from "./layout.ts";
 
 /** These links follow the device, unlike those that name its content. The best kind is first. */
 const STABLE_LINKS = [
@@ -76,8 +77,8 @@ async function describeVolume(path: string, mount: Mount): Promise<OwnVolume | s
   if (type === "ext4" && !isThere(`/proc/fs/jbd2/${name}-8`)) {
     return "its file system has no journal of its own";
   }
-  const pinned = await findPinnedEntry(path);
-  if (pinned !== null) return pinned;
+  const [pinned] = await listPinnedEntries({ path });
+  if (pinned !== undefined) return `${pinned.what} (see lsattr -a)`;
   if (!await isInstalled("dmsetup")) return "dmsetup is not installed";
 
   const uuid = await readUuid(`/dev/${name}`);
@@ -96,18 +97,6 @@ async function describeVolume(path: string, mount: Mount): Promise<OwnVolume | s
   const device = await findStablePath(name);
   const token = crypto.randomUUID().slice(-12);
   return { path, device, ...await measureDevice(device), type, uuid, unit, entry, token };
-}
-
-/** These attributes forbid the renames at the top of a volume, and so does the border of a project. */
-async function findPinnedEntry(path: string): Promise<string | null> {
-  // lsattr fails for each link, but goes on.
-  const { out } = await outputOf(["lsattr", "-a", path]);
-  for (const [, flags = "", entry] of out.matchAll(/^(\S+) (\/.*)/gm)) {
-    const [flag] = (entry === `${path}/.` ? /[iaP]/ : /[ia]/).exec(flags) ?? [];
-    if (flag === undefined || entry === `${path}/..`) continue;
-    return `${JSON.stringify(entry)} has the attribute ${flag} (see lsattr -a)`;
-  }
-  return null;
 }
 
 /** Returns what mounts the path at boot; null unless that is exactly one thing that pentad can disable. */

@@ -9,13 +9,16 @@
  * @module
  */
 import type { OwnVolume } from "../../../base/replication/in_place.ts";
+import type { DataRequest, DataResult } from "../../../base/shell/data_verbs.ts";
 import { NOTE } from "../../../base/shell/data_worker.ts";
 import { run } from "../data/programs.ts";
 import { removeTree } from "../data/remove_tree.ts";
 import { folderOf, isThere } from "../fs/files.ts";
+import { outputOf } from "../system/command.ts";
 
 /** Copies and updates keep these at the top of a disk. */
 const NOTES = /^\.(copied|conffile-sums|reverted|unconfigured-.+)$/;
+const PINNED_MAX = 5;
 
 type VolumeNames = Pick<OwnVolume, "path" | "token">;
 
@@ -50,8 +53,11 @@ export async function restoreContent(
     await moveEntries(top, marker, token);
 
     const notes = listNames(marker).filter((name) => NOTES.test(name));
-    for (const place of [...copies, ...notes]) await removeTree(`${marker}/${place}`);
-    await run("find", marker, "-mindepth", "1", "-type", "d", "-empty", "-delete");
+    // What cannot be deleted becomes a leftover, so that the service need not wait.
+    for (const place of [...copies, ...notes]) {
+      await removeTree(`${marker}/${place}`).catch(() => {});
+    }
+    await outputOf(["find", marker, "-mindepth", "1", "-type", "d", "-empty", "-delete"]);
 
     await copyAttributes(content, top);
     if (listNames(marker).length === 0) await run("rmdir", marker);
@@ -65,6 +71,20 @@ export async function restoreContent(
   if (isThere(`${top}/${rest}`)) {
     console.error(`${NOTE}${path}/${rest} has the other files of the disk, until you delete it`);
   }
+}
+
+/** Returns some of the attributes that forbid these renames: immutable, append-only, and a project. */
+export async function listPinnedEntries(
+  { path }: DataRequest<"list-pinned-entries">,
+): Promise<DataResult<"list-pinned-entries">> {
+  // lsattr fails for each link, but goes on.
+  const { out } = await outputOf(["lsattr", "-a", path]);
+  return out.matchAll(/^(\S+) (\/.*)/gm).flatMap(([, flags = "", entry = ""]) => {
+    const [flag] = (entry === `${path}/.` ? /[iaP]/ : /[ia]/).exec(flags) ?? [];
+    if (flag === undefined || entry === `${path}/..`) return [];
+    const what = `${JSON.stringify(entry)} has the attribute ${flag}`;
+    return [{ what, remedy: `remove that with chattr -${flag}, and set it again afterwards` }];
+  }).take(PINNED_MAX).toArray();
 }
 
 function locateParts(top: string, token: string): Record<"content" | "marker", string> {

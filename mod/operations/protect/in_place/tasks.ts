@@ -10,7 +10,7 @@ import { placeOf, rootOf } from "../group/members.ts";
 import { listCopied, type Plan } from "../plan.ts";
 import { mustPass, type Preflight } from "../preflight.ts";
 import { cannotProtect } from "../recipe.ts";
-import { DONE, hostTask, runJob, type Task } from "../task.ts";
+import { askDataWorker, DONE, hostTask, runJob, type Task } from "../task.ts";
 import { findOtherUser } from "./planning.ts";
 
 const RETURNING = "giving the volume back";
@@ -61,6 +61,15 @@ export function returnVolume(plan: Plan, volume: OwnVolume): Task[] {
         : { wait: `${why} yet; see pentad status` };
     },
   }, hostTask(plan, { name: RETURNING, node, run: { verb: "return-volume", request } })];
+}
+
+/** Throws if the files of a volume could not return to its top. */
+export function* mustBeReturnable(plan: Plan): Asking<void> {
+  if (plan.inPlace === undefined) return;
+  const lacks = yield* askDataWorker("list-pinned-entries", {
+    path: rootOf(plan) + plan.inPlace.path,
+  });
+  mustPass({ lacks, notes: [] }, "unprotect");
 }
 
 /** Returns the plan of `unprotect` with the source's present copy as its volume. */
