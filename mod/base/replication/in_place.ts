@@ -10,6 +10,9 @@ import { homeOf, isDevicePath } from "../cluster/disk_place.ts";
 export const OVERRIDES_FOLDER = "/etc/systemd/system.control";
 export const RULES_FOLDER = "/etc/udev/rules.d";
 
+const BYTES_PER_ENTRY = 512;
+const SPARE_BYTES = 4 * 1024 ** 2;
+
 /** What the record of such a disk knows about the file system. */
 export interface FormerMount {
   readonly uuid: string;
@@ -53,10 +56,15 @@ export interface InPlaceVerbs {
   "check-volume-standby"(
     request: { volume: OwnVolume; device: string | null },
   ): readonly VolumeLack[];
-  "list-pinned-entries"(request: { path: string }): readonly VolumeLack[];
+  "list-rename-obstacles"(request: { path: string }): readonly VolumeLack[];
   "take-volume"(request: VolumeHandover): void;
   /** `copies` are the places on the disk whose content the host has elsewhere. */
   "return-volume"(request: VolumeHandover & { copies: readonly string[] }): void;
+}
+
+/** Returns the free space that it takes to move so many entries, which need a second directory meanwhile. */
+export function sizeRenames(entries: number): number {
+  return entries * BYTES_PER_ENTRY + SPARE_BYTES;
 }
 
 /** Both fields end up in a host's configuration, so neither may need quoting. */

@@ -38,10 +38,12 @@ const CHECK_STANDBY = asScript({
   request: { volume: VOLUME, device: "/mnt/standby" },
 }).script;
 
-const LIST_PINNED =
-  asScript({ verb: "list-pinned-entries", request: { path: VOLUME.path } }).script;
+const LIST_OBSTACLES =
+  asScript({ verb: "list-rename-obstacles", request: { path: VOLUME.path } }).script;
 
 const CASES = {
+  "a full volume is found beforehand": `cp /dev/zero 'my data' || sync -f 'my data'
+    ${LIST_OBSTACLES} | grep 'is full'`,
   "the way back names an obstacle, and goes on once that is gone": `${call("take-volume")}
     mount --mkdir device top; chattr +i 'top/mnt/my data/file'; umount top
     ${call("return-volume")} | {
@@ -49,8 +51,8 @@ const CASES = {
     }
     ${AS_BEFORE}`,
   "an immutable file is found beforehand, and the volume returns without a change": `
-    ln -s file 'my data/link'; ${LIST_PINNED} | grep -F '[]'
-    chattr +i 'my data/file'; ${LIST_PINNED} | grep 'file.* has the attribute i'
+    ln -s file 'my data/link'; ${LIST_OBSTACLES} | grep -F '[]'
+    chattr +i 'my data/file'; ${LIST_OBSTACLES} | grep 'file.* has the attribute i'
     ${call("take-volume")} 2>&1 | grep 'not permitted'
     ${call("return-volume")}; ${AS_BEFORE}`,
   "a standby's device with larger sectors is refused": `truncate -s 8M empty

@@ -138,7 +138,7 @@ Deno.test("only a current copy is given back", async () => {
 Deno.test("the way back refuses a file that cannot move", async () => {
   using pair = new Pair();
   withProtectedVolume(pair.node);
-  answer("list-pinned-entries", { what: "it is immutable", remedy: "run chattr" })(pair.node);
+  answer("list-rename-obstacles", { what: "it is immutable", remedy: "run chattr" })(pair.node);
   assert.match(await post(pair, ...UNPROTECT), /it is immutable; run chattr/);
 });
 

@@ -18,7 +18,7 @@ import { nullIfAbsent } from "../fs/off_thread.ts";
 import { openDirectory, openOwnedPath, UntrustedLinkError } from "../fs/resolver.ts";
 import { returnVolume, takeVolume } from "../in_place/handover.ts";
 import { checkVolumeStandby, inspectVolumes } from "../in_place/inspection.ts";
-import { listPinnedEntries } from "../in_place/layout.ts";
+import { listRenameObstacles } from "../in_place/layout.ts";
 import { repairSkippedUpdates } from "../packages/repair.ts";
 import { keepRestorePoint, revertPackagedFiles } from "../packages/restore_point.ts";
 import { listServicePackages } from "../packages/service_packages.ts";
@@ -62,7 +62,7 @@ const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
   "use-staged": useStaged,
   "inspect-volumes": inspectVolumes,
   "check-volume-standby": checkVolumeStandby,
-  "list-pinned-entries": listPinnedEntries,
+  "list-rename-obstacles": listRenameObstacles,
   "take-volume": takeVolume,
   "return-volume": returnVolume,
   "copy-volumes": copyVolumes,

@@ -22,7 +22,7 @@ import { type Mount, mountBelow, readMounts } from "../fuse/mountinfo.ts";
 import { outputOf } from "../system/command.ts";
 import { UNITS_FOLDER } from "./boot_mount.ts";
 import { listDevicesWith, readUuid, resolveSource } from "./devices.ts";
-import { listPinnedEntries } from "./layout.ts";
+import { countEntries, listRenameObstacles } from "./layout.ts";
 
 /** These links follow the device, unlike those that name its content. The best kind is first. */
 const STABLE_LINKS = [
@@ -50,10 +50,7 @@ export async function inspectVolumes(
     const room = { path, usedBytes: bytes - freeBytes, freeBytes };
     const volume = await describeVolume(path, mount).catch(messageOf);
     if (typeof volume === "string") findings.push({ ...room, obstacle: volume });
-    else {
-      const { out } = await outputOf(["find", path, "-maxdepth", "1", "-printf", "."]);
-      findings.push({ ...room, volume, topEntries: out.length });
-    }
+    else findings.push({ ...room, volume, topEntries: await countEntries(path) });
   }
   return findings;
 }
@@ -77,8 +74,8 @@ async function describeVolume(path: string, mount: Mount): Promise<OwnVolume | s
   if (type === "ext4" && !isThere(`/proc/fs/jbd2/${name}-8`)) {
     return "its file system has no journal of its own";
   }
-  const [pinned] = await listPinnedEntries({ path });
-  if (pinned !== undefined) return `${pinned.what} (see lsattr -a)`;
+  const [obstacle] = await listRenameObstacles({ path });
+  if (obstacle !== undefined) return `${obstacle.what} (${obstacle.remedy})`;
   if (!await isInstalled("dmsetup")) return "dmsetup is not installed";
 
   const uuid = await readUuid(`/dev/${name}`);

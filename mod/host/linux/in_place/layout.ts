@@ -8,9 +8,11 @@
  *
  * @module
  */
-import type { OwnVolume } from "../../../base/replication/in_place.ts";
+import { type OwnVolume, sizeRenames } from "../../../base/replication/in_place.ts";
 import type { DataRequest, DataResult } from "../../../base/shell/data_verbs.ts";
 import { NOTE } from "../../../base/shell/data_worker.ts";
+import { formatBytes } from "../../../base/size.ts";
+import { capacitySync } from "../../ffi/statvfs.ts";
 import { run } from "../data/programs.ts";
 import { removeTree } from "../data/remove_tree.ts";
 import { folderOf, isThere } from "../fs/files.ts";
@@ -18,7 +20,7 @@ import { outputOf } from "../system/command.ts";
 
 /** Copies and updates keep these at the top of a disk. */
 const NOTES = /^\.(copied|conffile-sums|reverted|unconfigured-.+)$/;
-const PINNED_MAX = 5;
+const OBSTACLES_MAX = 5;
 
 type VolumeNames = Pick<OwnVolume, "path" | "token">;
 
@@ -73,18 +75,27 @@ export async function restoreContent(
   }
 }
 
-/** Returns some of the attributes that forbid these renames: immutable, append-only, and a project. */
-export async function listPinnedEntries(
-  { path }: DataRequest<"list-pinned-entries">,
-): Promise<DataResult<"list-pinned-entries">> {
-  // lsattr fails for each link, but goes on.
+/** Returns what would keep the entries of a directory from moving up or down. */
+export async function listRenameObstacles(
+  { path }: DataRequest<"list-rename-obstacles">,
+): Promise<DataResult<"list-rename-obstacles">> {
+  const needed = sizeRenames(await countEntries(path));
+  if ((capacitySync(path)?.freeBytes ?? needed) < needed) {
+    return [{ what: "its volume is full", remedy: `make room for ${formatBytes(needed)}` }];
+  }
+
+  // lsattr fails for each link, but goes on. The flags mean immutable, append-only, and a project.
   const { out } = await outputOf(["lsattr", "-a", path]);
   return out.matchAll(/^(\S+) (\/.*)/gm).flatMap(([, flags = "", entry = ""]) => {
     const [flag] = (entry === `${path}/.` ? /[iaP]/ : /[ia]/).exec(flags) ?? [];
     if (flag === undefined || entry === `${path}/..`) return [];
     const what = `${JSON.stringify(entry)} has the attribute ${flag}`;
     return [{ what, remedy: `remove that with chattr -${flag}, and set it again afterwards` }];
-  }).take(PINNED_MAX).toArray();
+  }).take(OBSTACLES_MAX).toArray();
+}
+
+export async function countEntries(path: string): Promise<number> {
+  return (await outputOf(["find", path, "-maxdepth", "1", "-printf", "."])).out.length;
 }
 
 function locateParts(top: string, token: string): Record<"content" | "marker", string> {

@@ -5,6 +5,7 @@ import {
   hasExternalMetadata,
   listMountOptions,
   type OwnVolume,
+  sizeRenames,
   type VolumeFinding,
 } from "../../../base/replication/in_place.ts";
 import { isConfiguration } from "../../../base/requirements/places.ts";
@@ -24,9 +25,6 @@ const FIRST_VERSION = "0.4.0";
 const RECIPES = ["unit", "nfs"];
 /** The service's other directories reach the volume only during the pause. */
 const COPIED_BYTES_MAX = GIB;
-/** The renamed entries need a second directory for a moment. */
-const BYTES_PER_ENTRY = 512;
-const SPARE_BYTES = 4 * 1024 ** 2;
 const NOT_IN_PLACE = " cannot be protected where it lies, because ";
 
 interface MeasuredPlan {
@@ -77,7 +75,7 @@ function* tryVolume(
   if (bytes > COPIED_BYTES_MAX) {
     return `the ${formatBytes(bytes)} of the other directories would be copied during the pause`;
   }
-  const needed = 2 * bytes + topEntries * BYTES_PER_ENTRY + SPARE_BYTES;
+  const needed = 2 * bytes + sizeRenames(topEntries);
   if (needed > freeBytes) return `it needs ${formatBytes(needed)} of free space for that`;
 
   const isForeign = plan.service.directories

@@ -66,7 +66,7 @@ export function returnVolume(plan: Plan, volume: OwnVolume): Task[] {
 /** Throws if the files of a volume could not return to its top. */
 export function* mustBeReturnable(plan: Plan): Asking<void> {
   if (plan.inPlace === undefined) return;
-  const lacks = yield* askDataWorker("list-pinned-entries", {
+  const lacks = yield* askDataWorker("list-rename-obstacles", {
     path: rootOf(plan) + plan.inPlace.path,
   });
   mustPass({ lacks, notes: [] }, "unprotect");
