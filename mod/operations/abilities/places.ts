@@ -46,8 +46,9 @@ function describePlace({ name, roomBytes }: PlaceRoom, { size }: DiskPlan): stri
   if (name.startsWith("/")) {
     return `${name} (${room}), which looks unused (vgcreate pentad ${name})`;
   }
-  const smaller = roomBytes > size ? "" : ` --size ${findLargestSize(roomBytes) / MIB}M`;
-  return `${room} free in ${name} (--place ${name}${smaller})`;
+  // Without --place, each host takes a group with room. The other one may have none of this name.
+  const smaller = roomBytes > size ? "" : `with --size ${findLargestSize(roomBytes) / MIB}M, and `;
+  return `${room} free in ${name} (used ${smaller}without --place)`;
 }
 
 function findLargestSize(roomBytes: number): number {

@@ -24,8 +24,8 @@ Deno.test("fitSize() follows the host with less room, as far as the data allows"
 
 Deno.test("describeFileCost() names a place only if the data fits there", () => {
   const cases = [
-    ["vg0", 500, /^on n2, .* n2 has 500 GiB free in vg0 \(--place vg0\)$/],
-    ["pve/data", 150, /\(--place pve\/data --size 138240M\)$/],
+    ["vg0", 500, /^on n2, .* n2 has 500 GiB free in vg0 \(used without --place\)$/],
+    ["pve/data", 150, /\(used with --size 138240M, and without --place\)$/],
     ["/dev/sdb", 500, /vgcreate pentad \/dev\/sdb/],
     ["vg0", 110, /add one with room$/],
   ] as const;
