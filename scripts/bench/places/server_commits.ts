@@ -60,6 +60,6 @@ async function measureCommits({ lab, address }: Source, clients: number): Promis
   const script = `${lab.folder}/insert.sql`;
   await Deno.writeTextFile(script, "INSERT INTO written VALUES (1)");
   const options = ["-n", "-T2", `-c${clients}`, "-f", script, "-h", address, "-U", "postgres"];
-  const said = await must(...lab.network.prefix, `${PROGRAMS}/pgbench`, ...options);
+  const said = await must(...lab.network.prefix, `${PROGRAMS}/pgbench`, ...options, "postgres");
   return Number(/^tps = (\S+)/m.exec(said)?.[1]);
 }
