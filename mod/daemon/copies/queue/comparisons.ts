@@ -6,6 +6,7 @@
  */
 import type { DiskComparison, ReplicatedDisk } from "../../../base/cluster/replicated_disk.ts";
 import { formatBytes } from "../../../base/size.ts";
+import { SECTOR_BYTES } from "../../../base/volumes/fields.ts";
 import {
   type ComparisonCounts,
   comparisonOutcome,
@@ -20,7 +21,6 @@ import {
 import { isShortOfSize } from "../growth/growth.ts";
 import type { QueueParts } from "./host.ts";
 
-const SECTOR = 512;
 const MIB = 1024 ** 2;
 const SLICE = { firstBytes: 1024 * MIB, ms: 30_000, growthMax: 4 } as const;
 /** After a slice, DRBD's last replies arrive, and the other node may take its turn. */
@@ -161,8 +161,8 @@ export class Comparisons {
     const { reached, sliceBytes } = comparing;
     const end = leftBytes > sliceBytes + SHORT_JOB_BYTES ? reached + sliceBytes : null;
     const counts = records.states.comparisonsOf(name);
-    const start = `--start=${Math.floor(reached / SECTOR)}`;
-    const stop = end === null ? [] : [`--stop=${Math.floor(end / SECTOR)}`];
+    const start = `--start=${Math.floor(reached / SECTOR_BYTES)}`;
+    const stop = end === null ? [] : [`--stop=${Math.floor(end / SECTOR_BYTES)}`];
 
     await host.must("drbdadm", "--", start, ...stop, "verify", name);
     comparing.slice = { counts, startedAt: host.now(), end };

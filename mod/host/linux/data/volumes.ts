@@ -9,19 +9,23 @@ import { outputOf } from "../system/command.ts";
 import { run } from "./programs.ts";
 import { DataWorkerError } from "./worker_call.ts";
 
-const FSTAB = "/etc/fstab";
+export const FSTAB = "/etc/fstab";
+
+/** Returns a text as a field of /etc/fstab. */
+export function escapeField(text: string): string {
+  return text.replaceAll(" ", "\\040");
+}
 
 /** Returns the table with `to` in the place of the mount point `from`. */
 function retarget(table: string, from: string, to: string): string {
-  const escape = (path: string) => path.replaceAll(" ", "\\040");
   return table.replace(
     /^([ \t]*[^#\s]\S*[ \t]+)(\S+)/gm,
     (line, source, target) =>
-      target.replace(/\/+$/, "") === escape(from) ? source + escape(to) : line,
+      target.replace(/\/+$/, "") === escapeField(from) ? source + escapeField(to) : line,
   );
 }
 
-function readTable(): string {
+export function readTable(): string {
   return isThere(FSTAB) ? Deno.readTextFileSync(FSTAB) : "";
 }
 

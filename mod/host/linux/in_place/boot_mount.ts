@@ -1,12 +1,12 @@
 /** Takes a volume out of the host's boot, and puts it back: its line in /etc/fstab, or its unit. @module */
 import type { OwnVolume } from "../../../base/replication/in_place.ts";
 import { run } from "../data/programs.ts";
+import { escapeField, FSTAB, readTable } from "../data/volumes.ts";
 import { infoAt, isThere } from "../fs/files.ts";
 import { replaceFile } from "../fs/off_thread.ts";
 import { findKernelName, listDevicesWith, resolveSource } from "./devices.ts";
 
 export const UNITS_FOLDER = "/etc/systemd/system";
-const FSTAB = "/etc/fstab";
 const DISABLED = "# pentad replicates this volume: ";
 
 export async function disableBootMount({ path, unit }: OwnVolume): Promise<void> {
@@ -28,7 +28,8 @@ export async function enableBootMount(volume: OwnVolume): Promise<void> {
 
   if (!isThere(`${UNITS_FOLDER}/${unit}`)) {
     const fresh = formatLine(volume, isUnique ? `UUID=${uuid}` : device);
-    const isFormer = (line: string) => isAsBefore && splitFields(line)[0] === escape(entry.source);
+    const isFormer = (line: string) =>
+      isAsBefore && splitFields(line)[0] === escapeField(entry.source);
     await editTable(path, (line) => isFormer(line) ? line : fresh);
   }
   await reloadUnits();
@@ -36,15 +37,15 @@ export async function enableBootMount(volume: OwnVolume): Promise<void> {
 
 function formatLine({ path, type, entry, device }: OwnVolume, source: string): string {
   const end = infoAt(device)?.isFile ? `,loop 0 0` : ` 0 ${entry.pass}`;
-  return `${escape(source)} ${escape(path)} ${type} ${escape(entry.options)}${end}`;
+  return [source, path, type, entry.options].map(escapeField).join(" ") + end;
 }
 
 /** Replaces the line for a mount point, or else its disabled line, or else an empty one at the end. */
 async function editTable(path: string, edit: (line: string) => string): Promise<void> {
-  const before = isThere(FSTAB) ? Deno.readTextFileSync(FSTAB) : "";
+  const before = readTable();
   const lines = before.split("\n");
   const isOwn = (line: string) =>
-    !line.trim().startsWith("#") && splitFields(line)[1]?.replace(/\/+$/, "") === escape(path);
+    !line.trim().startsWith("#") && splitFields(line)[1]?.replace(/\/+$/, "") === escapeField(path);
   const enable = (line: string) => line.replace(DISABLED, "");
 
   const at = lines.some(isOwn)
@@ -60,10 +61,6 @@ async function editTable(path: string, edit: (line: string) => string): Promise<
 
 function splitFields(line: string): string[] {
   return line.trim().split(/\s+/);
-}
-
-function escape(field: string): string {
-  return field.replaceAll(" ", "\\040");
 }
 
 async function renameUnit(from: string, to: string): Promise<void> {
