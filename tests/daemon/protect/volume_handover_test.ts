@@ -44,7 +44,7 @@ const LIST_OBSTACLES =
 const CASES = {
   "a full volume is found beforehand": `cp /dev/zero 'my data' || sync -f 'my data'
     ${LIST_OBSTACLES} | grep 'is full'`,
-  "the way back names an obstacle, and goes on once that is gone": `${call("take-volume")}
+  "return-volume reports an immutable file, and resumes after chattr -i": `${call("take-volume")}
     mount --mkdir device top; chattr +i 'top/mnt/my data/file'; umount top
     ${call("return-volume")} | {
       grep -m 1 'trying again.*not permitted'; chattr -i disk.handover/top/.pentad-*/file; cat

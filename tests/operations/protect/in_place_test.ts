@@ -135,7 +135,7 @@ Deno.test("only a current copy is given back", async () => {
   assert.equal(hosts.nodeA?.directories["/var/www"], "newer site");
 });
 
-Deno.test("the way back refuses a file that cannot move", async () => {
+Deno.test("unprotect refuses a file that it cannot move", async () => {
   using pair = new Pair();
   withProtectedVolume(pair.node);
   answer("list-rename-obstacles", { what: "it is immutable", remedy: "run chattr" })(pair.node);
