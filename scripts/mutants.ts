@@ -1,6 +1,7 @@
 /**
  * `deno task mutants [TEXT…]` runs all mutants, or those whose name contains one of the texts.
  * `--every N`: only about one mutant in N; `--seed N` chooses another sample.
+ * `--parts N --part K`: only part K of N; the parts together have every mutant.
  * `--kind clocks`: only those whose test depends on real clocks; `--kind computing`: the others.
  * `--jobs N`: number of mutants that run at the same time (default 2).
  *
@@ -16,7 +17,7 @@ import { SEED_VARIABLE, testSeed } from "../tests/support/seed.ts";
 import { FAST_CRYPTO, loadedStep, RUN_SEEDS } from "./checks/steps.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { MUTANTS } from "./mutants/list.ts";
-import { kindOf, sampleOf } from "./checks/mutant_sample.ts";
+import { kindOf, partOf, sampleOf } from "./checks/mutant_sample.ts";
 import { parseArguments, refuseArguments, wholeArgument } from "./usage.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname;
@@ -26,11 +27,15 @@ const { values, positionals: wanted } = parseArguments({
   options: {
     every: { type: "string", default: "1" },
     seed: { type: "string" },
+    parts: { type: "string", default: "1" },
+    part: { type: "string", default: "1" },
     kind: { type: "string" },
     jobs: { type: "string", default: "2" },
   },
 });
 const every = wholeArgument("every", values.every);
+const parts = wholeArgument("parts", values.parts);
+const part = wholeArgument("part", values.part, parts);
 const jobs = wholeArgument("jobs", values.jobs);
 const { kind } = values;
 if (kind !== undefined && kind !== "clocks" && kind !== "computing") {
@@ -40,7 +45,7 @@ const seed = values.seed === undefined ? testSeed() : wholeArgument("seed", valu
 const named = MUTANTS.filter(({ name }) =>
   wanted.length === 0 || wanted.some((text) => name.includes(text))
 ).filter((mutant) => kind === undefined || kindOf(mutant) === kind);
-const chosen = sampleOf(named, every, seed);
+const chosen = sampleOf(partOf(named, part, parts), every, seed);
 // Refuse a text that no mutant's name contains, because "0 of 0 caught" would look like a success.
 const unknown = wanted.filter((text) => !MUTANTS.some(({ name }) => name.includes(text)));
 if (unknown.length > 0) {

@@ -34,6 +34,9 @@ const FURTHER_SERIES: readonly Series[] = [
   { name: "instances and followers", command: "sim.ts --usual --instances", count: 10 },
 ];
 
+/** The long series about pairs has 3,000 seeds. */
+const PAIR_SERIES = { parts: 6, count: 500 };
+
 /** Simulates `count` seeds on three nodes, and as many on a pair with a witness. */
 export function usualSeeds(first: number, count: number): Step {
   return stepOf({ name: "3 nodes, and 2 and witness", command: "sim.ts --usual", count }, first);
@@ -50,7 +53,12 @@ export function listPairSeries(first: number): Step[] {
     name: "every order in which a pair loses its parts",
     arguments: [...RUN_SEEDS, "scripts/sim/pairs.ts", "--orders", "--seed", String(first)],
   };
-  return [orders, stepOf({ name: "pairs", command: "sim/pairs.ts", count: 3000 }, first)];
+  const { parts, count } = PAIR_SERIES;
+  const seeds = Array.from({ length: parts }, (_, at) => {
+    const name = `pairs, ${at + 1} of ${parts}`;
+    return stepOf({ name, command: "sim/pairs.ts", count }, first + at * count);
+  });
+  return [orders, ...seeds];
 }
 
 function stepOf({ name, command, count }: Series, first: number): Step {

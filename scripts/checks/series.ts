@@ -5,23 +5,20 @@ import { fastTier, slowTier, type TierOptions, withRealClocks } from "./tiers.ts
 
 /** The number of plans that the twin draws. */
 const TWIN_PLANS = 5;
+/** How often each scene is played on booted hosts. */
+const SCENE_ROUNDS = 3;
+/** The stories of whole servers; a test compares this list with `stories.ts`, which is slow to load. */
+export const SERVER_STORIES: readonly string[] = ["debian-12", "source-cuts", "host-cuts", "node"];
 
-/** These belong to no tier. */
+/** These belong to no tier. They are divided, because `--resume` repeats a failed step as a whole. */
 const LONGEST: readonly Step[] = [
-  ...[
-    "protect/faults",
-    "protect/databases",
-    "replication/faults",
-    "booted/servers/stories",
-    "booted/large/story",
-  ]
-    .map((name) => `tests/lab/${name}_main.ts`)
-    .map((file) => ({ name: file, arguments: ["run", "-A", "--no-check", file] })),
-  {
-    name: "scenes on booted hosts",
-    arguments: ["run", "-A", "--no-check", "tests/lab/booted/scenes_main.ts", "--times", "3"],
-    minutesMax: 300,
-  },
+  ...["protect/faults", "protect/databases", "replication/faults", "booted/large/story"]
+    .map((name) => labScriptStep(name)),
+  ...SERVER_STORIES.map((story) => labScriptStep("booted/servers/stories", "--only", story)),
+  ...Array.from(
+    { length: SCENE_ROUNDS },
+    (_, at) => labScriptStep("booted/scenes", "--round", String(at + 1)),
+  ),
   {
     ...testStep("nginx and NFS on one pair", "tests/lab/protect/services_test.ts"),
     env: { PENTAD_LAB_SERVICES: "nginx nfs-server" },
@@ -38,8 +35,15 @@ export function listSeries(options: TierOptions): Step[] {
     name: `the twin's drawn plan, ${at + 1} of ${TWIN_PLANS}`,
     arguments: ["task", "twin", "--seed", String(options.seed + 1 + at)],
   }));
-  const longest = [...plans, ...LONGEST, ...listPairSeries(options.seed)]
+  const longest = [...plans, ...LONGEST]
     .map((step) => withRealClocks({ minutesMax: 180, ...step, heavy: true, show: true }, options));
+  const pairs = listPairSeries(options.seed)
+    .map((step) => ({ ...step, minutesMax: 240, computes: true, show: true }));
 
-  return [...fastTier(options), ...slowTier(options, 1), ...longest];
+  return [...fastTier(options), ...slowTier(options, "all"), ...longest, ...pairs];
+}
+
+function labScriptStep(name: string, ...flags: readonly string[]): Step {
+  const words = [`tests/lab/${name}_main.ts`, ...flags];
+  return { name: words.join(" "), arguments: ["run", "-A", "--no-check", ...words] };
 }

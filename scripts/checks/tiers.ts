@@ -6,6 +6,7 @@
  */
 import { BUILT_VARIABLE, UNPACKING } from "../build/build_file.ts";
 import { isLongTest, SERIES_ONLY } from "./long_tests.ts";
+import type { MutantKind } from "./mutant_sample.ts";
 import { furtherSeeds, usualSeeds } from "./seed_steps.ts";
 import {
   loadedStep,
@@ -30,7 +31,9 @@ export interface TierOptions {
 
 /** All mutants take as long as all other steps together, so a run takes one in this many. */
 const MUTANTS_EVERY = 24;
-const ALL_MUTANTS_MINUTES = 600;
+/** The series has all mutants of each kind, in this many steps. */
+const MUTANT_PARTS = 9;
+const MUTANT_PART_MINUTES = 240;
 /**
  * The files of a step share one process, which loads the sources once. With few files, a step stays
  * far below its time limit on a busy machine too, so the limit ends only a step that hangs.
@@ -103,21 +106,23 @@ export function fastTier(options: TierOptions): Step[] {
 }
 
 /** `deno task test --slow`: all other tests, including those that it leaves to the series. */
-export function slowTier(options: TierOptions, mutantsEvery = MUTANTS_EVERY): Step[] {
+export function slowTier(options: TierOptions, mutants: "sample" | "all" = "sample"): Step[] {
   const { seed, seeds } = options;
   const named = [...FIRST_DAEMONS, ...WAITING];
   const daemons = findTests(MACHINE_FOLDERS.daemons).filter((file) => !named.includes(file));
   const heavy = findTests([...HEAVY_LABS, ...MACHINE_FOLDERS.twin]);
   const simulations = [usualSeeds(seed, seeds), ...furtherSeeds(seed)];
+  const mutantSteps = (kind: MutantKind) =>
+    mutants === "all" ? allMutants(kind) : [sampledMutants(kind, seed)];
   return [
-    ...[...UNIT_STEPS.slow, mutantStep(seed, "computing", mutantsEvery), ...simulations]
+    ...[...UNIT_STEPS.slow, ...mutantSteps("computing"), ...simulations]
       .map(computing),
     ...[
       ...heavy.map((file) => inLab({ ...testStep(file, file), heavy: true })),
       ...labSteps(heavy),
       // Neither lane gets here much before the labs have ended.
       ...byDirectory(findTests(MACHINE_FOLDERS.drivers), FILES_MAX.other),
-      mutantStep(seed, "clocks", mutantsEvery),
+      ...mutantSteps("clocks"),
       { name: "bare machine", arguments: script("blackbox.ts", "--quick"), show: true },
       ...daemonSteps(daemons, options),
       ...WAITING.map((file) => withExecutable({ ...testStep(file, file), waits: true }, options)),
@@ -144,10 +149,21 @@ function script(file: string, ...words: readonly string[]): string[] {
   return ["run", "-A", "--no-check", `scripts/${file}`, ...words];
 }
 
-function mutantStep(seed: number, kind: "computing" | "clocks", every: number): Step {
-  const words = `--every ${every} --seed ${seed} --kind ${kind} --jobs 1`.split(" ");
-  const step = { name: `mutants: ${kind}`, arguments: script("mutants.ts", ...words), show: true };
-  return every === 1 ? { ...step, minutesMax: ALL_MUTANTS_MINUTES } : step;
+function sampledMutants(kind: MutantKind, seed: number): Step {
+  return mutantStep(kind, `--every ${MUTANTS_EVERY} --seed ${seed}`);
+}
+
+function allMutants(kind: MutantKind): Step[] {
+  return Array.from({ length: MUTANT_PARTS }, (_, at) => ({
+    ...mutantStep(kind, `--parts ${MUTANT_PARTS} --part ${at + 1}`),
+    name: `mutants: ${kind}, ${at + 1} of ${MUTANT_PARTS}`,
+    minutesMax: MUTANT_PART_MINUTES,
+  }));
+}
+
+function mutantStep(kind: MutantKind, selection: string): Step {
+  const words = `${selection} --kind ${kind} --jobs 1`.split(" ");
+  return { name: `mutants: ${kind}`, arguments: script("mutants.ts", ...words), show: true };
 }
 
 function labSteps(heavy: readonly string[]): Step[] {

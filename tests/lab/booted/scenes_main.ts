@@ -5,6 +5,7 @@
  *
  *   --only A,B      plays these scenes, in this order; --list names all of them
  *   --times N       plays each scene N times (1)
+ *   --round N       begins with this round (1); some scenes differ from round to round
  *   --services A,B  protects these of nginx, postgresql and guest (all three)
  *   --package FILE  installs this Debian package instead of building one, also on a kept site
  *   --keep DIR      uses the site in this directory, or creates it there, and leaves it running;
@@ -25,6 +26,7 @@ const { values } = parseArguments({
     only: { type: "string" },
     list: { type: "boolean" },
     times: { type: "string", default: "1" },
+    round: { type: "string", default: "1" },
     services: { type: "string" },
     package: { type: "string" },
     keep: { type: "string" },
@@ -42,6 +44,7 @@ async function main(): Promise<void> {
   const scenes = select(Object.keys(SCENES) as SceneName[], values.only);
   const services = select(SERVICE_NAMES, values.services);
   const times = wholeArgument("times", values.times);
+  const first = wholeArgument("round", values.round) - 1;
   if (values.list) return console.log(scenes.join("\n"));
   const missing = labMissing();
   if (missing !== null) throw new Error(`The lab cannot run here: ${missing}`);
@@ -49,7 +52,7 @@ async function main(): Promise<void> {
   const site = await provideSite(values, BootedSite.make);
   try {
     await site.protect(services);
-    for (let round = 0; round < times; round++) {
+    for (let round = first; round < first + times; round++) {
       for (const name of scenes) {
         const result = await playScene(site, name, round);
         console.log(describeResult(result));

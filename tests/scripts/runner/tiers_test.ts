@@ -2,13 +2,14 @@
 import assert from "node:assert/strict";
 import manifest from "../../../deno.json" with { type: "json" };
 import { listSources } from "../../../scripts/checks/imports.ts";
-import { sampleOf } from "../../../scripts/checks/mutant_sample.ts";
+import { kindOf, partOf, sampleOf } from "../../../scripts/checks/mutant_sample.ts";
 import { LONG_TESTS, SERIES_ONLY } from "../../../scripts/checks/long_tests.ts";
-import { listSeries } from "../../../scripts/checks/series.ts";
+import { listSeries, SERVER_STORIES } from "../../../scripts/checks/series.ts";
 import { fastTier, slowTier, WAITING } from "../../../scripts/checks/tiers.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { MUTANTS } from "../../../scripts/mutants/list.ts";
 import fastCrypto from "../../../scripts/sim/fast_crypto.json" with { type: "json" };
+import { STORIES } from "../../lab/booted/servers/stories.ts";
 
 const OPTIONS = { seed: 4711, seeds: 40, folder: "/nowhere" };
 const STEPS = [...fastTier(OPTIONS), ...slowTier(OPTIONS)];
@@ -33,12 +34,24 @@ Deno.test("each long test is listed once, and is one step", () => {
   assert.deepEqual(steps.sort(), listed.sort());
 });
 
-Deno.test("the series has every step of both tiers, and every mutant", () => {
-  const series = new Map(listSeries(OPTIONS).map((step) => [step.name, step.arguments.join(" ")]));
-  assert.deepEqual(STEPS.filter(({ name }) => !series.has(name)), []);
-  for (const kind of ["computing", "clocks"]) {
-    assert.match(series.get(`mutants: ${kind}`) ?? "", / --every 1 /);
-  }
+Deno.test("the series has every step of both tiers, but not their samples of mutants", () => {
+  const series = new Set(listSeries(OPTIONS).map(({ name }) => name));
+  const absent = STEPS.map(({ name }) => name).filter((name) => !series.has(name));
+  assert.deepEqual(absent, ["mutants: computing", "mutants: clocks"]);
+});
+
+Deno.test("the series has each mutant in exactly one step", () => {
+  const played = listSeries(OPTIONS).flatMap((step) => {
+    const [, parts, part, kind] =
+      /mutants\.ts --parts (\d+) --part (\d+) --kind (\w+)/.exec(step.arguments.join(" ")) ?? [];
+    return partOf(MUTANTS.filter((each) => kindOf(each) === kind), Number(part), Number(parts));
+  });
+  assert.equal(played.length, MUTANTS.length);
+  assert.deepEqual(new Set(played), new Set(MUTANTS));
+});
+
+Deno.test("the series has every story of whole servers", () => {
+  assert.deepEqual(SERVER_STORIES, Object.keys(STORIES));
 });
 
 Deno.test("the slow tier has the same steps with any seed, among them README's and the upgrade", async () => {
