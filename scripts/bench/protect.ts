@@ -73,7 +73,8 @@ async function measure(folder: string, { name, fill, change, limit }: Workload):
   const rsyncMs = await time(() => sh("rsync --archive data disk/; sync -f disk"));
   await sh(`umount disk; rm image; ${mount}`);
   await new Promise((resolve) => setTimeout(resolve, AGE_MS));
-  const announcedMs = await callDataWorker("time-last-copy", { path });
+  const [measures] = await callDataWorker("measure-trees", { paths: [path] });
+  const announcedMs = measures?.copyMs ?? NaN;
   const firstMs = await copy("live");
 
   const lasts: number[] = [];

@@ -28,6 +28,20 @@ export interface DiskCopy {
   readonly pass: CopyPass;
 }
 
+export interface TreeMeasures {
+  readonly files: number;
+  readonly bytes: number;
+  /** The size of the files that were written in the last minutes. */
+  readonly busyBytes: number;
+  /** How long the last copy takes. */
+  readonly copyMs: number;
+  /** Such as `user 33` and `group 33`. */
+  readonly owners: readonly string[];
+  /** The number of files that are immutable or append-only, and the quoted path of the first. */
+  readonly flaggedFiles: number;
+  readonly firstFlagged: string | null;
+}
+
 /** Files or directories, each with the name that it has while it is set aside. */
 export interface Originals {
   readonly originals: readonly { readonly path: string; readonly kept: string }[];
@@ -63,7 +77,7 @@ export interface DataVerbs extends SourceVerbs, ComparisonVerbs, GuestServerVerb
   "grow-file-system"(request: { root: string; device: string }): void;
   "delete-volume"(request: { disk: string; volume: string; root: string }): void;
   "copy-to-disk"(request: DiskCopy): void;
-  "time-last-copy"(request: { path: string }): number;
+  "measure-trees"(request: { paths: readonly string[] }): readonly TreeMeasures[];
   "drop-copies"(request: { root: string; places: readonly string[] }): void;
   "keep-disk"(request: { root: string; copy: string; pass: CopyPass }): void;
   "drop-kept-disk"(request: { copy: string }): void;

@@ -77,6 +77,7 @@ export function beginGrowth(
   }
   if (cluster.isDryRun) {
     cluster.note(`the disk would grow from ${formatBytes(present)} to ${formatBytes(size)}`);
+    cluster.note("only the real command has both nodes check their room, before either grows");
   }
   if (size > present && canCheckRoom(disk, cluster)) {
     writeDisk(cluster.files, name, { ...withoutGrowth(disk), growth: { size, ready: [] } });

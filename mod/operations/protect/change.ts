@@ -12,6 +12,7 @@ import { isWanted, partsOfService, rootOf, storageOf } from "./group/members.ts"
 import type { Needs } from "./needs.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import {
+  addNotes,
   type DiskPlan,
   isWaived,
   pickRouting,
@@ -149,7 +150,7 @@ export function* lookAgain(
     ? yield* inspectAgain(request, before, cluster)
     : { ...before.service, units: [], directories: [], notes: [] };
   mustBeApart(service, listLivePlans(cluster.files));
-  const { disk: added, owners } = yield* measure(service, undefined);
+  const { disk: added, owners, notes } = yield* measure(service, undefined);
   const disk = {
     bytes: 0,
     files: 0,
@@ -161,7 +162,7 @@ export function* lookAgain(
   const standby = diskIn(cluster.files, name).nodes.find((node) => node !== source) ?? "";
   const started = partsOfService(cluster, resource).filter((id) => isWanted(cluster, id));
   const plan = { ...before, before, request, service, source, standby, hosts: {}, disk, started };
-  return yield* addNeeds(plan, owners, cluster);
+  return yield* addNeeds(addNotes(plan, notes), owners, cluster);
 }
 
 /** After a change whose start has failed, such a copy may be the only one with some writes. */

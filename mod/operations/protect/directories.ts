@@ -2,7 +2,9 @@
 import { isToBeMade } from "../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { HOST_OWN, isWithin, UNMOUNTABLE } from "../../base/requirements/places.ts";
+import type { TreeMeasures } from "../../base/shell/data_verbs.ts";
 import { formatBytes, parseSize } from "../../base/size.ts";
+import { counted } from "../../base/text/counted.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
 import type { Asking } from "../calls.ts";
 import { placeOf } from "../disks/new_disk.ts";
@@ -23,18 +25,6 @@ const INODES_MAX = 2 ** 30;
 /** What ext4 leaves of a small disk, after its journal and its tables. */
 export const USABLE = 0.8;
 const DIRECTORIES_MAX = 32;
-/** The last copy of less than this is too short to be worth a rehearsal. */
-const REHEARSED = { files: 5000, busyBytes: 10e6 };
-
-/**
- * Prints the bytes, the number of files and the bytes of the files that were written in the last ten
- * minutes; and then each owner, as in `user 33`.
- */
-const MEASURE = String.raw`find -H "$1" -xdev -ignore_readdir_race -printf '%y %n %b %U %G %T@\n' |
-  awk -v now="$(date +%s)" '
-  { size = 512 * $3 / ($1 == "d" || $2 < 1 ? 1 : $2); bytes += size; owners["user " $4]; owners["group " $5] }
-  $1 == "f" && now - $6 < 600 { busy += size }
-  END { printf "%.0f %.0f %.0f\n", bytes, NR, busy; for (owner in owners) print owner }'`;
 
 /** Prints what is in the way of a mount at "$1", with the original at "$2". */
 const STATE = String
@@ -129,43 +119,55 @@ export function* mustStay(place: string, services: readonly Service[]): Asking<v
   throw cannotProtect(`the disk cannot be inside "${moving}", which moves; choose another --place`);
 }
 
-export interface Measured {
-  /** Null if the service needs no disk. */
-  readonly disk: DiskPlan | null;
+interface TreeFindings {
   /** Such as `user 33` and `group 33`. */
   readonly owners: readonly string[];
+  /** The lines of a plan about what a copy would lose. */
+  readonly notes: readonly string[];
 }
 
-export function* measureTree(
-  path: string,
-): Asking<{ readonly sums: Required<Omit<DiskPlan, "size">>; readonly owners: readonly string[] }> {
-  const [first = "", ...owners] = yield* lookForLines(MEASURE, path);
-  const [bytes = 0, files = 0, busyBytes = 0] = first.split(" ").map(Number);
-  const isLarge = files >= REHEARSED.files || busyBytes >= REHEARSED.busyBytes;
-  const copyMs = isLarge ? yield* askDataWorker("time-last-copy", { path }) : 0;
-  return { sums: { bytes, files, busyBytes, copyMs }, owners };
+export interface Measured extends TreeFindings {
+  /** Null if the service needs no disk. */
+  readonly disk: DiskPlan | null;
+}
+
+export function* measureTrees(
+  directories: readonly Pick<Directory, "path" | "hasForeignOwners">[],
+): Asking<TreeFindings & { readonly sums: Required<Omit<DiskPlan, "size">> }> {
+  const paths = directories.map(({ path }) => path);
+  const trees = paths.length === 0 ? [] : yield* askDataWorker("measure-trees", { paths });
+
+  const sums = { bytes: 0, files: 0, busyBytes: 0, copyMs: 0 };
+  for (const tree of trees) {
+    for (const key of ["bytes", "files", "busyBytes", "copyMs"] as const) sums[key] += tree[key];
+  }
+  const owners = trees.flatMap((tree, at) => directories[at]?.hasForeignOwners ? [] : tree.owners);
+  return { sums, owners: [...new Set(owners)], notes: trees.flatMap(describeFlagged) };
+}
+
+function describeFlagged({ flaggedFiles, firstFlagged }: TreeMeasures): string[] {
+  if (firstFlagged === null) return [];
+  const others = flaggedFiles > 1 ? ` and ${counted(flaggedFiles - 1, "other file")}` : "";
+  return [
+    `${firstFlagged}${others} will no longer be immutable or append-only; ` +
+    "set that again afterwards, with chattr",
+  ];
 }
 
 /** Reads through all directories. Throws if they would not fit on a disk of the size `asked`. */
 export function* measure(service: Service, asked: string | undefined): Asking<Measured> {
-  if (service.directories.length === 0 && !service.extraBytes) return { disk: null, owners: [] };
-  const owners = new Set<string>();
-  let [bytes, files] = [service.extraBytes ?? 0, service.extraFiles ?? 0];
-  let busyBytes = service.extraBusyBytes ?? 0;
-  let copyMs = service.extraCopyMs ?? 0;
-  for (const { path, hasForeignOwners } of service.directories) {
-    const { sums, owners: found } = yield* measureTree(path);
-    bytes += sums.bytes;
-    files += sums.files;
-    busyBytes += sums.busyBytes;
-    copyMs += sums.copyMs;
-    if (!hasForeignOwners) found.forEach((owner) => owners.add(owner));
-  }
+  const { sums, ...findings } = yield* measureTrees(service.directories);
+  if (service.directories.length === 0 && !service.extraBytes) return { disk: null, ...findings };
+
+  const bytes = sums.bytes + (service.extraBytes ?? 0);
+  const files = sums.files + (service.extraFiles ?? 0);
+  const busyBytes = sums.busyBytes + (service.extraBusyBytes ?? 0);
+  const copyMs = sums.copyMs + (service.extraCopyMs ?? 0);
   const usual = Math.ceil(2 * Math.max(1, bytes, files * BYTES_PER_INODE) / GIB) * GIB;
   const size = asked === undefined ? usual : parseSize(asked);
   if (size === null) throw cannotProtect(`"${asked}" is not a valid size (for example, 100G)`);
   if (size * USABLE >= bytes) {
-    return { disk: { size, bytes, files, busyBytes, copyMs }, owners: [...owners] };
+    return { disk: { size, bytes, files, busyBytes, copyMs }, ...findings };
   }
   throw cannotProtect(
     `${formatBytes(bytes)} of files do not fit on a disk of ${formatBytes(size)}; ` +

@@ -281,3 +281,8 @@ export function originalOf(path: string): string {
 export function pickRouting({ interface: link, provider }: ProtectRequest): Record<string, string> {
   return { ...(link && { interface: link }), ...(provider && { provider }) };
 }
+
+/** Returns the plan with further lines for its reader. */
+export function addNotes(plan: Plan, notes: readonly string[]): Plan {
+  return { ...plan, service: { ...plan.service, notes: [...plan.service.notes ?? [], ...notes] } };
+}

@@ -14,10 +14,9 @@ import {
   type UndoStep,
   type Wait,
 } from "../operation.ts";
-import { describeVolumes, measureTree } from "./directories.ts";
+import { describeVolumes, measureTrees } from "./directories.ts";
 import { isWanted, partsOfService, rootOf } from "./group/members.ts";
 import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
-import { measureCopied } from "./in_place/planning.ts";
 import { chooseReturnedCopy, mustBeReturnable } from "./in_place/tasks.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
@@ -164,9 +163,10 @@ function* inspect(plan: Plan): Asking<Plan> {
     ...preflight === undefined ? [] : mustPass(yield* preflight, "unprotect"),
     ...yield* describeVolumes({ ...plan.service, directories: listCopied(plan) }, "unprotect"),
   ];
-  const measuring = plan.inPlace ? measureCopied(plan) : measureTree(rootOf(plan));
-  const disk = plan.disk && { ...plan.disk, ...(yield* measuring).sums };
-  return { ...plan, service: { ...plan.service, notes }, disk };
+  const copied = plan.inPlace ? listCopied(plan) : [{ path: rootOf(plan) }];
+  const { sums, notes: losses } = yield* measureTrees(plan.disk === null ? [] : copied);
+  const disk = plan.disk && { ...plan.disk, ...sums };
+  return { ...plan, service: { ...plan.service, notes: [...notes, ...losses] }, disk };
 }
 
 /** The record goes as soon as there is no way back: a second run would bring back old data. */

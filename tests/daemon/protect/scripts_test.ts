@@ -8,7 +8,7 @@ import type { Cluster } from "../../../mod/operations/operation.ts";
 import {
   inspectDirectory,
   measure,
-  measureTree,
+  measureTrees,
   resolveDirectories,
 } from "../../../mod/operations/protect/directories.ts";
 import type { HostCommand } from "../../../mod/operations/protect/host_calls.ts";
@@ -354,12 +354,26 @@ test("a large file that keeps changing needs its room once, and counts for the p
     await host.must(`diff -r ${COPY} "${DATA}.pentad-copy/files"`);
   }
   await host.must(`head -c 1M /dev/urandom > ${COPY}/old; touch -d yesterday ${COPY}/old`);
-  const { sums } = await host.answer(measureTree(COPY));
+  const { sums } = await host.answer(measureTrees([{ path: COPY }]));
   assert.equal(Math.round(sums.busyBytes / 1024 ** 2), 16);
   assert.ok(Number.isInteger(sums.copyMs));
   const pause = (copyMs: number) =>
     outcomeOf({ ...DATABASE, disk: { ...sums, size: 0, copyMs } }, [], null).pause_s;
   assert.equal(pause(100_000) - pause(0), 100);
+});
+
+test("a plan names the files whose copies are not immutable or append-only", async (host) => {
+  const trees = [{ path: COPY }, { path: `${DISK}/absent` }];
+  await host.must(`mkdir -p ${COPY}/logs; cd ${COPY}; touch "a key" logs/audit plain`);
+  assert.deepEqual((await host.answer(measureTrees(trees))).notes, []);
+
+  await host.must(`cd ${COPY}; chattr +i "a key"; chattr +a logs logs/audit; chattr +A plain`);
+  const { notes, sums } = await host.answer(measureTrees(trees));
+  assert.equal(sums.files, 5);
+  assert.deepEqual(notes, [
+    `"${COPY}/a key" and 2 other files will no longer be immutable or append-only; ` +
+    "set that again afterwards, with chattr",
+  ]);
 });
 
 const DATABASE: Plan = {

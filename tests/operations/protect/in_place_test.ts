@@ -37,7 +37,7 @@ const OBSTACLES: readonly [why: string, input: object, prepare?: (node: FakeNode
   ["it is odd", {}, answer("inspect-volumes", { path: "/var/www", obstacle: "it is odd" })],
   ["it needs .* free", {}, answer("inspect-volumes", { ...OWN_VOLUME, freeBytes: 0 })],
   ["less reads", {}, answer("list-users", { path: "/var/www", name: "less", usage: "reads" })],
-  ["the 2 GiB of the other", {}, answer("bytes +=", `${2 * 1024 ** 3} 100\n`)],
+  ["the 2 GiB of the other", {}, answer("measure-trees", `{"bytes": ${2 * 1024 ** 3}}`)],
 ];
 
 for (const [why, input, prepare] of OBSTACLES) {

@@ -18,6 +18,7 @@ import { openOperations } from "../../../mod/operations/journal.ts";
 import {
   type DiskCopy,
   RESULT_PREFIX,
+  type TreeMeasures,
   type WorkerCall,
 } from "../../../mod/base/shell/data_verbs.ts";
 import type { HostCommand, Script } from "../../../mod/operations/protect/host_calls.ts";
@@ -182,7 +183,21 @@ function playInspector({ versions, users, outputs, directories }: FakeHost): Ins
   };
 }
 
+const TREE: TreeMeasures = {
+  bytes: 4_096_000,
+  files: 100,
+  busyBytes: 0,
+  copyMs: 0,
+  owners: ["user 33"],
+  flaggedFiles: 0,
+  firstFlagged: null,
+};
+
 function answerVerb({ directories, outputs }: FakeHost, { verb, request }: WorkerCall): string {
+  if (verb === "measure-trees") {
+    const tree = { ...TREE, ...JSON.parse(outputs[verb] ?? "{}") };
+    return JSON.stringify(request.paths.map(() => tree));
+  }
   if (verb !== "resolve-directories" || verb in outputs) return `[${outputs[verb] ?? ""}]`;
   return JSON.stringify(request.paths.map((path) => ({ real: path in directories ? path : null })));
 }
@@ -206,7 +221,7 @@ function answer(host: FakeHost, command: HostCommand): string {
   }
   if (script.includes('[ ! -d "$')) return lines((path) => path in host.directories ? path : "");
   if (script.startsWith("df ")) return "Used\n5000000 1000000000 200 65536\n";
-  return script.includes("bytes +=") ? "4096000 100\nuser 33\n" : "";
+  return "";
 }
 
 /** Returns the exit status. */

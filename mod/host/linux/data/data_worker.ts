@@ -30,7 +30,7 @@ import {
   reclaimVolumes,
   stageVolumes,
 } from "./container_volumes.ts";
-import { timeLastCopy } from "./copy/rehearsal.ts";
+import { measureTree } from "./copy/measure.ts";
 import { copyToDisk, dropCopies, dropKeptDisk, keepDisk } from "./disk_copies.ts";
 import { deleteVolume, formatDisk, growFileSystem } from "./service_disk.ts";
 import { dropStaged, stageFromDisk, useStaged } from "./staging.ts";
@@ -53,7 +53,7 @@ const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
   "grow-file-system": growFileSystem,
   "delete-volume": deleteVolume,
   "copy-to-disk": copyToDisk,
-  "time-last-copy": timeLastCopy,
+  "measure-trees": ({ paths }) => Array.fromAsync(paths, measureTree),
   "drop-copies": dropCopies,
   "keep-disk": keepDisk,
   "drop-kept-disk": dropKeptDisk,

@@ -7,7 +7,7 @@ import { shellWord } from "../../../base/text/shell_word.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
-import { measureTree, mustBeMountable } from "../directories.ts";
+import { measureTrees, mustBeMountable } from "../directories.ts";
 import { handOverGroup } from "../group/handover.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
@@ -82,10 +82,8 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
   }
   layout.directories.forEach(mustBeMountable);
   const sources = layout.volumes.flatMap(({ source }) => source ?? []);
-  const sizes = [];
-  for (const { name, mountpoint } of survey.facts.volumes) {
-    if (sources.includes(name)) sizes.push((yield* measureTree(mountpoint)).sums);
-  }
+  const copied = survey.facts.volumes.filter(({ name }) => sources.includes(name));
+  const { sums, notes } = yield* measureTrees(copied.map(({ mountpoint: path }) => ({ path })));
   const imageBytes = new Map(layout.images.map(({ id, bytes }) => [id, bytes])).values();
   const remote = survey.plan.mounts.flatMap(({ place, path }) =>
     place === "remote" ? path ?? [] : []
@@ -98,10 +96,10 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
     users: [],
     files: filesOutside(location, survey),
     directories: layout.directories.map((path) => ({ path, role: "data", hasForeignOwners: true })),
-    extraBytes: sum([...sizes.map(({ bytes }) => bytes), ...imageBytes]),
-    extraFiles: sum(sizes.map(({ files }) => files)),
-    extraBusyBytes: sum(sizes.map(({ busyBytes }) => busyBytes)),
-    extraCopyMs: sum(sizes.map(({ copyMs }) => copyMs)),
+    extraBytes: sum([sums.bytes, ...imageBytes]),
+    extraFiles: sums.files,
+    extraBusyBytes: sums.busyBytes,
+    extraCopyMs: sums.copyMs,
     details: {
       ...detailsOf(survey),
       location,
@@ -113,7 +111,7 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
     },
   };
   const preflight = yield* preflightProject({ service, address: wishes.address }, "protect");
-  return { ...service, notes: mustPass(preflight, "protect") };
+  return { ...service, notes: [...mustPass(preflight, "protect"), ...notes] };
 }
 
 function sum(numbers: readonly number[]): number {

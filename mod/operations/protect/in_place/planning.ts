@@ -14,9 +14,9 @@ import { formatBytes } from "../../../base/size.ts";
 import { runTrials } from "../../abilities/trials.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
-import { GIB, measure, measureTree } from "../directories.ts";
+import { GIB, measure, measureTrees } from "../directories.ts";
 import { listUsers } from "../other_users.ts";
-import { type DiskPlan, listCopied, type Plan } from "../plan.ts";
+import { addNotes, listCopied, type Plan } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
 import { askDataWorker } from "../task.ts";
 
@@ -46,11 +46,8 @@ export function* planDisk(plan: Plan, cluster: Cluster): Asking<MeasuredPlan> {
     const why = notes[0] ?? "none of its directories has a volume of its own";
     throw cannotProtect(`${why}; to copy the files instead, leave out --standby-device`);
   }
-  const { disk, owners } = yield* measure(service, request.size);
-  return {
-    plan: { ...plan, disk, service: { ...service, notes: [...service.notes ?? [], ...notes] } },
-    owners,
-  };
+  const { disk, owners, notes: losses } = yield* measure(service, request.size);
+  return { plan: addNotes({ ...plan, disk }, [...notes, ...losses]), owners };
 }
 
 /** Returns that note, which may explain why a host lacks room. */
@@ -71,7 +68,7 @@ function* tryVolume(
     (yield* findLackOfRoom(plan, volume, cluster));
   if (obstacle !== null) return obstacle;
 
-  const { sums: { bytes, files }, owners } = yield* measureCopied(plan);
+  const { sums: { bytes, files }, owners, notes } = yield* measureTrees(listCopied(plan));
   if (bytes > COPIED_BYTES_MAX) {
     return `the ${formatBytes(bytes)} of the other directories would be copied during the pause`;
   }
@@ -80,9 +77,9 @@ function* tryVolume(
 
   const isForeign = plan.service.directories
     .some(({ path, hasForeignOwners }) => path === volume.path && hasForeignOwners);
-  const more = isForeign ? [] : (yield* measureTree(volume.path)).owners;
+  const more = isForeign ? [] : (yield* measureTrees([volume])).owners;
   const disk = { size: volume.bytes, bytes, files: files + topEntries, busyBytes: bytes };
-  return { plan: { ...plan, disk }, owners: [...new Set([...owners, ...more])] };
+  return { plan: addNotes({ ...plan, disk }, notes), owners: [...new Set([...owners, ...more])] };
 }
 
 function findObstacle(plan: Plan, volume: OwnVolume, { status }: Cluster): string | null {
@@ -118,18 +115,4 @@ function* findLackOfRoom(
   const { reports } = yield* runTrials(needs, [], status);
   if (reports.get(standby)?.roomBytes === undefined) return null;
   return `${standby} has no room for all its ${formatBytes(size)} (see --standby-device)`;
-}
-
-/** Measures the directories that are not on the volume. */
-export function* measureCopied(
-  plan: Plan,
-): Asking<{ readonly sums: Omit<DiskPlan, "size">; readonly owners: readonly string[] }> {
-  const sums = { bytes: 0, files: 0, busyBytes: 0 };
-  const owners: string[] = [];
-  for (const { path, hasForeignOwners } of listCopied(plan)) {
-    const found = yield* measureTree(path);
-    for (const key of ["bytes", "files", "busyBytes"] as const) sums[key] += found.sums[key];
-    if (!hasForeignOwners) owners.push(...found.owners);
-  }
-  return { sums, owners };
 }

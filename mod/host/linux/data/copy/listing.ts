@@ -13,7 +13,7 @@ import { decodeName, encodeName, libc } from "./libc.ts";
 export const SELF = ".";
 
 /** An entry consists of the 32-bit words of `struct statx` with these indexes, a name, and a NUL. */
-const WORDS = [4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 24, 25, 26, 28, 29, 30, 32, 33, 34, 35];
+const WORDS = [4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 24, 25, 26, 28, 29, 30, 32, 33, 34, 35, 2];
 const AT = {
   links: 0,
   uid: 4,
@@ -28,7 +28,8 @@ const AT = {
   mtimeNs: 60,
   rdev: 64,
   device: 72,
-  name: 80,
+  attributes: 80,
+  name: 84,
 } as const;
 /** The offsets in `struct dirent64`. */
 const DIRENT = { length: 16, name: 19 } as const;
@@ -91,7 +92,12 @@ export class FileStatus {
     return this.word("links") > 1 && this.type !== HERE.S_IFDIR;
   }
 
-  word(field: "links" | "uid" | "gid" | "mode" | "ctimeNs" | "mtimeNs"): number {
+  /** True if chattr has made the file immutable or append-only. */
+  get isFlagged(): boolean {
+    return (this.word("attributes") & (HERE.STATX_ATTR_IMMUTABLE | HERE.STATX_ATTR_APPEND)) !== 0;
+  }
+
+  word(field: "attributes" | "links" | "uid" | "gid" | "mode" | "ctimeNs" | "mtimeNs"): number {
     return this.#view.getUint32(this.#at + AT[field], true);
   }
 
@@ -142,6 +148,20 @@ export function readListing(
     }
   }
   return { listing: new Uint8Array(scratch.buffer, 0, end).slice(), subdirectories };
+}
+
+/** Lists a directory that has just been opened, and all those below it on the same file system. */
+export function* listTree(
+  directory: Descriptor,
+): Generator<{ readonly directory: Descriptor; readonly listing: Listing }> {
+  const { listing, subdirectories } = readListing(directory);
+  yield { directory, listing };
+
+  const device = FileStatus.read(directory).long("device");
+  for (const name of subdirectories) {
+    using child = directory.openDirectory([name]);
+    if (child !== null && FileStatus.read(child).long("device") === device) yield* listTree(child);
+  }
 }
 
 /** Returns the entries by name. If a busy directory has shown a name twice, the later one counts. */

@@ -4,15 +4,13 @@
  *
  * @module
  */
-import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { HERE } from "../../../ffi/abi.ts";
-import { openDirectory } from "../../fs/resolver.ts";
 import { readChunks } from "./contents.ts";
-import { Descriptor } from "./descriptor.ts";
-import { FileStatus, hasEntry, parseListing, readListing } from "./listing.ts";
+import type { Descriptor } from "./descriptor.ts";
+import { FileStatus, hasEntry, listTree, parseListing } from "./listing.ts";
 
 /** A large file that was written so recently will be again. Small ones are mostly written once. */
-const BUSY_S = 600;
+export const BUSY_S = 600;
 const LARGE_BYTES = 1024 ** 2;
 const SAMPLE_MS = 2000;
 
@@ -22,31 +20,21 @@ interface Sample {
 }
 
 /** Returns milliseconds. */
-export async function timeLastCopy({ path }: DataRequest<"time-last-copy">): Promise<number> {
-  using handle = await openDirectory(path);
-  using top = Descriptor.openTop(handle.pinned, handle.path);
-  const device = FileStatus.read(top).long("device");
+export function timeLastCopy(top: Descriptor): number {
   const since = Date.now() / 1000 - BUSY_S;
   const isBusy = (status: FileStatus) =>
     status.size >= LARGE_BYTES && status.type === HERE.S_IFREG && status.long("mtime") > since;
 
   const busy = new Map<string, number>();
   const sample = { bytes: 0, ms: 0 };
-  const visit = (directory: Descriptor) => {
-    if (FileStatus.read(directory).long("device") !== device) return;
-    const { listing, subdirectories } = readListing(directory);
+  const began = performance.now();
+  for (const { directory, listing } of listTree(top)) {
     for (const [name, status] of hasEntry(listing, isBusy) ? parseListing(listing) : []) {
       if (!isBusy(status)) continue;
       busy.set(status.id, status.dataBytes);
       if (sample.ms < SAMPLE_MS) extendSample(sample, directory, name);
     }
-    for (const name of subdirectories) {
-      using child = directory.openDirectory([name]);
-      if (child !== null) visit(child);
-    }
-  };
-  const began = performance.now();
-  visit(top);
+  }
   const walkMs = performance.now() - began - sample.ms;
 
   // The pass reads each busy file, and its copy.

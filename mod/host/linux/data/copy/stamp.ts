@@ -79,7 +79,7 @@ export async function removeStamp(stamp: string): Promise<void> {
 
 /** Returns a text that is equally long for either pass. */
 function formatHeader({ pass, session }: StampScope): string {
-  return `pentad-stamp-1 ${session} ${pass}`;
+  return `pentad-stamp-2 ${session} ${pass}`;
 }
 
 /** After the last pass the service may have run on the copy, so only a repetition trusts that stamp. */
