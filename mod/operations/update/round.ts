@@ -160,7 +160,10 @@ function listFailed({ resources }: StatusDocument, name: string): string[] {
   return [...new Set(failed.map(({ id, protection }) => protection?.service ?? id))];
 }
 
-/** The hosts that have work, the emptiest first, so that services move as seldom as possible. */
+/**
+ * The hosts that have work, the emptiest first, so that services move as seldom as possible. A host on
+ * which a service has failed goes before those, because that service cannot move until then.
+ */
 export function orderHosts(round: Round, status: StatusDocument): Host[] {
   const rank = ({ node }: Host) =>
     2 * listMoving(status, node).length + Number(node === round.origin);
@@ -168,7 +171,7 @@ export function orderHosts(round: Round, status: StatusDocument): Host[] {
   const moving = [...busy.flatMap(({ node }) => listMoving(status, node)), ...round.met ?? []];
   const isNeeded = ({ node }: Host) => listFailed(status, node).some((id) => moving.includes(id));
   return round.hosts.filter((host) => busy.includes(host) || isNeeded(host))
-    .sort((a, b) => rank(a) - rank(b));
+    .sort((a, b) => Number(isNeeded(b)) - Number(isNeeded(a)) || rank(a) - rank(b));
 }
 
 /** Returns no line if there is nothing to do. */

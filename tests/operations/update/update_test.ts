@@ -80,6 +80,21 @@ Deno.test("update returns a failing service to the untouched host, and continues
   assert.deepEqual(hosts.history, ONE_MOVE.slice(1));
 });
 
+Deno.test("update begins with the host on which a service has failed, because it must move there", async () => {
+  using pair = new Pair();
+  play(pair, { "exec:a": "nodeA", "exec:b": "nodeB" });
+  const failure = { protection: { cause: "failed" } as Protection, restarts_by_node: { nodeA: 2 } };
+  const resources = pair.node.document.resources
+    .map((each) => each.id === "exec:b" ? { ...each, ...failure } : each);
+  pair.node.document = { ...pair.node.document, resources };
+
+  const { plan } = await update(pair, { plan_only: true });
+  assert.match(
+    plan.join("\n"),
+    /^1\. nodeA: .*let exec:b run there again.*\n2\. nodeB: move exec:b/,
+  );
+});
+
 Deno.test("only failures on a service's new host stop an update, not old ones that are heard of late", () => {
   using pair = new Pair();
   play(pair);
