@@ -56,7 +56,7 @@ export class CopyDaemon implements CopyNode {
 
   constructor(parts: CopyDaemonParts) {
     this.#parts = parts;
-    this.#requests = new RecordRequests(parts);
+    this.#requests = new RecordRequests("disk", parts);
     this.store = openDiskRecords(parts.runtime, this.#requests, this.#decisions.states);
     this.#at = parts.node.host.index;
     const place = parts.disk.places[this.#at];

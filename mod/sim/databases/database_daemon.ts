@@ -62,7 +62,7 @@ export class DatabaseDaemon {
 
   constructor(parts: DatabaseDaemonParts) {
     this.#parts = parts;
-    this.#requests = new RecordRequests(parts);
+    this.#requests = new RecordRequests("database", parts);
     this.store = (parts.isReleased ? openRecordsOfRelease : openDatabaseRecords)(
       parts.runtime,
       this.#requests,

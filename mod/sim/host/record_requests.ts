@@ -29,12 +29,15 @@ export interface DaemonParts {
 export type Resume = (result: boolean | null) => void;
 
 export class RecordRequests implements MajorityRequests {
+  readonly #kind: string;
   readonly #parts: DaemonParts;
   /** Callbacks for the cluster requests that are awaiting a response, keyed by request tag. */
   readonly #waiting = new Map<Tag, Resume>();
   #tags = 0;
 
-  constructor(parts: DaemonParts) {
+  /** `kind` keeps the tags of a node's disks apart from those of its databases. */
+  constructor(kind: "disk" | "database", parts: DaemonParts) {
+    this.#kind = kind;
     this.#parts = parts;
   }
 
@@ -82,7 +85,7 @@ export class RecordRequests implements MajorityRequests {
   /** Waits for the response to a request, and times out as `NodeRequests` does. */
   #wait(resume: Resume): Tag {
     const { world, runtime } = this.#parts;
-    const tag = `records:${++this.#tags}`;
+    const tag = `${this.#kind}-records:${++this.#tags}`;
     this.#waiting.set(tag, resume);
     const limitMs = 2 * timingOf(runtime.spec.profile).proposeMs;
     world.after(limitMs, () => this.#resume(tag, null));
