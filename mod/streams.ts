@@ -81,7 +81,7 @@ export interface MemberHealth {
    * `silentMs` measures. The peer might have returned since. `EPOCH` if unknown.
    */
   readonly silentUntil: Instant;
-  /** Set while a peer that is down has rebooted, hears this node, and only waits to be accepted. */
+  /** Set while a peer has rebooted, hears this node, and only waits to be accepted. */
   readonly isReturning?: true;
   readonly vitals: Vitals | null;
 }

@@ -314,10 +314,10 @@ export class Roster {
     if (because !== null) this.#context.say(`${peer.member.name} is ${state.toUpperCase()}`, why);
   }
 
-  /** The peer must be down, because a clone of a living one would wait for ever. */
-  #isReturning({ state, waitedAt }: Peer): boolean {
+  /** The accepted incarnation must be silent, because a clone of a living one would wait for ever. */
+  #isReturning({ currentHeardAt, waitedAt }: Peer): boolean {
     const { now, timing: { beatMs } } = this.#context;
-    return state === "down" && waitedAt !== null && now - waitedAt < 2 * beatMs;
+    return now - currentHeardAt > 2 * beatMs && waitedAt !== null && now - waitedAt < 2 * beatMs;
   }
 
   /**

@@ -69,6 +69,12 @@ Deno.test("a paused writer that stays connected ends, and returns with the heart
 
 Deno.test("a paused writer waits until a standby that has rebooted is accepted", () => {
   play("snapshot:4000 standby:6489 rollback@7 standby", drawPair(877));
+  // This standby is back before it counts as down.
+  play("switch:13858 link@11 standby@6 standby@9", drawPair(901987162));
+});
+
+Deno.test("a simulated database does not take the answer to a disk's request for its own", () => {
+  play("switch:10502 link@19 active@7 switch@12", drawPair(901987292));
 });
 
 Deno.test("a plan always gives the same history", () => {
