@@ -13,10 +13,12 @@ import { DISK_USE } from "../../operations/disks/use.ts";
 import { Draft } from "../../operations/draft.ts";
 import type { AnyOperation } from "../../operations/operation.ts";
 import { withoutNodes } from "../../operations/records.ts";
-import type { NodeRuntime } from "../../runtime/mod.ts";
+import { NodeRuntime } from "../../runtime/mod.ts";
 import { wholeFile } from "../admin.ts";
 import { DISK } from "../copies/replicated_disk.ts";
 import { DATABASE } from "../databases/servers.ts";
+import type { SimNode } from "../cluster.ts";
+import { restartDaemon } from "../runs/restart.ts";
 import { statusOf } from "../status.ts";
 import type { PairOracle } from "./oracle.ts";
 import type { Overruling } from "./plan.ts";
@@ -79,23 +81,35 @@ export class Overrulings {
   overwriteDisputed(): void {
     const stage = this.#stage;
     if (this.#disputed === null || !stage.topology.isTogether) return;
-    const { name: node, runtime } = stage.node(this.#disputed);
+    const member = stage.node(this.#disputed);
+    const { name: node, runtime } = member;
     if (runtime === null || !stage.hasQuorum(this.#disputed)) return;
 
     const { server } = stage.copiesOn(this.#disputed);
     if (server.role === "follower" && server.hasFollowed) this.#disputed = null;
     else if (stage.instances.record()?.rejected.includes(node)) {
+      // The operations of this tree cannot read the status of a released daemon.
+      if (!(runtime instanceof NodeRuntime)) return this.#upgrade(member);
       const input = { name: DATABASE, node, accept_loss: true };
       if (this.#runOperation(runtime, DATABASE_OVERWRITE, input)) stage.count("overwrite");
     }
   }
 
+  #upgrade(member: SimNode): void {
+    if (member.build === null) return;
+    member.build = null;
+    restartDaemon(this.#stage.cluster, member);
+  }
+
   #onPromotion(heir: HostRole): void {
     const stage = this.#stage;
     const { hasFollowed, position } = stage.copiesOn(heir).server;
-    const other = stage.copiesOn(peerOf(heir)).server.position;
+    const { position: other, role } = stage.copiesOn(peerOf(heir)).server;
     const isBehind = other.epoch === position.epoch && other.index > position.index;
-    if (isBehind && !hasFollowed && !stage.topology.isTogether) this.#disputed = peerOf(heir);
+    // Unlike the real one, the last release's simulated daemon waits for no server to start.
+    const isUnasked = !stage.topology.isTogether ||
+      (stage.node(heir).build !== null && role === "down");
+    if (isBehind && !hasFollowed && isUnasked) this.#disputed = peerOf(heir);
   }
 
   #replaceWitness(): boolean {
