@@ -10,7 +10,7 @@ export interface RunOptions extends ReportOptions {
   readonly lanes: number;
   /** A step that must end before those with real clocks begin. */
   readonly build: Step | null;
-  /** Called as soon as one of the other steps has ended. */
+  /** Called as soon as one of the other steps has ended, and again after its retry. */
   readonly onResult?: (result: StepResult) => void;
 }
 
@@ -22,6 +22,7 @@ export async function runAndReport(steps: readonly Step[], options: RunOptions):
   console.log(seed);
   console.log(`Each step writes its output to ${logs}, which is kept if the run fails`);
   const results = await lookAgain(await runAll(steps, options, logs), logs);
+  for (const result of results) if (result.retried.length > 0) options.onResult?.(result);
   const { lines, failed } = reportOf(results, options);
   if (failed === 0) Deno.removeSync(logs, { recursive: true });
   const minutes = ((performance.now() - started) / 60_000).toFixed(1);
