@@ -133,6 +133,8 @@ become_systemd() {
       KillMode=process > $units/lab-boot.service
     sync
   fi
+  # systemd leaves this out if it finds the marks of a container, which this machine's root may have.
+  mount --make-rshared /
   { until [ -S /run/systemd/private ]; do sleep 0.2; done; serve_console; } &
   exec /lib/systemd/systemd --unit=multi-user.target --show-status=0
 }

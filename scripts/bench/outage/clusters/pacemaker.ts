@@ -21,6 +21,7 @@ export interface PacemakerSettings {
 type Values = Readonly<Record<string, string | number>>;
 
 const RESOURCE = "front";
+const BOTH_MEMBERS = "corosync-quorumtool -s | grep -q '^Nodes: *2'";
 const DISK_OPERATIONS = `<operations>
   <op id="primary" name="monitor" interval="29s" role="Promoted"/>
   <op id="secondary" name="monitor" interval="31s" role="Unpromoted"/>
@@ -72,6 +73,8 @@ export class PacemakerCluster implements Cluster {
     await node.start("corosync", "-f");
     await eventually("corosync answers", () => node.run("corosync-cmapctl", "totem"), 100);
     if (this.#site.witness !== null) {
+      // corosync 3.1 may abort if the device's vote arrives while the nodes are joining.
+      await eventually("both nodes are members", () => node.shell(BOTH_MEMBERS), 100);
       await node.shell("mkdir /run/corosync-qdevice");
       await node.start("corosync-qdevice", "-f");
     }
