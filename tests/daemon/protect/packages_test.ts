@@ -102,6 +102,16 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
     assert.equal(await readFiles(), updated);
   });
 
+  await test.step("a covered conffile follows the updates beside the service, unless it is edited", async () => {
+    const onStandby = (script: string) =>
+      host.sh(`umount /etc/shop /opt/shop; ${script}; ${MOUNT}`);
+    assert.equal((await onStandby("cat /etc/shop/changed")).trim(), "3");
+
+    await onStandby("echo mine > /etc/shop/changed");
+    await listSkipped();
+    assert.equal((await onStandby("cat /etc/shop/changed")).trim(), "mine");
+  });
+
   await test.step("a pin downgrades, and hosts agree on a phased update", async () => {
     await host.sh(`cd /repo; rm -f /etc/apt/sources.list.d/* /etc/apt/apt.conf.d/*
       echo 'deb [trusted=yes] file:/repo ./' > /etc/apt/sources.list

@@ -11,7 +11,7 @@ import { HERE } from "../../ffi/abi.ts";
 import { cString, openLibc } from "../../ffi/libc.ts";
 import { attempt } from "../footprint/files.ts";
 import { commandOf, outputOf } from "../system/command.ts";
-import { FILE_BYTES_MAX, type FileContent, lstatFile } from "./packaged_files.ts";
+import { FILE_BYTES_MAX, type FileContent, lstatFile, writeDraft } from "./packaged_files.ts";
 
 /** This call has the same number on all architectures. */
 const SYS_OPEN_TREE = 428n;
@@ -28,8 +28,37 @@ const SYMBOLS = {
 
 let library: Deno.DynamicLibrary<typeof SYMBOLS>["symbols"] | null = null;
 
+interface CoveredFile {
+  /** A path that leads to it, past the mount. */
+  readonly covered: string;
+  readonly info: Deno.FileInfo;
+  /** True if only root can change the directories on that path. */
+  readonly isRootOnly: boolean;
+}
+
 /** Reads the file that the mount at `directory` covers at `path`; null if there is none. */
 export function readCoveredFile(directory: string, path: string): FileContent | null {
+  return useCoveredFile(directory, path, ({ covered, info }) => {
+    return { bytes: Deno.readFileSync(covered), info };
+  });
+}
+
+/** Gives such a file the bytes and the time of `content`. It keeps its owner and its mode. */
+export function replaceCoveredFile(directory: string, path: string, content: FileContent): void {
+  useCoveredFile(directory, path, ({ covered, info, isRootOnly }) => {
+    // A process that was inside before the mount could still put a link in the way.
+    if (!isRootOnly) return;
+    const draft = covered.replace(/[^/]+$/, ".$&.dpkg-tmp");
+    writeDraft(draft, { bytes: content.bytes, info: { ...info, mtime: content.info.mtime } });
+    Deno.renameSync(draft, covered);
+  });
+}
+
+function useCoveredFile<T>(
+  directory: string,
+  path: string,
+  use: (file: CoveredFile) => T,
+): T | null {
   const { syscall, close } = library ??= openLibc(SYMBOLS);
   const parent = stripFileName(directory);
   // A clone of the parent's mount has no mounts below it, and nobody else sees it.
@@ -40,14 +69,16 @@ export function readCoveredFile(directory: string, path: string): FileContent | 
   try {
     let covered = `/proc/self/fd/${tree}`;
     let info: Deno.FileInfo | null = null;
+    let isRootOnly = true;
     // No user can reach these directories while they are covered, so a check by name is enough.
     for (const name of path.slice(parent.length).split("/").filter(Boolean)) {
       covered += `/${name}`;
       info = lstatFile(covered);
       if (info === null || info.isSymlink) return null;
+      if (info.isDirectory) isRootOnly &&= info.uid === 0 && ((info.mode ?? 0) & 0o022) === 0;
     }
     if (!info?.isFile || info.size > FILE_BYTES_MAX) return null;
-    return { bytes: Deno.readFileSync(covered), info };
+    return use({ covered, info, isRootOnly });
   } finally {
     close(tree);
   }

@@ -89,11 +89,19 @@ export async function readContent(path: string): Promise<FileContent | null> {
 }
 
 /** Replaces a file at once and durably, with the owner, mode and time of `info`. */
-export async function writeContent(path: string, { bytes, info }: FileContent): Promise<void> {
+export async function writeContent(path: string, content: FileContent): Promise<void> {
   using entry = await openEntry(path, { create: 0o755 });
   const draft = entry.parent.at(`.${entry.name}.dpkg-tmp`);
-  await Deno.remove(draft).catch(nullIfAbsent);
+  writeDraft(draft, content);
 
+  await Deno.rename(draft, entry.at);
+  using directory = await Deno.open(entry.parent.pinned);
+  await directory.sync();
+}
+
+/** Writes and flushes a file that is about to replace another. */
+export function writeDraft(draft: string, { bytes, info }: FileContent): void {
+  attempt(() => Deno.removeSync(draft));
   const fd = fs.openSync(draft, "wx", 0o600);
   try {
     fs.writeFileSync(fd, bytes);
@@ -104,10 +112,6 @@ export async function writeContent(path: string, { bytes, info }: FileContent): 
   } finally {
     fs.closeSync(fd);
   }
-
-  await Deno.rename(draft, entry.at);
-  using directory = await Deno.open(entry.parent.pinned);
-  await directory.sync();
 }
 
 /** Returns the status of a path without following its last link; null if nothing is there. */

@@ -15,6 +15,7 @@ import type { ReplicatedFiles, SkippedUpdate } from "../../../base/updates/servi
 import { Packages } from "../footprint/packages.ts";
 import { findUntrustedLink } from "../fs/resolver.ts";
 import { mountAt, readMounts } from "../fuse/mountinfo.ts";
+import { updateCoveredConffiles } from "./covered_conffiles.ts";
 import { noteConffileSums, wasShipped } from "./former_sums.ts";
 import { readArchivedFiles, readCoveredFile } from "./host_copies.ts";
 import {
@@ -46,7 +47,10 @@ interface Evidence extends ReplicatedFiles {
   readonly isUnmet: boolean;
 }
 
-/** Returns the skipped updates of a service that runs on this host. */
+/**
+ * Returns the skipped updates of a service that runs on this host. It is called after each change of
+ * the packages, so it also keeps the ledger of checksums and the covered conffiles up to date.
+ */
 export async function findSkippedUpdates(
   service: ReplicatedFiles,
   packages = new Packages(),
@@ -59,6 +63,7 @@ export async function findSkippedUpdates(
   const all = await listShippingPackages(directories, packages, Object.keys(service.missed ?? {}));
   const neighbours = all.flatMap(({ files }) => files);
   noteConffileSums(service, neighbours);
+  if (service.root !== null) await updateCoveredConffiles({ ...service, directories }, neighbours);
 
   const found: FoundSkip[] = [];
   for (const shipping of all) {
@@ -136,7 +141,7 @@ async function readHostCopy(
 ): Promise<FileContent | null> {
   const directory = directories.find((each) => isWithin(path, each)) ?? "/";
   if (backups === undefined) {
-    // A covered conffile misses each update beside the service, so dpkg takes it for an edited one.
+    // If the covered conffile is edited or outdated, dpkg has put the new one beside it.
     return [path, `${path}.dpkg-dist`].map((each) => readCoveredFile(directory, each))
       .find((covered) => sumContent(covered) === sum) ?? null;
   }
