@@ -101,6 +101,10 @@ export class Standing {
     return this.#isBare || (this.#cleared && this.#busy === 0 && this.#unbroken);
   }
 
+  get isSoleOwner(): boolean {
+    return this.#soleUntil === NEVER;
+  }
+
   /** True if a resource is known to be running here, or has run here and may still be running. */
   get busy(): boolean {
     return this.#busy > 0 || (this.#ran && !this.idle);

@@ -330,11 +330,12 @@ export class Witness {
   /**
    * If the witness has just come back, the other node is probably about to. A node whose lease has
    * ended has nothing to save by a quick claim, so it waits, and longer if it has nothing to resume.
+   * Neither has a sole owner, whose claim would only end the pause of the other node.
    */
   get #reunionEnd(): Instant {
-    const { lapse, timing: { beatMs, deadMs } } = this.#context;
-    if (lapse === null) return EPOCH;
-    return after(this.#unreachableAt, lapse === "paused" ? REUNION_BEATS * beatMs : deadMs);
+    const { lapse, standing, timing: { beatMs, deadMs } } = this.#context;
+    if (lapse === null && !standing.isSoleOwner) return EPOCH;
+    return after(this.#unreachableAt, lapse === "killed" ? deadMs : REUNION_BEATS * beatMs);
   }
 
   /**

@@ -140,7 +140,7 @@ const STORIES = [
   {
     name: "the standby claims a witness that has just returned",
     file: "storage/tie_break/witness.ts",
-    find: "if (lapse === null) return EPOCH;",
+    find: "if (lapse === null && !standing.isSoleOwner) return EPOCH;",
     put: "return EPOCH;",
     only: "a little earlier",
   },

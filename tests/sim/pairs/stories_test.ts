@@ -73,6 +73,10 @@ Deno.test("a paused writer waits until a standby that has rebooted is accepted",
   play("switch:13858 link@11 standby@6 standby@9", drawPair(901987162));
 });
 
+Deno.test("a sole owner lets the other host resume when the network returns", () => {
+  play("witness:7926 udp switch@3 mute-standby@8", drawPair(901989263));
+});
+
 Deno.test("a simulated database does not take the answer to a disk's request for its own", () => {
   play("switch:10502 link@19 active@7 switch@12", drawPair(901987292));
 });
