@@ -115,6 +115,12 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   },
   {
     ...FENCES,
+    name: "replication: a sole owner's disk counts as fenced",
+    find: "isSetUp && sole?.node !== node &&",
+    put: "isSetUp &&",
+  },
+  {
+    ...FENCES,
     name: "replication: a disk fences a service that can start without it",
     find: "earlier.strict && isBeside",
     put: "isBeside",

@@ -66,7 +66,8 @@ function hasOtherCopy(
   node: string,
 ): boolean {
   const isSetUp = nodes.includes(node) && !isNew && faults[node] === undefined;
-  return isSetUp && sole === undefined && current.some((each) => each !== node);
+  // The heir becomes the sole owner as soon as it has the disk, before the rest of the service starts.
+  return isSetUp && sole?.node !== node && current.some((each) => each !== node);
 }
 
 /** Returns the disks that are writable on a node before this resource can run there. */

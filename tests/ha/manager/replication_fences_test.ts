@@ -131,6 +131,12 @@ const DISK_CASES: readonly (readonly [string, Change, readonly string[]])[] = [
   ["a service on the disk", {}, BOTH],
   ["the other copy already continues alone", { disk: { current: ["nodeA"] } }, BOTH],
   [
+    "its node is the sole owner",
+    { disk: { current: ["nodeA"], sole: { node: "nodeA", id: "1" } } },
+    BOTH,
+  ],
+  ["the silent node is the sole owner", { disk: { sole: { node: "nodeB", id: "1" } } }, []],
+  [
     "a service on a file system on the disk",
     {
       resources: [DATA, "ocf fs agent=heartbeat:Filesystem recover_on=storage", WEB],
