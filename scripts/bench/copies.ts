@@ -53,7 +53,7 @@ export async function measure(trio: Pick<Trio, "lab" | "nodes">): Promise<void> 
   )).trim();
   await untilCurrent(a, 2);
   // Verify the disk now, so that the nightly verification does not start during the measurement.
-  await a.host.must(`${pentad} --wait 300 disk verify bench && drbdadm primary bench`);
+  await a.host.must(`drbdadm primary bench && ${pentad} --wait 300 disk verify bench`);
   await makePlain(trio);
   const [local, plain, own] = [[], [], []] as [Write[], Write[], Write[]];
   for (let round = 0; round < ROUNDS; round++) {
