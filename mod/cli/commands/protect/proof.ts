@@ -46,14 +46,11 @@ const LASTING: readonly string[] = [
 
 /** Prints the first line of `pentad status`, for this service alone. Returns true if it is protected. */
 export async function tellVerdict(cli: Cli, id: string): Promise<boolean> {
-  const service = await settled(cli, id);
+  const { service, summary } = await awaitVerdict(cli, id);
   if (GUEST_ID.test(id) && service.protection?.code === "ha.unmanaged") {
     cli.print.note(`${id} is in HA, and stays stopped; pentad status has its verdict once it runs`);
     return false;
   }
-  const { resources } = await cli.client.get<StatusDocument>("/v1/status");
-  const ids = resourcesIn(service).map((each) => each.id);
-  const summary = protectionSummary({ resources: resources.filter(({ id }) => ids.includes(id)) });
   if (summary !== null && cli.print.format !== "json") {
     cli.print.line(answerLine(cli.print, summary));
   }
@@ -62,9 +59,31 @@ export async function tellVerdict(cli: Cli, id: string): Promise<boolean> {
   return isProtected;
 }
 
-/** Returns the service once it is protected, or once that cannot be expected any more. */
-async function settled({ client, io }: Cli, id: string): Promise<ResourceOrGroup> {
+/** A copy may reconnect between the two requests, as after `--link`. The wait then goes on. */
+async function awaitVerdict(cli: Cli, id: string) {
   for (const end = performance.now() + VERDICT_MS;;) {
+    const service = await settled(cli, id, end);
+    const { resources } = await cli.client.get<StatusDocument>("/v1/status");
+    const ids = resourcesIn(service).map((each) => each.id);
+    const summary = protectionSummary({
+      resources: resources.filter(({ id }) => ids.includes(id)),
+    });
+
+    const hasChanged = service.protection?.code === "ha.protected" && summary?.protected === false;
+    if (!hasChanged || performance.now() > end || cli.io.signal.aborted) {
+      return { service, summary };
+    }
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  }
+}
+
+/** Returns the service once it is protected, or once that cannot be expected any more. */
+async function settled(
+  { client, io }: Cli,
+  id: string,
+  end = performance.now() + VERDICT_MS,
+): Promise<ResourceOrGroup> {
+  for (;;) {
     const now = await client.get<ResourceOrGroup>(addressOf(id));
     const { code, cause = "" } = now.protection ?? {};
     const isFinal = ["ha.protected", "ha.unmanaged", undefined].includes(code) ||
