@@ -153,14 +153,16 @@ export function readListing(
 /** Lists a directory that has just been opened, and all those below it on the same file system. */
 export function* listTree(
   directory: Descriptor,
+  device: bigint = FileStatus.read(directory).long("device"),
 ): Generator<{ readonly directory: Descriptor; readonly listing: Listing }> {
   const { listing, subdirectories } = readListing(directory);
   yield { directory, listing };
 
-  const device = FileStatus.read(directory).long("device");
   for (const name of subdirectories) {
     using child = directory.openDirectory([name]);
-    if (child !== null && FileStatus.read(child).long("device") === device) yield* listTree(child);
+    if (child !== null && FileStatus.read(child).long("device") === device) {
+      yield* listTree(child, device);
+    }
   }
 }
 
