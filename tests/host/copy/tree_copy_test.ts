@@ -7,9 +7,14 @@ const MAPPER = `import mmap, os
 pages = mmap.mmap(os.open("host/data/file", os.O_RDWR), 0)
 for text in [b"one", b"two", b"end"]:
     open("go").read(); pages[:3] = text; open("done", "w").close()`;
-/** The device keeps its number, and so each file keeps its status. */
-const REMOUNT =
-  `device=$(findmnt -no SOURCE host); exec 3< $device; umount host; mount $device host`;
+/**
+ * The device keeps its number, and so each file keeps its status. The mount point is removed, because
+ * the mount's copies in other tests' namespaces would keep the file system in use.
+ */
+const REMOUNT = `device=$(findmnt -no SOURCE host); exec 3< $device
+  umount host; rmdir host
+  while [ -e /sys/fs/ext4/$(basename $device) ]; do sleep 0.05; done
+  mkdir host; mount $device host`;
 
 /** Makes a last pass, and returns how many system calls of each kind it has made. */
 async function countCalls(bed: Bed): Promise<Record<string, number>> {
