@@ -659,7 +659,10 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #onListed(event: Extract<HaEvent, { readonly kind: "listed" }>): void {
     if (event.running.length > 0 || event.standing === "inherited") {
       this.#predecessor.onEnded();
-      if (!this.#agent.ready) this.#restart.onAdopted();
+      if (!this.#agent.ready) {
+        this.#restart.onAdopted();
+        this.#stop.onAdopted(event.leaseEnd);
+      }
     } else if (!this.#agent.ready) {
       this.#context.tell({ fact: "ha.clear" });
       this.#arming.release();

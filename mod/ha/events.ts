@@ -69,6 +69,8 @@ export type HaEvent =
     readonly standing?: "empty" | "inherited";
     /** What the keeper has paused for an earlier daemon, or plans to. */
     readonly pause?: PauseRecord;
+    /** When the keeper stops what an earlier daemon has left running; absent if never, or unknown. */
+    readonly leaseEnd?: Instant;
   }
   | { readonly kind: "guests-recorded"; readonly tag: number; readonly failure: string | null }
   /** A resource's main process has exited unexpectedly. */

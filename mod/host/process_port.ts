@@ -263,6 +263,8 @@ export interface ProcessPort {
    * extended first.
    */
   guardUntil(until: Instant): void;
+  /** Returns that deadline as an earlier daemon has left it; null if unknown. Valid after a listing. */
+  readInheritedLease?(): Instant | null;
 }
 
 /**

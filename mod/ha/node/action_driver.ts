@@ -363,11 +363,13 @@ export class ActionDriver {
     const sums = this.#sumsOf(running);
     const ages = this.#ports.process.readAges?.(running);
     const pause = this.#pause.read();
+    const leaseEnd = this.#ports.process.readInheritedLease?.() ?? NEVER;
     const event = {
       kind: "listed",
       running,
       sums,
       ...(pause && { pause }),
+      ...(leaseEnd !== NEVER && { leaseEnd }),
       ...(ages && { ages }),
       ...(standing && { standing }),
       ...(stages.size > 0 && { stages }),

@@ -6,8 +6,7 @@
  */
 import { type Reason, reason } from "../../base/reason.ts";
 import { firstOf } from "../../base/text/first_of.ts";
-import type { Instant, Millis } from "../../base/time.ts";
-import { RESTART_MS } from "../../base/timing.ts";
+import { type Instant, type Millis, NEVER } from "../../base/time.ts";
 import type { PauseRecord } from "../../host/ports.ts";
 import { type HaContext, isTold } from "../context.ts";
 import type { StatusReports } from "../node/reports.ts";
@@ -18,8 +17,6 @@ import type { PauseEvent } from "./pause_driver.ts";
 
 /** If paused services survive their kill for this long, only a reset makes the host useful again. */
 const RESET_AFTER_MS: Millis = 60_000;
-/** A new daemon that has found no quorum in this many rounds pauses what it has inherited. */
-const CUT_OFF_ROUNDS = 2;
 const NAMES_MAX = 4;
 
 /** The parts of the HA core that the end of a lease concerns. */
@@ -42,6 +39,8 @@ export class EmergencyStop {
   #order: { readonly kind: OrderKind; readonly tag: number } | null = null;
   #stuckSince: Instant | null = null;
   #cutOffRounds = 0;
+  /** When the lease ends under which the previous daemon has left resources running. */
+  #inheritedLeaseEnd: Instant = NEVER;
 
   constructor(context: HaContext, parts: EmergencyStopParts) {
     this.#context = context;
@@ -98,7 +97,7 @@ export class EmergencyStop {
     const { pause } = this;
     if (lease.dirty && this.#order !== null) pause.checkKill();
     if (lease.dirty || standing.isClosing) this.stopAll();
-    if (lease.tenure === 0 && !isQuorate) this.#pauseInherited();
+    if (lease.tenure === 0 && !isQuorate) this.#stopInherited();
     pause.check(departure.draining && !isQuorate);
 
     // A node that is cut off waits: its disks may go on when the network returns.
@@ -109,19 +108,26 @@ export class EmergencyStop {
     if (now - (this.#stuckSince ?? now) >= RESET_AFTER_MS) arming.follow(true);
   }
 
-  /**
-   * A daemon without a lease sends no keepalive, so its predecessor's watchdog would fire before the
-   * keeper pauses anything. This counts rounds, because a slow start is no sign of a cut network.
-   */
-  #pauseInherited(): void {
-    const { files, isSoleOwner } = this.#parts;
-    const { self, timing } = this.#context;
-    const ms = this.#cutOffRounds++ * timing.haRoundMs;
-    if (!this.pause.isPlanned || files.mode !== "armed" || isSoleOwner()) return;
+  /** Called when this daemon has found resources of the previous one. */
+  onAdopted(leaseEnd: Instant = NEVER): void {
+    this.#inheritedLeaseEnd = leaseEnd;
+  }
 
-    const isAnnounced = files.status.nodes.get(self)?.restart !== undefined;
-    const limitMs = isAnnounced ? RESTART_MS / 2 : CUT_OFF_ROUNDS * timing.haRoundMs;
-    if (ms >= limitMs) this.pauseOrKill(reason("ha.guard-lapsed", { ms }));
+  /**
+   * A daemon without a lease sends no keepalive, so its predecessor's watchdog fires at about the end
+   * of the inherited lease. Half of that time is for finding a quorum, and half for stopping. This
+   * counts rounds, because a slow start is no sign of a cut network.
+   */
+  #stopInherited(): void {
+    const { files, isSoleOwner } = this.#parts;
+    const { now, timing } = this.#context;
+    const ms = this.#cutOffRounds++ * timing.haRoundMs;
+    if (files.mode !== "armed" || isSoleOwner()) return;
+    if (ms + timing.beatMs < this.#inheritedLeaseEnd - now) return;
+
+    const because = reason("ha.guard-lapsed", { ms });
+    this.#context.say("no quorum in time to renew the previous daemon's lease", because);
+    this.pauseOrKill(because);
   }
 
   onEvent(event: PauseEvent): void {
@@ -160,7 +166,9 @@ export class EmergencyStop {
 
     this.pause.adopt(null);
     this.#onStopped();
-    if (!this.#parts.lease.held) this.#parts.arming.close();
+    const { lease, arming } = this.#parts;
+    if (lease.tenure === 0) arming.release();
+    else if (!lease.held) arming.close();
     this.#context.tell({ fact: "ha.empty", boot: this.#context.boot });
     this.#parts.reports.tellVitals();
   }
@@ -204,6 +212,7 @@ export class EmergencyStop {
   }
 
   #lapse(because: Reason): void {
+    this.#inheritedLeaseEnd = NEVER;
     if (this.#parts.lease.lapse(this.#context.now) === "lapsed") this.#onLapsed(because);
     else this.stopAll();
   }

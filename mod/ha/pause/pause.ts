@@ -57,11 +57,6 @@ export class Pause {
     return listMembers(this.#paused);
   }
 
-  /** True if something would pause if the lease ended now. */
-  get isPlanned(): boolean {
-    return this.#plan !== null && !this.isActive;
-  }
-
   get isActive(): boolean {
     return this.#paused !== null;
   }

@@ -240,6 +240,10 @@ export class SimProcesses implements ProcessPort {
     this.#parts.keeper.tell(until);
   }
 
+  readInheritedLease(): Instant | null {
+    return this.#parts.keeper.lease;
+  }
+
   #start(spec: ProcessSpec, end: Done): void {
     const { processes, keeper, prng } = this.#parts;
     const kills = this.#kills;

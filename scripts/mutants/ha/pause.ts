@@ -185,8 +185,8 @@ const HOST = [
   {
     name: "an older daemon inherits a pause",
     file: "host/linux/keeper/keeper_main.ts",
-    find: "=== FORMER_PROTOCOL) this.#endPause();",
-    put: "=== FORMER_PROTOCOL) void 0;",
+    find: "this.#endPause();\n    return greeting;",
+    put: "return greeting;",
     only: "older daemon",
   },
   {

@@ -136,6 +136,16 @@ Deno.test(
   },
 );
 
+test("the keeper tells the next daemon when the lease ends", async (world) => {
+  const end = after(world.now(), LONG_MS);
+  world.port().guardUntil(end);
+  await world.keeper().ask({ verb: "attend" }, LONG_MS);
+
+  await world.crash();
+  await new Promise((done) => world.port().list(done));
+  assert.equal(world.port().readInheritedLease(), end);
+});
+
 const ENDINGS: Record<string, (world: PausingWorld) => unknown> = {
   "another program thaws it": (world) => thawGroup(world.group),
   "its record is lost": (world) => Deno.removeSync(runPaths(world.folder).pause),

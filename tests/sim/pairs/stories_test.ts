@@ -35,6 +35,12 @@ Deno.test("a daemon that starts cut off pauses before its predecessor's watchdog
   play("crash-active:0 switch:20000 switch");
 });
 
+Deno.test("a daemon that starts without a quorum saves its host even if nothing can pause", () => {
+  for (const fault of ["switch:100", "switch:7000", "link:1000", "standby:1000"]) {
+    play(`${fault} crash-active`, { services: { plain: "active" } });
+  }
+});
+
 Deno.test("a service that uses up its restarts just after the standby's death is restarted", () => {
   play("fail standby:6300 fail", { hasWitness: false });
 });

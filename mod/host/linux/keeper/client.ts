@@ -6,7 +6,7 @@
  * @module
  */
 import { resourceId } from "../../../base/id.ts";
-import type { Millis } from "../../../base/time.ts";
+import { type Instant, instant, type Millis } from "../../../base/time.ts";
 import { SIGKILL } from "../../ffi/pidfd.ts";
 import { raiseChild } from "../../ffi/priority.ts";
 import { smallText } from "../fs/files.ts";
@@ -67,6 +67,8 @@ export class Keeper {
   readonly token: string;
   /** Called when the keeper has begun or ended a pause, or another keeper has taken its place. */
   onNotice: () => void = () => {};
+  /** The end of the lease that the keeper had when this daemon connected; null if it named none. */
+  inheritedLease: Instant | null = null;
   #age: "current" | "outdated" | "replaced" = "current";
   readonly #command: readonly string[];
   readonly #replays: (() => readonly KeeperRequest[])[] = [];
@@ -197,7 +199,9 @@ export class Keeper {
     const first = await greet(KEEPER_PROTOCOL);
     const isOutdated = "no" in first && first.no.endsWith(`protocol ${FORMER_PROTOCOL}`);
     const answer = isOutdated ? await greet(FORMER_PROTOCOL) : first;
-    const words = "ok" in answer ? /^(\d+) (\d+) (told|fresh)$/.exec(answer.ok) : null;
+    const words = "ok" in answer
+      ? /^(\d+) (\d+) (told|fresh)(?: ([\d.]+))?$/.exec(answer.ok)
+      : null;
     if (words === null || this.#closed) {
       link.close();
       // A keeper that does not even answer `hello` is hung and would protect nothing.
@@ -209,6 +213,7 @@ export class Keeper {
       start: Number(words[2]),
       fresh: words[3] === "fresh",
     };
+    this.inheritedLease = words[4] === undefined ? null : instant(Number(words[4]));
     this.#link = link;
     this.#age = isOutdated ? "outdated" : "current";
     for (const replay of this.#replays) for (const ask of replay()) this.tell(ask);

@@ -62,6 +62,11 @@ export class KeeperDuty {
     return this.#lease !== null;
   }
 
+  /** When the last lease ends; null if there was none, or if it is suspended. */
+  get leaseEnd(): Instant | null {
+    return this.#lease === NEVER ? null : this.#lease;
+  }
+
   /** Requests that all resources be killed immediately. */
   want(): void {
     this.#wanted++;

@@ -216,12 +216,7 @@ class Keeper {
     const duty = this.#duty;
     switch (ask.verb) {
       case "hello":
-        // An older daemon would take paused services for running ones.
-        if (ask.protocol === FORMER_PROTOCOL) this.#endPause();
-        else if (ask.protocol !== KEEPER_PROTOCOL) {
-          return `no it speaks protocol ${KEEPER_PROTOCOL}`;
-        }
-        return `ok ${this.#self} ${duty.told ? "told" : "fresh"}`;
+        return this.#greet(ask.protocol);
       case "guard":
         duty.lease(ask.until, ask.sentAt);
         return "ok";
@@ -258,6 +253,19 @@ class Keeper {
       default:
         return this.#answerAboutPause(ask);
     }
+  }
+
+  #greet(protocol: number): string {
+    const { told, leaseEnd } = this.#duty;
+    const greeting = `ok ${this.#self} ${told ? "told" : "fresh"}`;
+    if (protocol === KEEPER_PROTOCOL) {
+      return leaseEnd === null ? greeting : `${greeting} ${leaseEnd}`;
+    }
+    if (protocol !== FORMER_PROTOCOL) return `no it speaks protocol ${KEEPER_PROTOCOL}`;
+
+    // An older daemon would take paused services for running ones.
+    this.#endPause();
+    return greeting;
   }
 
   #answerAboutPause(ask: KeeperRequest): string {

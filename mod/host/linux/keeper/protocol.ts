@@ -4,7 +4,7 @@
  *
  * | verb | arguments |
  * |---|---|
- * | `hello` | protocol number; the answer has the keeper's pid, start time, and `told` or `fresh` |
+ * | `hello` | protocol number; the answer has the keeper's pid, start time, `told` or `fresh`, and lease end |
  * | `guard` | end of the node's lease, time of sending (both in ms of CLOCK_BOOTTIME) |
  * | `kill-all` | none; answered when nothing is left |
  * | `plan` | none: the file with the plan for a pause has changed |

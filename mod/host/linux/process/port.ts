@@ -256,6 +256,10 @@ export class LinuxProcessPort implements ProcessPort {
     if (this.#killing === 0) void this.#keeper.replaceIfOutdated();
   }
 
+  readInheritedLease(): Instant | null {
+    return this.#keeper.inheritedLease;
+  }
+
   /**
    * Releases everything that this object uses, except the keeper client. The resources keep
    * running, and the keeper keeps watching them.
