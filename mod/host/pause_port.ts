@@ -46,6 +46,8 @@ export interface PausePort {
   begin(done: (failure: string | null) => void): void;
   /** Thaws what is paused; refused without a lease. The plan stays in force. */
   resume(done: (failure: string | null) => void): void;
+  /** Kills the paused service with this member, and leaves the others paused. */
+  drop(id: ResourceId): void;
   /** Tells the keeper that this daemon still watches over the pause. */
   attend(): void;
   /** Fails the blocked requests of a disk whose service is ending, as a power cut would. */

@@ -87,8 +87,12 @@ export class EmergencyStop {
     const why = draining ? "this node is shutting down" : this.pause.findObstacle();
     if (why !== null) {
       this.pause.end(why);
-      this.#lapse(reason("ha.pause-ended", { why }));
-    } else if (this.pause.isCleared && isGuarded) this.#give("pause-resume");
+      return this.#lapse(reason("ha.pause-ended", { why }));
+    }
+
+    const because = this.pause.makeWay();
+    if (because !== null) this.#lapse(because);
+    else if (this.pause.isCleared && isGuarded) this.#give("pause-resume");
   }
 
   /** Repeats a stop that has failed, and watches over a pause. */
@@ -101,7 +105,8 @@ export class EmergencyStop {
     pause.check(departure.draining && !isQuorate);
 
     // A node that is cut off waits: its disks may go on when the network returns.
-    const isStuck = pause.isActive && !pause.isResumable && (isQuorate || pause.blocksPeer);
+    const isEnding = pause.isActive && !pause.isResumable;
+    const isStuck = pause.isMakingWay || (isEnding && (isQuorate || pause.blocksPeer));
     const { now } = this.#context;
     this.#stuckSince = isStuck ? this.#stuckSince ?? now : null;
     // Without a lease, the watchdog gets no keepalive.

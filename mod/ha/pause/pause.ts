@@ -6,7 +6,7 @@
  */
 import { voters } from "../../base/cluster/cluster.ts";
 import type { ResourceId } from "../../base/id.ts";
-import { reason } from "../../base/reason.ts";
+import { type Reason, reason } from "../../base/reason.ts";
 import { after, type Instant } from "../../base/time.ts";
 import type { PausableService, PausePlan, PauseRecord, ProcessHealth } from "../../host/ports.ts";
 import type { HaContext } from "../context.ts";
@@ -17,6 +17,7 @@ import { listDisks, listPausableServices, ownsData } from "./services.ts";
 
 /** A lease that has missed this many renewals is probably about to end. */
 const STALE_BEATS = 3;
+const IN_THE_WAY = "they keep the other node from using their disk";
 
 /** The parts of the HA core that a pause concerns. */
 export interface PauseParts extends DutyParts {
@@ -39,6 +40,7 @@ export class Pause {
   /** What is paused, or was and is being killed. */
   #paused: PausePlan | null = null;
   #isEnding = false;
+  #isMakingWay = false;
   /** Since when DRBD has been connected to the other copy of a paused disk. */
   #connectedSince: Instant | null = null;
   readonly #abandoned = new Set<string>();
@@ -69,7 +71,12 @@ export class Pause {
   /** True if a paused disk keeps the other node from becoming its writer. */
   get blocksPeer(): boolean {
     const { now, timing } = this.#context;
-    return now - (this.#connectedSince ?? now) >= timing.deadMs;
+    return this.#onDisks.length > 0 && now - (this.#connectedSince ?? now) >= timing.deadMs;
+  }
+
+  /** True while the services on disks are being killed, and the others stay paused. */
+  get isMakingWay(): boolean {
+    return this.#isMakingWay;
   }
 
   /** True if this node has seen every decision that could have given a paused resource away. */
@@ -141,7 +148,7 @@ export class Pause {
   findObstacle(): string | null {
     if (this.#paused === null) return null;
     const { services, version } = this.#paused;
-    const { files, lease, agent } = this.#parts;
+    const { files, agent } = this.#parts;
 
     const lost = this.members.find((id) => !this.#assignments.isKeptSince(id, version));
     if (lost !== undefined) return `another node may have run ${lost} in the meantime`;
@@ -150,7 +157,20 @@ export class Pause {
     }
     const busy = this.members.find((id) => !agent.paused.isSettled(id));
     if (busy !== undefined) return `${busy} was starting or stopping when the lease ended`;
-    return this.blocksPeer && !lease.held ? "they keep the other node from using their disk" : null;
+    return this.#mustMakeWay && this.#onDisks.length === services.length ? IN_THE_WAY : null;
+  }
+
+  /** Gives up the services on disks, if they block the other node. Returns why, or else null. */
+  makeWay(): Reason | null {
+    if (!this.#mustMakeWay) return null;
+    const members = this.#onDisks.flatMap(({ members }) => members);
+    this.#isMakingWay = true;
+    this.#connectedSince = null;
+    this.#context.do({ kind: "pause-drop", members });
+
+    const because = reason("ha.pause-ended", { why: IN_THE_WAY });
+    this.#context.say("paused resources on replicated disks are killed", because);
+    return because;
   }
 
   /** Gives up the paused services for good. */
@@ -211,6 +231,7 @@ export class Pause {
   /** Called when all that is not paused is gone, so that its disks may be attached again. */
   onKillFinished(): void {
     this.#unblocked.clear();
+    this.#isMakingWay = false;
   }
 
   onResumed(): void {
@@ -227,6 +248,14 @@ export class Pause {
     this.#isEnding = false;
     this.#connectedSince = null;
     this.#abandoned.clear();
+  }
+
+  get #onDisks(): readonly PausableService[] {
+    return this.#paused?.services.filter(({ disks }) => disks.length > 0) ?? [];
+  }
+
+  get #mustMakeWay(): boolean {
+    return this.blocksPeer && !this.#parts.lease.held;
   }
 
   get #running(): readonly ResourceId[] {

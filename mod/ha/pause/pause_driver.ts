@@ -18,6 +18,8 @@ export type PauseEffect =
   | { readonly kind: "pause-plan"; readonly plan: PausePlan | null }
   /** `pause-all` carries out the plan, and kills the rest. `pause-done` answers both. */
   | { readonly kind: "pause-all" | "pause-resume"; readonly tag: number }
+  /** Kills the paused services with these members. The next `pause-all` confirms that. */
+  | { readonly kind: "pause-drop"; readonly members: readonly ResourceId[] }
   | {
     readonly kind: "pause-check";
     readonly disks: PausableService["disks"];
@@ -72,6 +74,7 @@ export class PauseDriver {
 
   perform(effect: PauseEffect): void {
     if (effect.kind === "pause-plan") return this.#plan(effect.plan);
+    if (effect.kind === "pause-drop") return this.#drop(effect.members);
     if (effect.kind === "pause-check") return this.#check(effect);
     if (effect.kind === "kill-check") return this.#checkKill(effect.disks);
     if (effect.kind === "kill-unblock") return this.#unblockKill(effect.disks, effect.running);
@@ -108,6 +111,12 @@ export class PauseDriver {
       plan && services?.length ? { ...plan, services } : null,
       targets,
     );
+  }
+
+  #drop(members: readonly ResourceId[]): void {
+    const { processes, callOff } = this.#parts;
+    callOff(this.#listMembers().filter((id) => !members.includes(id)));
+    for (const id of members) processes.pause?.drop(id);
   }
 
   /** Goes by the settings with which the resource was started, because its definition may change. */

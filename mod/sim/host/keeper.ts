@@ -124,6 +124,17 @@ export class HostKeeper {
     this.#world.after(0, () => done(isAllowed ? null : "the keeper has refused"));
   }
 
+  drop(id: ResourceId): void {
+    if (this.#pause === null || !this.#listPaused().includes(id)) return;
+    const { plan } = this.#pause;
+    const services = plan.services.filter(({ members }) => !members.includes(id));
+    if (services.length === 0) return;
+
+    this.#pause = { ...this.#pause, plan: { ...plan, services } };
+    this.#wanted++;
+    this.#sweep();
+  }
+
   attend(): void {
     if (this.#pause?.phase !== "paused") return;
     this.#world.move(this.#unattended, this.#world.now + this.#pause.plan.patienceMs);

@@ -1,4 +1,5 @@
 /** The pause of a simulated host, as one daemon sees it. @module */
+import type { ResourceId } from "../../base/id.ts";
 import type { PausePlan, PausePort, PauseRecord } from "../../host/ports.ts";
 import type { Incarnation } from "./incarnation.ts";
 import type { HostKeeper } from "./keeper.ts";
@@ -32,6 +33,10 @@ export class SimPause implements PausePort {
   resume(done: Done): void {
     if (!this.#incarnation.act()) return;
     this.#keeper.resume((failure) => this.#incarnation.deliver(() => done(failure)));
+  }
+
+  drop(id: ResourceId): void {
+    if (this.#incarnation.act()) this.#keeper.drop(id);
   }
 
   attend(): void {

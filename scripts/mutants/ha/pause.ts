@@ -119,7 +119,7 @@ const CONDITIONS = [
   {
     name: "a paused writer blocks its heir",
     file: "ha/pause/pause.ts",
-    find: "this.blocksPeer && !lease.held",
+    find: "this.blocksPeer && !this.#parts.lease.held",
     put: "false",
   },
   {

@@ -48,10 +48,12 @@ class PausingWorld extends LinuxProcessWorld {
   }
 
   async plan(
-    { version = 1, patienceMs = LONG_MS, members = [KEPT] } = {},
+    { version = 1, patienceMs = LONG_MS, members = [KEPT], areApart = false } = {},
     target: FreezeTarget = { by: "processes" },
   ): Promise<void> {
-    const plan = { services: [{ members, disks: [] }], version, isSoleOwner: false, patienceMs };
+    const groups = areApart ? members.map((id) => [id]) : [members];
+    const services = groups.map((members) => ({ members, disks: [] }));
+    const plan = { services, version, isSoleOwner: false, patienceMs };
     this.port().pause.plan(
       plan,
       Object.fromEntries(members.map((id) => [id, target])),
@@ -144,6 +146,24 @@ test("the keeper tells the next daemon when the lease ends", async (world) => {
   await world.crash();
   await new Promise((done) => world.port().list(done));
   assert.equal(world.port().readInheritedLease(), end);
+});
+
+test("the keeper ends one paused service, and the other resumes", async (world, main) => {
+  const id = resourceId("exec:other");
+  const other = await world.start(id);
+  await world.plan({ members: [KEPT, id], areApart: true });
+  await world.lapse();
+  assert.equal(isAlive(other), true);
+
+  world.port().pause.drop(id);
+  await world.lapse();
+  assert.deepEqual([isAlive(other), isStillFrozen(world.group)], [false, true]);
+  assert.deepEqual([...world.port().pause.members], [KEPT]);
+
+  world.renew();
+  await until("it resumes", 60, async () => await world.resume() === null);
+  assert.equal(isAlive(main), true);
+  await world.start(id);
 });
 
 const ENDINGS: Record<string, (world: PausingWorld) => unknown> = {

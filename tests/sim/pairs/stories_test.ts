@@ -73,6 +73,11 @@ Deno.test("a paused writer that stays connected ends, and returns with the heart
   assert.equal(play("witness:4162 udp:20000", drawPair(421)).outcome.services.disk, "is down");
 });
 
+Deno.test("a paused database outlasts a writer that must make way", () => {
+  const { outcome } = play("witness:2012 udp", drawPair(901988763));
+  assert.deepEqual([outcome.services.disk, outcome.services.database], ["is down", "pauses"]);
+});
+
 Deno.test("a paused writer waits until a standby that has rebooted is accepted", () => {
   play("snapshot:4000 standby:6489 rollback@7 standby", drawPair(877));
   // This standby is back before it counts as down.

@@ -270,6 +270,7 @@ class Keeper {
 
   #answerAboutPause(ask: KeeperRequest): string {
     if (ask.verb === "abandon") void this.#pause.abandon(ask.minor);
+    if (ask.verb === "drop" && this.#pause.dropService(ask.id)) this.#duty.want();
     if (ask.verb !== "plan" && ask.verb !== "resume") return "ok";
 
     if (!this.#duty.held(boottime()) || this.#sweeping) return "no the lease is not held";

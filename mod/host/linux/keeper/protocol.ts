@@ -10,6 +10,7 @@
  * | `plan` | none: the file with the plan for a pause has changed |
  * | `pause-all` | none; answered when nothing is left but what that plan has frozen |
  * | `resume` | none: thaw what is paused |
+ * | `drop` | resource: kill its paused service, and leave the others paused |
  * | `attend` | none: the daemon still watches over the pause |
  * | `abandon` | minor number of a replicated disk whose blocked requests are to fail |
  * | `unblock` | minor numbers of the disks for which a kill waits, its targets (as a query string) |
@@ -60,7 +61,7 @@ export type KeeperRequest =
     readonly minors: readonly number[];
     readonly targets: ReadonlyMap<ResourceId, FreezeTarget>;
   }
-  | { readonly verb: "add" | "made" | "gone"; readonly id: ResourceId }
+  | { readonly verb: "add" | "made" | "gone" | "drop"; readonly id: ResourceId }
   | { readonly verb: "main"; readonly id: ResourceId; readonly main: ProcessName }
   | {
     readonly verb: "arm";
@@ -81,6 +82,7 @@ export function printAsk(ask: KeeperRequest): string {
     case "add":
     case "made":
     case "gone":
+    case "drop":
       return `${ask.verb} ${ask.id}`;
     case "main":
       return `main ${ask.id} ${ask.main.pid} ${ask.main.start}`;
@@ -149,6 +151,7 @@ function parseWords(verb: string, words: readonly string[]): KeeperRequest | nul
     case "add":
     case "made":
     case "gone":
+    case "drop":
       return isResourceId(first) ? { verb, id: first } : null;
     case "main": {
       const main = nameOf(second, third);

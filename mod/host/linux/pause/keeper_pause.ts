@@ -115,6 +115,22 @@ export class KeeperPause {
     return true;
   }
 
+  /** Kills the paused service with this member, unless it is the only one. True if it has. */
+  dropService(member: ResourceId): boolean {
+    if (this.#state?.phase !== "paused" || this.#isFreezing) return false;
+    const { plan } = this.#state;
+    const service = plan.services.find(({ members }) => members.includes(member));
+    if (service === undefined || plan.services.length === 1) return false;
+
+    const ids = new Set([...service.members, ...this.#listJobs(service.members)]);
+    // systemd removes the group of a killed unit, so the units come first.
+    this.#parts.held.strikeUnits(this.members.difference(ids));
+    for (const id of ids) this.#drop(id);
+    const services = plan.services.filter((each) => each !== service);
+    this.#save({ ...this.#state, plan: { ...plan, services }, groups: this.#groups });
+    return true;
+  }
+
   /** Drops the plan, and kills what is frozen. The record stays until {@link onAllGone}. */
   end(): void {
     if (this.#state?.phase === "planned") this.#save(null);

@@ -47,6 +47,10 @@ export class LinuxPause implements PausePort {
     this.#keeper.ask({ verb: "resume" }).then(done);
   }
 
+  drop(id: ResourceId): void {
+    if (this.#keeper.canPause) this.#keeper.tell({ verb: "drop", id });
+  }
+
   attend(): void {
     if (this.#keeper.canPause) this.#keeper.tell({ verb: "attend" });
   }
