@@ -1,7 +1,7 @@
 #!/bin/bash
 # The first process of a lab host. It runs twice: as init of the bare kernel, it builds the host's
 # root and moves into it; there it runs again (INSIDE=1), until the host shuts down. LABDIR,
-# LABHOST and LABNICS come with the kernel's command line. See README.md here.
+# LABHOST, LABNICS and LABMODULES come with the kernel's command line. See README.md here.
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8
 
 # A new process takes 50 ms here, so mount reads everything that it mounts from a list. It makes the
@@ -18,7 +18,7 @@ build_root() {
   local kernel
   read -r kernel < /proc/sys/kernel/osrelease
   mkdir -p kernel/lib/modules own root
-  ln -s "/usr/lib/uml/modules/$kernel" kernel/lib/modules/
+  ln -s "$LABMODULES/$kernel" kernel/lib/modules/
   modprobe -d /tmp/kernel overlay || exit 1
   mount -t ext4 /dev/ubda own || exit 1
   mkdir -p own/.changes own/.work own/.home
@@ -47,7 +47,7 @@ cgroup /sys/fs/cgroup cgroup2
   local kernel
   read -r kernel < /proc/sys/kernel/osrelease
   mkdir -p /etc/iscsi/{nodes,ifaces,send_targets} /run/lock /run/sshd /usr/lib/modules
-  ln -sfn "/usr/lib/uml/modules/$kernel" "/usr/lib/modules/$kernel"
+  ln -sfn "$LABMODULES/$kernel" "/usr/lib/modules/$kernel"
   ln -sfn /proc/self/fd /dev/fd
   ln -sfn /proc/self/fd/0 /dev/stdin
   ln -sfn /proc/self/mounts /etc/mtab

@@ -7,6 +7,7 @@
 import { relocateWorkers } from "../build/entries.ts";
 import { coresFor } from "./cores.ts";
 import { LabHost } from "./host.ts";
+import { INSTALLED_KERNEL, provideChosenKernel } from "./kernel.ts";
 import { LabNetwork } from "./network.ts";
 import { must } from "./shell.ts";
 import { buildFile, UNPACKING } from "../build/build_file.ts";
@@ -187,7 +188,9 @@ export class Lab {
   }
 
   async #build(saved: Saved, options: LabOptions): Promise<void> {
-    const { diskBytes = DISK_BYTES, systemd = [], kernel = ["linux.uml"], installDisks } = options;
+    const { diskBytes = DISK_BYTES, systemd = [], installDisks } = options;
+    const { command, modules } = provideChosenKernel() ?? INSTALLED_KERNEL;
+    const kernel = options.kernel ?? [...command, `LABMODULES=${modules}`];
     await Deno.writeTextFile(`${this.folder}/lab.json`, JSON.stringify(saved));
     await Deno.mkdir(`${this.share}/keys`, { recursive: true });
     for (const script of SCRIPTS) {

@@ -5,11 +5,11 @@
  *
  * @module
  */
-import { Buffer } from "node:buffer";
 import { dirname } from "node:path";
-import { readableText } from "../../../mod/host/linux/fs/readable.ts";
+import { readableNames, readableText } from "../../../mod/host/linux/fs/readable.ts";
 import { provideDebianRoot } from "../../../tests/twin/bed/debian_root.ts";
 import { RECOMMENDED } from "../../build/packages/deb.ts";
+import { commandWithLibraries, makeLoaderRelative, provideChosenKernel } from "../kernel.ts";
 import { must } from "../shell.ts";
 import { chrootCommand, runWithPrivateMounts } from "./chroot.ts";
 
@@ -26,13 +26,12 @@ const MASKED = [
 /** These would find nothing to do, at each boot and each reload of systemd. */
 const MASKED_GENERATORS =
   "debug getty gpt-auto hibernate-resume rc-local run ssh system-update tpm2";
-const LOADER = "lib64/ld-linux-x86-64.so.2";
 const SIZE = "4G";
 
 export interface DebianImage {
   /** The path of the disk, of which each host gets a copy. */
   readonly disk: string;
-  /** The command that starts Debian 13's user-mode kernel, whose modules are on that disk. */
+  /** The command that starts a user-mode kernel, by default Debian 13's, whose modules are on that disk. */
   readonly kernel: readonly string[];
 }
 
@@ -44,15 +43,16 @@ export function provideMinimalImage(): Promise<DebianImage> {
 /** Returns an image that satisfies these dependencies. The user's cache keeps it; nobody may modify it. */
 export async function provideImage(name: string, depends: readonly string[]): Promise<DebianImage> {
   const root = await provideDebianRoot();
-  const folder = `${dirname(root)}/${name}-disk`;
+  const chosen = provideChosenKernel();
+  const releases = chosen === null ? [] : readableNames(chosen.modules);
+  const folder = `${dirname(root)}/${[name, ...releases].join("-")}-disk`;
   Deno.mkdirSync(folder, { recursive: true });
   using lock = Deno.openSync(`${folder}/lock`, { create: true, write: true });
   await lock.lock(true);
 
   const disk = `${folder}/image`;
   const linux = `${folder}/linux`;
-  const libraries = `LD_LIBRARY_PATH=${root}/usr/lib/x86_64-linux-gnu`;
-  const image = { disk, kernel: ["setarch", "-R", "env", "-C", root, libraries, linux] };
+  const image = { disk, kernel: chosen?.command ?? commandWithLibraries(root, linux) };
   const stamp = `${folder}/recipe`;
   const recipe = scriptInstallation(depends);
   if (readableText(stamp) === recipe) return image;
@@ -68,21 +68,12 @@ export async function provideImage(name: string, depends: readonly string[]): Pr
     ["cp", "/etc/hosts", "/etc/resolv.conf", `${merged}/etc`],
     chrootCommand(merged, recipe),
     ["mv", `${merged}/linux.uml`, linux],
+    ...(chosen === null ? [] : [["cp", "-aT", chosen.modules, `${merged}/usr/lib/modules`]]),
     ["mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", merged, disk, SIZE],
   ]);
   makeLoaderRelative(linux);
   Deno.writeTextFileSync(stamp, recipe);
   return image;
-}
-
-/**
- * Lets a program find its loader below the working directory. The kernel needs Debian 13's libc, and
- * miscounts its memory if it is started through that loader instead.
- */
-function makeLoaderRelative(program: string): void {
-  const bytes = Buffer.from(Deno.readFileSync(program));
-  bytes.write(`${LOADER}\0`, bytes.indexOf(`/${LOADER}`));
-  Deno.writeFileSync(program, bytes);
 }
 
 function scriptInstallation(depends: readonly string[]): string {
