@@ -149,3 +149,13 @@ testCopy("a writer beside a tree is found only if its file has a name inside", a
     await assert.rejects(check(), /writes to/);
   }
 });
+
+testCopy("a mount that the kernel repeats below a bind mount is nobody's use", async (bed) => {
+  const check = () => mustBeUnused([`${bed.top}/srv/www`], ({ usage }) => usage === "mounts");
+  bed.sh(`mkdir srv www host/data/www; mount --make-shared host; mount --bind host/data srv
+    mount --bind disk/data srv/www; mountpoint host/data/www`);
+  await check();
+
+  bed.sh("mount --bind srv/www www");
+  await assert.rejects(check(), /has a bind mount/);
+});

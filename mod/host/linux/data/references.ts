@@ -1,4 +1,5 @@
 /** Lists the inodes that a process holds: by a descriptor, a mapping, a directory or a mount. @module */
+import { basename, dirname } from "node:path";
 import type { Usage } from "../../../base/shell/data_worker.ts";
 import { identifyFile } from "../../ffi/statx.ts";
 import { type Mount, mountBelow, parseMounts, readMounts } from "../fuse/mountinfo.ts";
@@ -90,6 +91,10 @@ export function listMounts(processes: readonly HostProcess[], path: string): rea
       `${mount.target.replace(/\/$/, "")}${suffixes.get(mount.inode)}/`
     );
     if (!process.isContainer) places.push(`${path}/`);
+    const copies = mounts.filter((each) =>
+      each.followsHost && isMountedOn(path, each, process.pid)
+    );
+    places.push(...copies.map(({ target }) => `${target}/`));
     const direct = mounts.filter(({ target }) =>
       !places.some((each) => `${target}/`.startsWith(each))
     );
@@ -108,6 +113,16 @@ export function listMounts(processes: readonly HostProcess[], path: string): rea
       }),
     ];
   });
+}
+
+/**
+ * True if the mount point is `path` under another name. If /srv is a bind mount of /data/srv, the
+ * kernel repeats a mount on /srv/www at /data/srv/www, and removes both together.
+ */
+function isMountedOn(path: string, { target }: Mount, pid: number): boolean {
+  if (basename(target) !== basename(path)) return false;
+  const parent = identifyFile(`/proc/${pid}/root${dirname(target)}`);
+  return parent !== null && parent.id === identifyFile(dirname(path))?.id;
 }
 
 interface IdentifiedMount extends Mount {
