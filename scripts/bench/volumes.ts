@@ -33,7 +33,7 @@ export function benchVolumes(words: readonly string[]): Promise<void> {
       `processor time with ${IDLE.volumes} idle volumes`,
       `${ratios.join(" (writer) and ")} × that with none`,
     );
-  }, "1536M");
+  }, { memory: "1536M" });
 }
 
 /** Returns the milliseconds until both copies are current. */

@@ -1,6 +1,6 @@
 /**
  * Starts user-mode kernels that were built for a newer Debian than this machine's. `README.md` says how
- * PENTAD_LAB_KERNEL chooses one for all labs.
+ * PENTAD_LAB_KERNEL chooses one for the labs.
  *
  * @module
  */
@@ -15,10 +15,7 @@ export interface LabKernel {
   readonly modules: string;
 }
 
-export const INSTALLED_KERNEL: LabKernel = {
-  command: ["linux.uml"],
-  modules: "/usr/lib/uml/modules",
-};
+export const INSTALLED_KERNEL: LabKernel = describeKernel(["linux.uml"], "");
 
 /** Returns the kernel that PENTAD_LAB_KERNEL names; null if that is not set. */
 export function provideChosenKernel(): LabKernel | null {
@@ -33,8 +30,12 @@ export function provideChosenKernel(): LabKernel | null {
     makeLoaderRelative(draft);
     Deno.renameSync(draft, linux);
   }
-  const command = [...commandWithLibraries(root, linux), "seccomp=on"];
-  return { command, modules: `${root}${INSTALLED_KERNEL.modules}` };
+  return describeKernel([...commandWithLibraries(root, linux), "seccomp=on"], root);
+}
+
+function describeKernel(command: readonly string[], root: string): LabKernel {
+  const modules = `${root}/usr/lib/uml/modules`;
+  return { command: [...command, `LABMODULES=${modules}`], modules };
 }
 
 /** Returns the command that starts a kernel with the libc below `root`, if its loader is relative. */

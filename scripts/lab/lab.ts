@@ -28,7 +28,7 @@ export interface LabOptions {
   readonly diskBytes?: number;
   /** The numbers of the hosts whose first process becomes systemd. */
   readonly systemd?: readonly number[];
-  /** The command that starts a host's kernel; by default this machine's user-mode-linux. */
+  /** The command that starts a host's kernel; by default the chosen one, or this machine's. */
   readonly kernel?: readonly string[];
   /** Puts a system on each host's disk, which the host boots instead of this machine's files. */
   readonly installDisks?: (lab: Lab) => Promise<void>;
@@ -189,8 +189,7 @@ export class Lab {
 
   async #build(saved: Saved, options: LabOptions): Promise<void> {
     const { diskBytes = DISK_BYTES, systemd = [], installDisks } = options;
-    const { command, modules } = provideChosenKernel() ?? INSTALLED_KERNEL;
-    const kernel = options.kernel ?? [...command, `LABMODULES=${modules}`];
+    const kernel = options.kernel ?? (provideChosenKernel() ?? INSTALLED_KERNEL).command;
     await Deno.writeTextFile(`${this.folder}/lab.json`, JSON.stringify(saved));
     await Deno.mkdir(`${this.share}/keys`, { recursive: true });
     for (const script of SCRIPTS) {

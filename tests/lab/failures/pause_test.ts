@@ -1,5 +1,6 @@
 /** The emergency stop and the pause, on a real kernel with DRBD. The program has the scenes. */
 import assert from "node:assert/strict";
+import { INSTALLED_KERNEL } from "../../../scripts/lab/kernel.ts";
 import { Lab } from "../../../scripts/lab/lab.ts";
 import { labMissing } from "../../../scripts/lab/missing.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
@@ -16,7 +17,8 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   fn: async () => {
-    const lab = await Lab.make({ hosts: 1, memory: "512M" });
+    // Debian's newer user-mode kernels have no iptables.
+    const lab = await Lab.make({ hosts: 1, memory: "512M", kernel: INSTALLED_KERNEL.command });
     try {
       const program = (await lab.program(PROGRAM)).join(" ");
       const traces = "cat /run/pause/keeper.log /proc/drbd; dmesg | tail -n 70";

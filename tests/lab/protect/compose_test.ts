@@ -6,6 +6,7 @@
  * a compose program.
  */
 import assert from "node:assert/strict";
+import { INSTALLED_KERNEL } from "../../../scripts/lab/kernel.ts";
 import { labMissing } from "../../../scripts/lab/missing.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { SHAPES } from "../../host/compose/shapes.ts";
@@ -18,6 +19,8 @@ import { Site } from "./site.ts";
 /** A lab host needs half a minute to start a project, and a takeover starts them all. */
 const WORK_SECONDS = 3 * BEGIN_SECONDS;
 const WANTED = Deno.env.get("PENTAD_LAB_PROJECTS") || "application=podman";
+/** Debian's newer user-mode kernels cannot publish a container's port. */
+const WITH_NAT = { kernel: INSTALLED_KERNEL.command };
 
 const missing = labMissing() ??
   programsMissing("drbdadm", "systemctl", "podman-compose", "iptables-legacy", "busybox", "curl");
@@ -150,5 +153,5 @@ Deno.test({
         await take();
         site.tell(what);
       }
-    }),
+    }, WITH_NAT),
 });

@@ -87,4 +87,4 @@ async function play(site: Site): Promise<void> {
   tell("the plain servers have started at boot");
 }
 
-await Site.use(play, MEMORY);
+await Site.use(play, { memory: MEMORY });

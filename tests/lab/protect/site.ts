@@ -1,7 +1,7 @@
 /** A pair with real systemd and a witness, on which a service is protected as the manual says. @module */
 import { UNIT } from "../../../mod/cli/install/places.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
-import { Lab } from "../../../scripts/lab/lab.ts";
+import { Lab, type LabOptions } from "../../../scripts/lab/lab.ts";
 import { type Ran, until } from "../../../scripts/lab/shell.ts";
 import { setUp } from "../../support/set_up.ts";
 import { BEGIN_SECONDS, formPair, isWhole, serveWitness, useWitness } from "../forming.ts";
@@ -39,12 +39,16 @@ export class Site {
    * Forms the pair, calls `play`, and removes the lab. With PENTAD_LAB_HOLD, a failure leaves the
    * hosts running until this process is interrupted.
    */
-  static async use(play: (site: Site) => Promise<void>, memory = MEMORY): Promise<void> {
+  static async use(
+    play: (site: Site) => Promise<void>,
+    options: Pick<LabOptions, "memory" | "kernel"> = {},
+  ): Promise<void> {
     const lab = await Lab.make({
       hosts: 3,
-      memory,
+      memory: MEMORY,
       diskBytes: DISK_BYTES,
       systemd: [1, 2],
+      ...options,
     });
     const site = new Site(lab);
     try {
