@@ -74,7 +74,7 @@ export async function verifyDisk(cli: Cli, name: string, { dryRun }: DryRun): Pr
   if (dryRun) return;
   const { comparison, set_aside: setAside } = await untilDisk(
     cli,
-    { name, doing: "the copies are being compared" },
+    { name, doing: "the copies are being compared, but only while the disk is in use" },
     (disk) => (disk.comparison?.ended_at ?? null) !== null,
   );
   const differed = comparison?.differed_bytes ?? 0;
