@@ -88,7 +88,7 @@ async function rebuild({ bed, twins, chosen }: Scene): Promise<void> {
   }
   for (const node of NODES) await bed.cutPower(node);
   await finishAll(NODES.map((node) => bed.renew(node)));
-  await bed.shell("nodeA", "blkdiscard -f /dev/drbd200; rm -r /given/drbd/nginx");
+  await bed.shell("nodeA", "blkdiscard --force --zeroout /dev/drbd200; rm -r /given/drbd/nginx");
   await bed.formCluster();
   await chosen.plain.shell("rm -r /var/www/html/ledger");
 
