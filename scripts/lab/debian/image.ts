@@ -60,6 +60,7 @@ export async function provideImage(name: string, depends: readonly string[]): Pr
   await must("rm", "-f", stamp, disk, linux);
   const scratch = `${folder}/scratch`;
   const merged = `${scratch}/merged`;
+  const modules = `${merged}/usr/lib/modules`;
   const layers = `lowerdir=${root},upperdir=${scratch}/upper,workdir=${scratch}/work`;
   await runWithPrivateMounts([
     ["mount", "--mkdir", "-t", "tmpfs", "tmpfs", scratch],
@@ -68,7 +69,7 @@ export async function provideImage(name: string, depends: readonly string[]): Pr
     ["cp", "/etc/hosts", "/etc/resolv.conf", `${merged}/etc`],
     chrootCommand(merged, recipe),
     ["mv", `${merged}/linux.uml`, linux],
-    ...(chosen === null ? [] : [["cp", "-aT", chosen.modules, `${merged}/usr/lib/modules`]]),
+    ...(chosen === null ? [] : [["rm", "-r", modules], ["cp", "-a", chosen.modules, modules]]),
     ["mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", merged, disk, SIZE],
   ]);
   makeLoaderRelative(linux);
