@@ -109,6 +109,8 @@ class AddressRun {
     stage.wait(storm.afterMs);
     const other = this.#other(holder);
     if (aside !== "none") world.after(asideAtMs, () => this.#strike(other, aside, gapMs));
+    // Otherwise the next daemon would give up the address before it gets half of the votes.
+    holder.host.keeper.hidesLease = cut === "halves";
     if (blow === "stall") this.#stall(holder, storm);
     else {
       this.#cut(holder, cut);

@@ -25,6 +25,8 @@ export class HostKeeper {
   #pause: PauseRecord | null = null;
   /** If set, nothing can be frozen, and no pause is ever confirmed. */
   isFreezerStuck = false;
+  /** If set, a new daemon does not learn when the lease ends, as with a keeper of an older version. */
+  hidesLease = false;
   /** Tells the current daemon that a pause has begun or ended. */
   onPauseChange: () => void = () => {};
   /** Called when the daemon fails the blocked requests of a replicated disk. */

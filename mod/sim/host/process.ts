@@ -241,7 +241,8 @@ export class SimProcesses implements ProcessPort {
   }
 
   readInheritedLease(): Instant | null {
-    return this.#parts.keeper.lease;
+    const { keeper } = this.#parts;
+    return keeper.hidesLease ? null : keeper.lease;
   }
 
   #start(spec: ProcessSpec, end: Done): void {
