@@ -1,9 +1,11 @@
 /** Services that version 0.2.0 has protected gain this version's behavior from its package alone. */
 import { THIRD_RELEASE } from "../../../mod/base/build/build.ts";
+import { EXIT } from "../../../mod/base/problem/problem.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { type Caveat, inOrder, linger, restart } from "../actions/action.ts";
 import { COMMAND_LIMIT_S } from "../bed/bed.ts";
 import type { Scene } from "../lifecycle/procedure.ts";
+import type { Side } from "../side.ts";
 import { testStory } from "./story.ts";
 
 function awaitNewRecord({ bed }: Scene): Promise<void> {
@@ -13,11 +15,17 @@ function awaitNewRecord({ bed }: Scene): Promise<void> {
   });
 }
 
+/** The command ends with the verdict, which changes only with the restart. */
+function protectAgain(side: Side): Promise<string> {
+  const code = side.name === "plain" ? 0 : EXIT.degraded;
+  return side.follow(`code=0; pentad protect nginx --yes || code=$?; test $code = ${code}`);
+}
+
 /** That version gave its units no mounts of their own, so the verdict is unknown until they have. */
 const UNOBSERVED: Caveat = {
   subject: /to files are not observed/,
   isKept: true,
-  remedy: inOrder((side) => side.follow("pentad protect nginx --yes"), linger, restart),
+  remedy: inOrder(protectAgain, linger, restart),
 };
 
 function allowDoubt({ chosen }: Scene): Promise<void> {
