@@ -1,4 +1,5 @@
 /** Runs the programs of PostgreSQL for one instance, as the user that owns it. @module */
+import { NEWEST_TIMELINE } from "../../../base/postgresql/timeline.ts";
 import { UNLOGGED_TABLES } from "../../../base/postgresql/unlogged_tables.ts";
 import type { Millis } from "../../../base/time.ts";
 import { dataFolder, POSTGRESQL_DEFAULTS } from "../../../ha/mod.ts";
@@ -116,7 +117,7 @@ ${UNLOGGED_TABLES}
 cd "$data"
 if [ "$1" = detached ]; then save_unlogged; else discard_unlogged; fi
 touch "$data/standby.signal"; sync -d "$data"
-timeline=$(ls "$data/pg_wal" | grep -Ex '[0-9A-F]{24}' | sort | tail -n 1 | cut -c 1-8)
+timeline=$(ls "$data/pg_wal" | ${NEWEST_TIMELINE})
 for file in "$data"/pg_wal/*.history; do
   [ ! -e "$file" ] || [ -s "$file" ] || [ $((0x$(basename "$file" .history))) -lt $((0x0$timeline)) ] ||
     rm -f "$file" "$data/pg_wal/archive_status/\${file##*/}".*

@@ -7,6 +7,7 @@ import {
   RULE_MARK as MARK,
 } from "../../../base/postgresql/accounts.ts";
 import { HAS_DATA } from "../../../base/shell/database_functions.ts";
+import { NEWEST_TIMELINE } from "../../../base/postgresql/timeline.ts";
 import {
   UNLOGGED_SAVED,
   UNLOGGED_TABLES,
@@ -131,7 +132,7 @@ discard_unlogged`;
  * its next start is an archive recovery of its own log, which removes these settings when it ends.
  */
 export const KEEP_NEWEST_TIMELINE = `cd "$2"
-newest=$(ls pg_wal | grep -Ex '[0-9A-F]{24}' | sort | tail -n 1 | cut -c 1-8)
+newest=$(ls pg_wal | ${NEWEST_TIMELINE})
 if control=$(LC_ALL=C "$1/pg_controldata" . 2>/dev/null); then
   echo "$control" | grep -Eq 'state: +(in archive|shut down in) recovery' || exit 0
 fi
