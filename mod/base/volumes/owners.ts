@@ -66,6 +66,10 @@ export class VolumeOwners {
     return owners.find((each) => each.node === node) ?? owners[0] ?? null;
   }
 
+  hasOwnerOn(volume: Labelled, node: string): boolean {
+    return this.find(volume, node)?.node === node;
+  }
+
   #forget(definition: Definition): void {
     this.#byVmid.delete(definition.guest.vmid);
     for (const label of definition.named) {

@@ -37,6 +37,8 @@ export interface RecordParts extends TreeParts {
 export class CopyRecords {
   readonly boot = readBoot();
   readonly store: RecordStore<ReplicatedDisk>;
+  /** The service of the volumes replaces this, because it knows their guests. */
+  isContested: (name: string) => boolean = () => false;
   readonly #parts: RecordParts;
   readonly #pipes: AnswerPipes;
   readonly #decisions: CopyDecisions<AskedQuestion>;

@@ -66,6 +66,15 @@ export class LocalVolume {
     return [...new Set(owners.concat(findMigrant(this.record) ?? []))];
   }
 
+  /** True if the other node has a current copy and one of the volume's guests, and may be alive. */
+  get isContested(): boolean {
+    const { copies, owners } = this.parts;
+    const peer = copies.records.read(this.diskName).disk?.current.find((node) =>
+      node !== this.self
+    );
+    return peer !== undefined && owners.hasOwnerOn(this.record, peer) && !this.#isDead(peer);
+  }
+
   get isSoleOwner(): boolean {
     return this.parts.copies.records.store.isSoleOwner(this.diskName);
   }
@@ -115,17 +124,16 @@ export class LocalVolume {
 
   /** Adds what is in memory to the facts about the mapping. */
   view(facts: MappingFacts, isOverdue = false): VolumeView {
-    const { self, record: { claim }, parts: { runtime, copies } } = this;
+    const { self, record: { claim }, parts: { copies } } = this;
     const { isPrimary = false, isPeerPrimary = false, isReached = false } = this.drbd ?? {};
     const owner = this.owner?.node ?? null;
-    const member = runtime.spec.members.find(({ name }) => name === owner);
     const isCurrent = copies.records.read(this.diskName).disk?.current.includes(self) === true;
     return {
       ...facts,
       self,
       claim,
       owner,
-      isOwnerDead: member === undefined || runtime.node.ha.isDead(member.id),
+      isOwnerDead: this.#isDead(owner),
       isQuorate: this.hadQuorumLately(),
       isCurrent,
       isPrimary,
@@ -133,6 +141,12 @@ export class LocalVolume {
       isReached,
       isOverdue,
     };
+  }
+
+  #isDead(node: string | null): boolean {
+    const { runtime } = this.parts;
+    const member = runtime.spec.members.find(({ name }) => name === node);
+    return member === undefined || runtime.node.ha.isDead(member.id);
   }
 
   /** `change` may be called again with a newer record, and returns null to change nothing. */
@@ -156,7 +170,10 @@ export class LocalVolume {
       Deno.writeTextFileSync(`${folder}/${nameDevice(this.record)}`, `${this.disk.minor}\n`);
     });
     const promotion = await run("drbdsetup", "primary", String(this.disk.minor));
-    return promotion.code === 0 ? null : promotion.said;
+    if (promotion.code === 0) return null;
+    return this.isContested && !this.drbd?.isReached
+      ? `a guest on ${this.peer} may be using it, and that copy is not connected`
+      : promotion.said;
   }
 
   async demote(): Promise<void> {

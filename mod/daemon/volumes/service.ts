@@ -51,6 +51,8 @@ export class Volumes {
 
   constructor(parts: Omit<Parts, "owners">) {
     this.#parts = { ...parts, owners: new VolumeOwners() };
+    parts.copies.records.isContested = (name) =>
+      this.#entries.get(name)?.volume.isContested === true;
   }
 
   /** Called for every fact (notification) that the node's runtime emits. */

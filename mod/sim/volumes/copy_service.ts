@@ -49,6 +49,11 @@ export class CopyService implements CopyNode {
     return this.#device.host.tree.disks[this.#device.volume.index];
   }
 
+  isContested(): boolean {
+    const { host, volume } = this.#device;
+    return host.stage.isContested(host, volume.index);
+  }
+
   look(): void {
     this.#proofs.offer(this.#carryOut(this.#decisions.proofs.check(DISK)));
     this.#answers.offer(this.#answer());

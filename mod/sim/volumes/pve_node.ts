@@ -30,6 +30,7 @@ export class PveNode {
     this.devices = devices;
     this.#writers = writers;
     this.programs = new TaskGroup(host.stage.world);
+    host.isGivenUp = () => this.isGivenUp;
     host.onTree = () => this.#services.forEach((service) => service.look());
     this.#startDaemon();
   }

@@ -77,6 +77,14 @@ export class Stage {
     return this.#owners[tree.owner].find(volume, name)?.node ?? null;
   }
 
+  /** True if a guest may be running on the other host's current copy, as a host sees it. */
+  isContested({ tree, name }: Host, index: VolumeIndex): boolean {
+    const peer = this.hosts[name === "a" ? "b" : "a"];
+    const volume = { name: this.#labels[index], claim: tree.claims[index] };
+    return tree.disks[index].disk?.current.includes(peer.name) === true && !peer.isGivenUp() &&
+      this.#owners[tree.owner].hasOwnerOn(volume, peer.name);
+  }
+
   /** Draws the duration of a command or a message. */
   drawDelay(): Millis {
     return draw(this.prng, this.prng.chance(0.03) ? [30, 600] : [1, 30]);
@@ -112,6 +120,7 @@ export class Host {
   readonly faults = { isolation: 0, power: 0, restart: 0, lag: 0 };
   tree: Tree;
   boots = 0;
+  isGivenUp: () => boolean = () => false;
   onTree: () => void = () => {};
 
   constructor(stage: Stage, name: NodeName) {

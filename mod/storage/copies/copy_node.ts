@@ -17,6 +17,8 @@ export interface CopyNode {
   /** Identifies the present boot of its host, in 16 hexadecimal digits. */
   readonly boot: string;
   read(name: string): KnownDisk;
+  /** True if the disk is a volume, and a guest may be running on the other node's current copy. */
+  isContested?(name: string): boolean;
   /** Milliseconds since 1970. */
   now(): number;
 }

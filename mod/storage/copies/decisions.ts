@@ -196,7 +196,7 @@ export class CopyDecisions<Question extends CopyQuestion> {
       !this.proofs.isProven(name, disk);
     if (lacksProof) return isOverdue && !mustAwaitProof(disk, event) ? ANSWERS.beOld : null;
     const { first, answer } = event === "fence-peer"
-      ? judgeAlone(disk, { self, isWriter, now })
+      ? judgeAlone(disk, { self, isWriter, isContested: this.#node.isContested?.(name), now })
       : event === "before-promotion"
       ? { first: null, answer: judgePromotion(disk, self, state) }
       : judgeResync(disk, { self, target, now, isOverdue, peer: state?.peer });

@@ -21,9 +21,9 @@ export type JudgedCopies =
 /**
  * Replies to DRBD, as exit statuses of its `fence-peer` handler (drbd.conf(5)). Status 5, "the peer
  * does not answer and is probably dead", is never used: DRBD would resume writing, and the copies
- * could diverge.
+ * could diverge. Status 1 fails a promotion, and marks neither copy as old.
  */
-export const ANSWERS = { goOn: 4, beOld: 6 } as const;
+export const ANSWERS = { goOn: 4, beOld: 6, refuse: 1 } as const;
 export type CopyAnswer = typeof ANSWERS[keyof typeof ANSWERS];
 
 /**
@@ -40,20 +40,25 @@ export interface Judgement<Copies, Answer> {
  * Replies to DRBD on the node `self`, which has lost its peer and wants to write, or to become the
  * writer. A writer whose copy is old keeps waiting: if its peer comes back, nothing is lost.
  *
+ * A node does not become the writer at the cost of the copy that a guest elsewhere needs
+ * (`isContested`): that guest may be running, and its writes would be blocked for good.
+ *
  * The record is stored again even if it is already correct. This invalidates any earlier change
  * that marks the peer's copy as current and is still in flight, because that change expects the
  * previous version.
  */
 export function judgeAlone<Copies extends DiskCopies>(
   copies: Copies | null,
-  { self, isWriter, now }: {
+  { self, isWriter, isContested = false, now }: {
     readonly self: string;
     readonly isWriter: boolean;
+    readonly isContested?: boolean | undefined;
     readonly now: number;
   },
 ): Judgement<Copies, CopyAnswer> {
   if (copies?.current.includes(self)) {
     if (isOwnedByOther(copies, self)) return { first: null, answer: null };
+    if (isContested && !isWriter) return { first: null, answer: ANSWERS.refuse };
     return { first: only(copies, self, now), answer: ANSWERS.goOn };
   }
   return { first: null, answer: isWriter || copies === null ? null : ANSWERS.beOld };

@@ -103,9 +103,17 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "handover: a volume is taken from a guest whose copy is not connected",
-    ...SEEDS,
+    ...TABLE,
     find: "return view.isReached ? null",
     put: "return true ? null",
+  },
+  {
+    name: "handover: a volume is taken from its guest if the link breaks during an activation",
+    file: "storage/copies/judge.ts",
+    shape: "tests/storage/copies/decisions_test.ts",
+    seeds: 1,
+    find: "if (isContested && ",
+    put: "if (false && ",
   },
   {
     name: "handover: a volume is surrendered to any claim",

@@ -19,6 +19,7 @@ const STEPS = [
   allocate,
   rollBackElsewhere,
   migrate,
+  promoteApart,
   cloneTemplate,
   fillPool,
   cutInSnapshot,
@@ -123,6 +124,25 @@ async function migrate(storage: LabStorage, first: LabNode, second: LabNode): Pr
   assert.equal((await site.run(second, "drbdsetup role 200")).out.trim(), "Secondary/Secondary");
   await site.run(first, "pentad config rm nodes/h2/qemu-server/200.conf");
   await storage.expectCopies(after);
+}
+
+/** This is what DRBD sees if the link breaks between the checks of an activation and its promotion. */
+async function promoteApart(storage: LabStorage, first: LabNode, second: LabNode): Promise<void> {
+  const { site } = storage;
+  const definition = "nodes/h2/qemu-server/100.conf";
+  await site.run(first, `echo 'scsi0: pentad:${VOLUME}' | pentad config set ${definition}`);
+  for (const node of site.nodes) await storage.call(node, "deactivate_volume", VOLUME);
+
+  const promotion = await site.try(
+    first,
+    `drbdadm disconnect ${VOLUME}; drbdsetup primary 200 2>&1`,
+  );
+  assert.match(promotion.out, /peer is not outdated/);
+  assert.match((await site.run(first, "cat /proc/drbd")).out, /200: .*ro:Secondary.* ds:UpToDate/);
+  assert.deepEqual((await first.ask("GET", `/v1/disks/${VOLUME}`)).current, ["h1", "h2"]);
+
+  await storage.expectCopies(await storage.write(second, 0, 1));
+  await site.run(first, `pentad config rm ${definition}`);
 }
 
 /** DRBD must not copy a clone, and yet both hosts have its data, also once the template is gone. */

@@ -16,6 +16,7 @@ const DISK = replicatedDisk(["a", "b"]);
 class Scene {
   disk = DISK;
   clock = 0;
+  isContested = () => false;
   readonly self = "a";
   readonly boot = "1".repeat(16);
   readonly decisions = new CopyDecisions<CopyQuestion>(this);
@@ -70,6 +71,19 @@ Deno.test("DRBD gets no answer until a majority has stored the record", () => {
   assert.equal(asked.next(false).done, true, "the record was not stored, so there is no answer");
   const [, answer] = stepsOf(scene.ask("fence-peer"));
   assert.ok(answer?.step === "answer" && answer.status === 4);
+});
+
+Deno.test("only a writer continues without the copy that a guest elsewhere may be using", () => {
+  const scene = new Scene();
+  scene.isContested = () => true;
+  const ask = (role: string) => {
+    scene.show(role, "no", "Connecting", "UpToDate", "DUnknown");
+    return stepsOf(scene.ask("fence-peer", role)).map((it) =>
+      it.step === "answer" ? it.status : it.step
+    );
+  };
+  assert.deepEqual(ask("Secondary"), ["barrier", 1]);
+  assert.deepEqual(ask("Primary"), ["change", 4]);
 });
 
 Deno.test("the record is stored again even if its content is already correct", () => {

@@ -14,3 +14,12 @@ Deno.test("a guest does not migrate back to a mapping that is left from its earl
     assert.deepEqual(playVolumes(plan).violations, [], `seed ${seed}`);
   }
 });
+
+Deno.test("a guest keeps its volume if the link breaks while the other host activates it", () => {
+  const faults = [
+    { fault: "stray", side: "source", migration: 1, moment: "renamed", delayMs: 843, lastsMs: 471 },
+    { fault: "link", side: "target", migration: 1, moment: "sent", delayMs: 967, lastsMs: 277 },
+  ] as const;
+  const guest = { migrations: 2, tpm: "none", lingers: false, lender: "a" } as const;
+  assert.deepEqual(playVolumes({ seed: 901987177, ...guest, faults }).violations, []);
+});
