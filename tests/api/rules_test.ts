@@ -56,7 +56,7 @@ Deno.test("GET /v1/status names enabled rules with a node or resource that does 
   const rule = (id: string, resources: string, nodes: string) =>
     `node-affinity: ${id}\n\tresources ${resources}\n\tnodes ${nodes}\n`;
   const remarks = async () => (await send("GET", "/v1/status")).body.ha.remarks;
-  node.put("ha/rules.cfg", rule("good", "exec:a", "nodeA"));
+  node.put("ha/rules.cfg", rule("good", "exec:a", "nodeA") + rule("disk-web", "disk:web", "nodeA"));
   assert.equal(await remarks(), undefined);
   const off = `${rule("off", "exec:none", "nodeA")}\tdisable 1\n`;
   node.put(

@@ -219,7 +219,12 @@ function strangersAmong(rules: readonly Rule[], world: RuleWorld): SectionFault[
   const known = new Set(world.resources);
   const ofGroups = groupRulesIn(rules);
   const strangers = rules.flatMap((rule) => {
-    const why = ofGroups.has(rule.id) ? null : strangerIn(rule, world.nodes, known);
+    // A disk's own rule lasts as long as the disk, also while a guest has it instead of a resource.
+    const [only, ...others] = rule.resources;
+    const isDisksOwn = rule.kind === "node-affinity" && others.length === 0 &&
+      only === rule.id.replace(/^disk-/, "disk:");
+    const resources = isDisksOwn ? new Set([only]) : known;
+    const why = ofGroups.has(rule.id) ? null : strangerIn(rule, world.nodes, resources);
     return why === null ? [] : [{ line: rule.at, why }];
   });
   return [...strangers, ...groupFaultsIn(rules, known)].sort((a, b) => a.line - b.line);
