@@ -9,11 +9,13 @@ import { DATABASE_ANSWERS } from "../../ha/mod.ts";
 import { serverProcess } from "../control/server_restarts.ts";
 import type { LocalDatabase } from "./parts.ts";
 import type { Instance } from "./server.ts";
+import { SilenceJudge } from "./silence.ts";
 
 /** A server that has answered the keeper this recently is not asked again. */
 const FRESH_MS: Millis = 5000;
 
 export class ServerMonitor {
+  readonly #silence = new SilenceJudge();
   #last: { readonly instance: Instance; readonly at: number } | null = null;
 
   /** What the keeper last saw; null before its first look. */
@@ -28,8 +30,19 @@ export class ServerMonitor {
     return instance;
   }
 
-  /** Returns the driver's answer. A server that refuses pentad's login is alive. */
-  async check({ server, agent }: LocalDatabase): Promise<number> {
+  /** Returns the driver's answer within `limitMs`. */
+  check(local: LocalDatabase, limitMs: Millis): Promise<number> {
+    const { failed, silent } = DATABASE_ANSWERS;
+    return this.#silence.judge(() => {
+      const { promise, resolve } = Promise.withResolvers<number>();
+      const timer = setTimeout(() => resolve(silent), limitMs);
+      this.#ask(local).then(resolve, () => resolve(failed));
+      return promise.finally(() => clearTimeout(timer));
+    });
+  }
+
+  /** A server that refuses pentad's login is alive. */
+  async #ask({ server, agent }: LocalDatabase): Promise<number> {
     const { yes, no, silent } = DATABASE_ANSWERS;
     if (await serverProcess(agent) === null) return no;
     const last = this.#last;

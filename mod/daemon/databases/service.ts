@@ -153,13 +153,9 @@ export class ReplicatedDatabases {
   }
 
   async #monitor(name: string, kept: Kept, limitMs: Millis): Promise<number> {
-    const { failed, silent } = DATABASE_ANSWERS;
     const local = this.#local(name, kept);
-    if (local === null) return failed;
-    const { promise, resolve } = Promise.withResolvers<number>();
-    const timer = setTimeout(() => resolve(silent), limitMs);
-    kept.keeper.monitor.check(local).then(resolve, () => resolve(failed));
-    return await promise.finally(() => clearTimeout(timer));
+    if (local === null) return DATABASE_ANSWERS.failed;
+    return await kept.keeper.monitor.check(local, limitMs);
   }
 
   /** Returns this host's instance of a database; null if it has none. */
