@@ -1,6 +1,9 @@
 /** A follower of the real PostgreSQL becomes a plain server, after it was killed on a new timeline. */
 import assert from "node:assert/strict";
-import { KEEP_NEWEST_TIMELINE } from "../../../../mod/operations/protect/databases/postgresql.ts";
+import {
+  FORGET_ROLE,
+  KEEP_NEWEST_TIMELINE,
+} from "../../../../mod/operations/protect/databases/postgresql.ts";
 import { must, until } from "../../../../scripts/lab/shell.ts";
 import { isSkipped, ROOT_MISSING } from "../../../support/skip.ts";
 import { BIN, postgresqlMissing } from "../postgresql_world.ts";
@@ -9,10 +12,10 @@ const NAME = "a follower that is handed over keeps the commits of its newest tim
 const ignore = isSkipped(NAME, ROOT_MISSING ?? postgresqlMissing());
 
 /** Each server has its socket in its own directory. */
-const FUNCTIONS = `cd "$1"; PATH=${BIN}:$PATH; script=$2
+const FUNCTIONS = `cd "$1"; PATH=${BIN}:$PATH; forget=$2; keep=$3
 start() { pg_ctl -s -D $1 -l $1.log -o "-F -h '' -k $PWD/$1" start; }
 sql() { psql -XAtq -h "$PWD/$1" -c "$2" postgres; }
-hand_over() { rm -f $1/standby.signal; sh -ec "$script" sh ${BIN} $1; }`;
+hand_over() { sh -ec "$forget" sh $1; sh -ec "$keep" sh ${BIN} $1; }`;
 
 const CHANGE_WRITER = `initdb -N -A trust --wal-segsize=1 old
 start old; sql old 'create table t (n int)'; pg_ctl -s -D old stop
@@ -24,7 +27,15 @@ Deno.test({ name: NAME, ignore }, async () => {
   const folder = Deno.makeTempDirSync({ dir: "/tmp", prefix: "pentad-timeline-" });
   await must("chown", "postgres", folder);
   const run = async (lines: string) => {
-    const shell = ["sh", "-ec", `${FUNCTIONS}\n${lines}`, "sh", folder, KEEP_NEWEST_TIMELINE];
+    const shell = [
+      "sh",
+      "-ec",
+      `${FUNCTIONS}\n${lines}`,
+      "sh",
+      folder,
+      FORGET_ROLE,
+      KEEP_NEWEST_TIMELINE,
+    ];
     return (await must("runuser", "-u", "postgres", "--", ...shell)).trim();
   };
   const awaitAnswer = (server: string, query: string, answer: string) =>
@@ -37,8 +48,10 @@ Deno.test({ name: NAME, ignore }, async () => {
       cp -a old damaged; mv damaged/global/pg_control .
       for each in old new damaged; do hand_over $each; done
       test ! -e new/recovery.signal; mv pg_control damaged/global/`);
+    await run(`cp -a new twice; mv twice/global/pg_control .; hand_over twice
+      mv pg_control twice/global/; hand_over twice; hand_over old`);
 
-    for (const server of ["old", "damaged", "new"]) {
+    for (const server of ["old", "damaged", "new", "twice"]) {
       await run(`start ${server}`);
       await awaitAnswer(server, "select pg_is_in_recovery()", "f");
       assert.equal(await run(`sql ${server} 'table t'`), "7", server);
