@@ -39,6 +39,11 @@ export class LeaselessNodes {
     this.#holders.delete(node);
   }
 
+  /** Called before {@link note} during an announced restart, whose lease is prolonged, and not lost. */
+  noteRestart(node: NodeId): void {
+    this.#holders.delete(node);
+  }
+
   /** Records a member's state and the lease status in its newest heartbeat. */
   note({ node, state, vitals, boot }: MemberHealth, now: Instant): void {
     const isOnline = state === "online" && vitals !== null;

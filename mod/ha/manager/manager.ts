@@ -143,6 +143,8 @@ export class Manager {
 
   /** Called when a member's state has changed. */
   onMember({ health }: Extract<Fact, { fact: "heartbeat.member" }>): void {
+    const isRestarting = this.#files.status.nodes.get(health.node)?.restart !== undefined;
+    if (isRestarting) this.#leaseless.noteRestart(health.node);
     if (this.#needsLease(health.node)) this.#leaseless.note(health, this.#context.now);
     else this.#leaseless.forget(health.node);
     if (!isLost(health)) {
