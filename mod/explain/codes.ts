@@ -89,6 +89,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "storage.copies-split":
     "the copies of a replicated disk have diverged; an administrator must choose one",
   "storage.copy-old": "one copy of a replicated disk is missing all writes from this point on",
+  "storage.resync-stalled": "the resynchronization of a replicated disk has stopped advancing",
   "storage.snapshot-missing": "a host lacks a snapshot of a volume",
   "storage.pool-filling": "a thin pool with copies of replicated disks is filling up",
   "storage.copy-rejected": "writes on one copy of a replicated disk were abandoned",

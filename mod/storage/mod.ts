@@ -52,6 +52,7 @@ export { isAttached } from "./copies/disk_states.ts";
 export { differing, type DrbdDevice, type DrbdJob, parseDevices } from "./copies/drbd_progress.ts";
 export { advancePace, BUFFERS, type Pace, tuneForPace } from "./copies/pace.ts";
 export {
+  isAtStandstill,
   measureSpeed,
   orderCopies,
   type QueuedDisk,

@@ -43,6 +43,11 @@ export const STORAGE: Explanations = {
     "drbdadm connect NAME. If that discards the only current copy, pentad status shows how to " +
     "continue with the other one",
   ],
+  "storage.resync-stalled": [
+    "no block was copied for a minute, so pentad reconnects the copies, which go on where they were",
+    "DRBD has missed the end of the resynchronization, or a device or the link hangs",
+    "nothing, unless it recurs; then read journalctl -k on both nodes",
+  ],
   "storage.snapshot-missing": [
     "the guest runs on either host, but only the other one can roll it back to that snapshot",
     "the host was off or catching up when the snapshot was taken, or its copy has been replaced",

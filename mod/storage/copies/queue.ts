@@ -15,6 +15,8 @@ export const SHORT_JOB_BYTES = 128 * MIB;
 const SAMPLE_MS = 900;
 /** A job that stays below this rate for so long leaves the link to the next one. */
 const STALL = { bytesPerSecond: 4 * MIB, ms: 30_000 } as const;
+/** Even at its lowest rate, DRBD copies a block within this time. */
+const STANDSTILL_MS = 60_000;
 /** The weight of the latest sample in the mean rate. */
 const SMOOTHING = 0.2;
 
@@ -26,6 +28,8 @@ export interface JobSpeed {
   readonly meanRate: number | null;
   /** When the job began, or was last faster than a stalled one. */
   readonly movedAt: number;
+  /** When the amount that is left last changed. */
+  readonly changedAt: number;
 }
 
 export interface QueuedDisk {
@@ -42,7 +46,7 @@ export function measureSpeed(
 ): JobSpeed | null {
   if (job === null || job.isPaused) return null;
   if (before === null || job.leftBytes > before.job.leftBytes) {
-    return { at, job, rate: null, meanRate: null, movedAt: before?.movedAt ?? at };
+    return { at, job, rate: null, meanRate: null, movedAt: before?.movedAt ?? at, changedAt: at };
   }
   if (at - before.at < SAMPLE_MS) return before;
 
@@ -51,7 +55,16 @@ export function measureSpeed(
   const rate = Math.min(read, before.job.leftBytes - job.leftBytes) * 1000 / (at - before.at);
   const meanRate = SMOOTHING * rate + (1 - SMOOTHING) * (before.meanRate ?? rate);
   const movedAt = meanRate < STALL.bytesPerSecond ? before.movedAt : at;
-  return { at, job, rate, meanRate, movedAt };
+  const changedAt = job.leftBytes === before.job.leftBytes ? before.changedAt : at;
+  return { at, job, rate, meanRate, movedAt, changedAt };
+}
+
+/**
+ * True if this node is the source of a resynchronization that will not end by itself. DRBD 8.4
+ * misses the end if a program's write covers the last block, and reaches the target's device first.
+ */
+export function isAtStandstill({ at, job, changedAt }: JobSpeed): boolean {
+  return job.doing === "copying" && job.isSource && at - changedAt >= STANDSTILL_MS;
 }
 
 /** True if the other jobs of the pair have to take turns with this disk's. */

@@ -125,6 +125,22 @@ Deno.test("nothing waits for a head that is paused or stuck, also after a restar
   }
 });
 
+Deno.test("the source of a copy that stands still reconnects, once a minute", async () => {
+  for (const state of ["SyncSource", "SyncTarget", "PausedSyncS", "VerifyS"]) {
+    const expected = state === "SyncSource" ? ["disconnect 0", "connect 0"] : [];
+    const node = new QueueNode();
+    for (const leftKiB of [8, 4, 0]) {
+      node.show(0, state, leftKiB / 1024 ** 2);
+      assert.deepEqual(await node.look(60), [], "a slow copy is left alone");
+    }
+
+    for (let minute = 0; minute < 2; minute++) {
+      assert.deepEqual(await node.look(59), []);
+      assert.deepEqual(await node.look(), expected, state);
+    }
+  }
+});
+
 Deno.test("a fast copy gets buffers, yields to a reader, and returns its options", async () => {
   const node = new QueueNode();
   const commands = [];

@@ -9,6 +9,7 @@ import type { ReplicatedDisk } from "../../../base/cluster/replicated_disk.ts";
 import type { DiskStatus } from "../../../node/view.ts";
 import {
   type DrbdDevice,
+  isAtStandstill,
   isAttached,
   measureSpeed,
   orderCopies,
@@ -116,6 +117,18 @@ export class DiskQueue {
 
     if (this.#isAdjustable(name)) this.#pace(entry, rate);
     this.#trimAhead(entry);
+    if (speed !== null && isAtStandstill(speed)) {
+      this.#entries.set(name, { ...entry, speed: { ...speed, changedAt: speed.at } });
+      this.#start(`reconnect ${name}`, () => this.#reconnect(name));
+    }
+  }
+
+  /** The other copy is already recorded as old, so writes go on meanwhile. */
+  async #reconnect(name: string): Promise<void> {
+    const { host, say } = this.#parts;
+    const text = `disk ${name}: the resynchronization stands still; reconnecting the copies`;
+    say(text, "storage.resync-stalled");
+    for (const verb of ["disconnect", "connect"]) await host.must("drbdadm", verb, name);
   }
 
   /** A new or grown copy lacks the end of the disk. DRBD need not read what is trimmed there. */
