@@ -7,6 +7,7 @@
  */
 import assert from "node:assert/strict";
 import { EXIT } from "../../../mod/base/problem/exit.ts";
+import { NOTICE } from "../../../mod/host/linux/data/seal.ts";
 import { operationPath } from "../../../mod/operations/journal.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { pause } from "../../support/local_cluster.ts";
@@ -134,6 +135,7 @@ async function tidyUp(): Promise<void> {
   await site.run(source, `${MINE}; systemctl is-enabled nginx`);
   await onBoth(`while [ -e /etc/drbd.d/nginx.res ]; do sleep 1; done; rm ${VOLUME}`);
   await site.run(source, "rm -r /var/www.* /etc/nginx.* '/srv/my files'.*");
+  await site.run(standby, `while [ -e /var/www/${NOTICE} ]; do sleep 1; done`);
   await site.run(standby, "mv -T /var/www.before-pentad /var/www; systemctl -q enable --now nginx");
 }
 
