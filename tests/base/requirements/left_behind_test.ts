@@ -6,7 +6,7 @@ import { hasLogName } from "../../../mod/base/requirements/places.ts";
 import { Sightings } from "../../../mod/base/requirements/sightings.ts";
 import { readResources } from "../../../mod/ha/mod.ts";
 import { Coverage } from "../../../mod/host/linux/footprint/coverage.ts";
-import { holdsFiles, walkTree } from "../../../mod/host/linux/footprint/files.ts";
+import { holdsFiles, keepFilled, walkTree } from "../../../mod/host/linux/footprint/files.ts";
 import { listManagedPaths } from "../../../mod/operations/protect/watch.ts";
 
 Deno.test("a path is found after any number of others", () => {
@@ -56,6 +56,22 @@ Deno.test("a search of a tree says where it has stopped", () => {
     assert.equal(holdsFiles(top), false);
     Deno.mkdirSync(`${top}/a/\ufffd`);
     assert.equal(holdsFiles(top), true);
+  } finally {
+    Deno.removeSync(top, { recursive: true });
+  }
+});
+
+Deno.test("a file that is gone after a moment does not fill its directory", async () => {
+  const top = Deno.makeTempDirSync();
+  try {
+    const directories = ["empty", "uploads", "state"].map((name) => `${top}/${name}`);
+    for (const path of directories) Deno.mkdirSync(path);
+    for (const path of directories.slice(1)) Deno.writeTextFileSync(`${path}/1`, "a");
+
+    const filled = keepFilled(directories);
+    Deno.removeSync(`${top}/uploads/1`);
+    Deno.renameSync(`${top}/state/1`, `${top}/state/2`);
+    assert.deepEqual(await filled, [`${top}/state`]);
   } finally {
     Deno.removeSync(top, { recursive: true });
   }

@@ -9,6 +9,10 @@ export const ENTRIES_MAX = 20_000;
 export const UNDECODABLE = "\ufffd";
 /** The runtime lists a directory at once, so one is skipped if it is far larger than the search. */
 const DIRECTORY_BYTES = { min: 256 * 1024, perEntry: 200 } as const;
+/** A file that is gone after this time was a temporary one. */
+const LASTING_MS = 300;
+/** The runtime has a file's time of change in whole seconds. */
+const FRESH_MS = 2000;
 const CACHED_MAX = 50_000;
 const LINK_BUFFER = new Uint8Array(4096);
 const DECODER = new TextDecoder();
@@ -96,9 +100,22 @@ export function holdsFiles(directory: string, skip?: Skip): boolean {
   return !findFiles(directory, skip).next().done;
 }
 
+/** Returns the directories that hold files for longer than a moment, unlike a buffer for uploads. */
+export async function keepFilled(directories: readonly string[]): Promise<readonly string[]> {
+  const filled = await Promise.all(directories.map(async (directory) => {
+    const [first] = findFiles(directory);
+    if (first === undefined) return false;
+    if (Date.now() - Number(first.info.ctime) >= FRESH_MS) return true;
+
+    await new Promise((resolve) => setTimeout(resolve, LASTING_MS));
+    return holdsFiles(directory);
+  }));
+  return directories.filter((_, at) => filled[at]);
+}
+
 /** Returns a text that changes with a file. The runtime has whole seconds, so a fresh one never repeats. */
 export function stampFile({ dev, ino, size, ctime }: Deno.FileInfo): string {
-  const isFresh = Math.abs(Date.now() - Number(ctime)) < 2000;
+  const isFresh = Math.abs(Date.now() - Number(ctime)) < FRESH_MS;
   return `${dev} ${ino} ${size} ${isFresh ? performance.now() : Number(ctime)}`;
 }
 

@@ -1,7 +1,7 @@
 /** The packages that a service's units come from, and what they tell about it. @module */
 import { findHome } from "../../../base/requirements/places.ts";
 import { filesOf, type Shown } from "../../../base/requirements/unit_properties.ts";
-import { cacheByFile, holdsFiles, readHead, statFile } from "./files.ts";
+import { cacheByFile, keepFilled, readHead, statFile } from "./files.ts";
 import type { Package, Packages } from "./packages.ts";
 import type { Sample } from "./sample.ts";
 import { nameUnit, showUnits } from "./units.ts";
@@ -72,7 +72,7 @@ export async function findOwnPackages(
     names: installed === null ? null : names,
     programs,
     conffiles: new Map([...own].flatMap(({ conffiles }) => [...conffiles])),
-    directories: isInstance ? [] : findDirectories(files, words, [...own]),
+    directories: isInstance ? [] : await findDirectories(files, words, [...own]),
     words,
     logs: isInstance ? [] : [...own].map(({ source }) => `/var/log/${source}`),
     files,
@@ -106,11 +106,11 @@ export async function listStateDirectories(
   return findDirectories(await packages.listFiles(names), [], []);
 }
 
-function findDirectories(
+async function findDirectories(
   files: readonly string[],
   words: readonly string[],
   own: readonly Package[],
-): readonly string[] {
+): Promise<readonly string[]> {
   const homes = files.filter((path) =>
     /^\/(etc|srv|var)\//.test(path) && findHome(path, []) === path && statFile(path)?.isDirectory
   );
@@ -124,13 +124,15 @@ function findDirectories(
   const namesakes = [...settings, ...own.map(({ source }) => `/etc/${source}`)]
     .flatMap((path) => STATE_PARENTS.map((parent) => parent + path.slice("/etc".length)));
   const state = [...homes.filter((path) => !path.startsWith("/etc/")), ...namesakes];
-  return [...new Set([...settings, ...state.filter(isInUse)])];
+  const filled = await keepFilled(state.filter((path) => statFile(path)?.isDirectory));
+  const used = state.filter((path) => filled.includes(path) || awaitsUser(path));
+  return [...new Set([...settings, ...used])];
 }
 
 /** An empty directory counts if it waits for the service's own user. */
-function isInUse(directory: string): boolean {
+function awaitsUser(directory: string): boolean {
   const info = statFile(directory);
-  return info?.isDirectory === true && (info.uid !== 0 || info.gid !== 0 || holdsFiles(directory));
+  return info?.isDirectory === true && (info.uid !== 0 || info.gid !== 0);
 }
 
 /** They share its configuration and state, so they cannot stay behind. */

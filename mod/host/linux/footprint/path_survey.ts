@@ -24,7 +24,7 @@ import { listHomeDirectories } from "./accounts.ts";
 import { hasOwnRoot } from "./condition.ts";
 import { scanFile } from "./configuration.ts";
 import { addOwned, addPeople, findDataAtRest, listOwnAccounts } from "./data_at_rest.ts";
-import { findFiles, holdsFiles, statFile } from "./files.ts";
+import { findFiles, holdsFiles, keepFilled, statFile } from "./files.ts";
 import type { Observer } from "./observer.ts";
 import {
   checksPasswords,
@@ -36,8 +36,6 @@ import type { Packages } from "./packages.ts";
 import { addSample, type Sample } from "./sample.ts";
 import { listBarriers, UsedPaths } from "./used_paths.ts";
 
-/** A file that is gone after this time was a temporary one. */
-const LASTING_MS = 300;
 /** Of more places with logs, only a pattern is recorded. */
 const LOGS_MAX = 100;
 /** A write says most about a place, and the first need with a key is the one that counts. */
@@ -200,10 +198,8 @@ async function markEmpty(all: readonly UsedPath[]): Promise<readonly UsedPath[]>
 
   const isSeen = ({ use, type, home }: UsedPath) =>
     (use === "writes" || use === "reads") && type === "directory" && home !== null;
-  const filled = kept.filter((each) => isSeen(each) && holdsFiles(each.path));
-  if (filled.length > 0) await new Promise((resolve) => setTimeout(resolve, LASTING_MS));
-  const lasting = new Set(filled.filter(({ path }) => holdsFiles(path)));
-  return kept.map((each) => ({ ...each, isEmpty: isSeen(each) && !lasting.has(each) }));
+  const lasting = new Set(await keepFilled(kept.filter(isSeen).map(({ path }) => path)));
+  return kept.map((each) => ({ ...each, isEmpty: isSeen(each) && !lasting.has(each.path) }));
 }
 
 /** True for a directory in /var/log with a file that is not named like a log. */
