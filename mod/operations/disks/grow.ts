@@ -54,7 +54,7 @@ export const DISK_GROW = operation({
   subject: ({ name }) => name,
   locks: ({ name }) => [`disk ${name}`],
   begin: ({ name, size }, cluster) => beginGrowth(name, size, cluster),
-  steps: { next: awaitGrowth, undo: undoGrowth },
+  steps: { next: awaitOnWriter, undo: undoGrowth },
 });
 
 export function beginGrowth(
@@ -114,6 +114,19 @@ function mustBeOnline({ nodes }: ReplicatedDisk, { status }: Cluster): void {
   const away = status.nodes.find(({ name, state }) => nodes.includes(name) && state !== "online");
   if (away === undefined) return;
   throw new ProblemError("storage.copy-unready", `${away.name} is ${away.state}`);
+}
+
+/** The other copy may grow first, but the file system can be enlarged only once the writer's has. */
+function awaitOnWriter(growth: Growth, cluster: Cluster): Step<Growth, Grown> {
+  const { files, status } = cluster;
+  const writer = statusOfDisk(cluster, growth.name)?.writer ??
+    status.resources.find(({ id, state }) => id === `disk:${growth.name}` && state === "started")
+      ?.node;
+  const isOnline = status.nodes.some(({ name, state }) => name === writer && state === "online");
+  const mayHandOver = isOnline && canCheckRoom(diskIn(files, growth.name), cluster);
+  if (!writer || writer === status.node?.name || !mayHandOver) return awaitGrowth(growth, cluster);
+
+  return { state: growth, progress: `continuing on ${writer}, which uses the disk`, node: writer };
 }
 
 export function awaitGrowth(growth: Growth, cluster: Cluster): Step<Growth, Grown> {

@@ -58,24 +58,24 @@ lab("a disk grows before its resynchronization has ended", async (trio) => {
 lab("a resynchronization ends although its source has missed the end", async (trio) => {
   const [source, target] = trio.nodes;
   const { host } = source;
-  const minor = await addZeroDisk(trio, "data", 1 / 64);
+  const minor = await addZeroDisk(trio, "tiny", 1 / 64);
   const write = `dd if=/dev/zero of=/dev/drbd${minor} bs=4K count=1 oflag=direct`;
-  await current(trio, "both");
+  await current(trio, "both", "tiny");
   // The data gets a device of its own, which can be suspended without the metadata.
-  await host.must(`set -e; dmsetup table data | head -1 | dmsetup create --noudevsync blocks
+  await host.must(`set -e; dmsetup table tiny | head -1 | dmsetup create --noudevsync blocks
     dmsetup mknodes
-    dmsetup table data | sed 's|zero|linear /dev/mapper/blocks 0|' | dmsetup load data
-    dmsetup resume --noudevsync data`);
+    dmsetup table tiny | sed 's|zero|linear /dev/mapper/blocks 0|' | dmsetup load tiny
+    dmsetup resume --noudevsync tiny`);
 
-  await host.must(`set -e; drbdadm primary data; drbdadm pause-sync data
-    drbdadm disconnect data; ${write}`);
+  await host.must(`set -e; drbdadm primary tiny; drbdadm pause-sync tiny
+    drbdadm disconnect tiny; ${write}`);
   for (const node of trio.nodes) await untilDevice(node, minor, ({ job }) => job !== null);
 
   await host.must(`dmsetup suspend --noudevsync blocks; ${write} >/dev/null 2>&1 &`);
   await untilDevice(target, minor, ({ job }) => job === null);
-  await host.must("dmsetup resume --noudevsync blocks; drbdadm resume-sync data");
+  await host.must("dmsetup resume --noudevsync blocks; drbdadm resume-sync tiny");
   await untilDevice(source, minor, ({ job }) => job?.leftBytes === 0 && !job.isPaused);
 
-  await current(trio, "both");
+  await current(trio, "both", "tiny");
   assert.match(await host.must("dmesg"), /was SyncSource/);
 });

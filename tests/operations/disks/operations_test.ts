@@ -254,6 +254,25 @@ Deno.test("a grow that is repeated while it runs, or with the same size, adds no
   assert.equal(await refusal(pair, `${DATA}/grow`, { size: "1G" }), "cli.usage");
 });
 
+Deno.test("a grow is finished by the node that uses the disk, unless that is down", async () => {
+  for (const writer of ["nodeB", null]) {
+    for (const [state, expected] of [["online", "nodeB"], ["down", "nodeA"]] as const) {
+      using pair = new Pair();
+      withDisk(pair.node);
+      showDisk(pair.node, { writer });
+      if (writer === null) showResource(pair.node, "started");
+      setNode(pair.node, "nodeB", { state });
+      pair.react = (node) => {
+        growing(node);
+        showDisk(node, { size_bytes: diskOn(node)?.size ?? null, writer });
+      };
+
+      const { status, node } = await run(pair, `${DATA}/grow`, { size: "2G" });
+      assert.deepEqual([status, node], ["done", expected]);
+    }
+  }
+});
+
 Deno.test("a grow that both nodes have accepted stands, even if DRBD is late", async () => {
   using pair = new Pair();
   const { node } = pair;
