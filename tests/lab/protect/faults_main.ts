@@ -50,7 +50,6 @@ const STANDBY_TASKS = [
   "copying the last changes",
 ];
 const UNPROTECT_TASKS = [
-  "copying the files",
   "stopping the resources",
   "copying the last changes",
   "putting the files in place",
@@ -207,15 +206,38 @@ async function cutInEach(words: string, all: readonly string[], victim = source)
   await site.whole();
 }
 
-async function powerCuts(): Promise<void> {
-  await cutInEach(PROTECT, PROTECT_TASKS);
-  await client.goOn(NGINX.address);
-  console.log("it is protected, with all confirmed writes");
+async function returnToSource(): Promise<void> {
   await site.untilProtected(source);
   const { resources } = await source.mustStatus();
   if (resources.some(({ node }) => node !== source.name)) {
     await site.run(source, `pentad ha relocate group:nginx ${source.name}`);
   }
+}
+
+/** The service is still protected while `unprotect` copies its files. */
+async function takeover(): Promise<void> {
+  await site.run(source, `pentad ${PROTECT}`);
+  await returnToSource();
+  await source.host.must("sync");
+  const id = await begin("unprotect nginx --yes");
+  await source.host.cut();
+  await client.goOn(NGINX.address);
+
+  await source.boot();
+  assert.equal(await outcome(id), "undone");
+  assert.match((await observer.ask("GET", `/v1/operations/${id}`)).problem.why, /has moved to h1/);
+
+  await site.whole();
+  await returnToSource();
+  await site.run(source, "pentad unprotect nginx --yes");
+  await tidyUp();
+}
+
+async function powerCuts(): Promise<void> {
+  await cutInEach(PROTECT, PROTECT_TASKS);
+  await client.goOn(NGINX.address);
+  console.log("it is protected, with all confirmed writes");
+  await returnToSource();
   await cutInEach("unprotect nginx --yes", UNPROTECT_TASKS);
   await tidyUp();
 }
@@ -240,7 +262,8 @@ await Site.use(async (formed) => {
   await site.run(source, `${SITE}; mkdir '/srv/my files'; echo mine > '/srv/my files/a'`);
   await onBoth("systemctl --quiet enable --now nginx");
   await client.goOn(home);
-  for (const fault of [refusals, fullDisk, failedStart, interruptions, powerCuts, standbyCuts]) {
+  const faults = [refusals, fullDisk, failedStart, interruptions, takeover, powerCuts, standbyCuts];
+  for (const fault of faults) {
     if (Deno.args.length > 0 && !Deno.args.includes(fault.name)) continue;
     await fault();
     site.tell(`${fault.name}: all ${client.count} confirmed writes are there`);

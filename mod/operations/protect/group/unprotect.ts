@@ -58,6 +58,12 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
     request: { root: rootOf(plan), directories, pass },
   });
   const undo: WorkerCall = { verb: "drop-staged", request: { paths } };
+  const live = [
+    hostTask(plan, { name: "copying the files", node, run: copy("live"), undo }),
+    ...prepare,
+    ...planJobWait(plan),
+    hostTask(plan, { name: "copying what has changed", node, run: copy("live") }),
+  ];
   const last = hostTask(plan, { name: "copying the last changes", node, run: copy("last") });
   const use: WorkerCall = { verb: "use-staged", request: { paths } };
   const removal: Task = {
@@ -66,10 +72,7 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
   };
   return [
     ...plan.isOrphaned ? [...expectUnitsDown(plan, "looking"), ...remountDisk(plan)] : [],
-    hostTask(plan, { name: "copying the files", node, run: copy("live"), undo }),
-    ...prepare,
-    ...planJobWait(plan),
-    hostTask(plan, { name: "copying what has changed", node, run: copy("live") }),
+    ...live.map((task) => failIfMoved(plan, task)),
     stop,
     ...stopped,
     last,
@@ -79,6 +82,20 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
     hostTask(plan, { name: "putting the files in place", node, run: use }),
     ...plan.inPlace ? [...returnVolume(plan, plan.inPlace), ...start] : [...start, removal],
   ];
+}
+
+/** The service stays protected until its stop, so a takeover can leave the source without the disk. */
+function failIfMoved(plan: Plan, task: Task): Task {
+  const [disk] = storageOf(plan);
+  return {
+    ...task,
+    run(cluster) {
+      const { state, node } = cluster.status.resources.find(({ id }) => id === disk) ?? {};
+      if (state !== "started" || node === plan.source) return task.run(cluster);
+      const why = `${plan.service.name} has moved to ${node} in the meantime`;
+      throw new ProblemError("ha.task-failed", why);
+    },
+  };
 }
 
 /** Without its resources, nothing has kept the administrator from starting the service by hand. */
