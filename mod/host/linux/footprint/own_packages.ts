@@ -124,7 +124,8 @@ async function findDirectories(
   const namesakes = [...settings, ...own.map(({ source }) => `/etc/${source}`)]
     .flatMap((path) => STATE_PARENTS.map((parent) => parent + path.slice("/etc".length)));
   const state = [...homes.filter((path) => !path.startsWith("/etc/")), ...namesakes];
-  const filled = await keepFilled(state.filter((path) => statFile(path)?.isDirectory));
+  const ofRoot = state.filter((path) => statFile(path)?.isDirectory && !awaitsUser(path));
+  const filled = await keepFilled([...new Set(ofRoot)]);
   const used = state.filter((path) => filled.includes(path) || awaitsUser(path));
   return [...new Set([...settings, ...used])];
 }
