@@ -19,7 +19,7 @@ import {
   withComparison,
 } from "../../../storage/mod.ts";
 import { isShortOfSize } from "../growth/growth.ts";
-import type { QueueParts } from "./host.ts";
+import { type QueueParts, reconnectDisk } from "./host.ts";
 
 const MIB = 1024 ** 2;
 const SLICE = { firstBytes: 1024 * MIB, ms: 30_000, growthMax: 4 } as const;
@@ -248,7 +248,7 @@ export class Comparisons {
     const text = `disk ${name}: ${size} differed between the copies and will be copied again`;
     say(text, "storage.copies-differed");
     // After reconnecting, DRBD resynchronizes the differing blocks from the copy that is in use.
-    for (const verb of ["disconnect", "connect"]) await host.must("drbdadm", verb, name);
+    await reconnectDisk(name, host);
   }
 
   async #countDiffering(name: string): Promise<number> {

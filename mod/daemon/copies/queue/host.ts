@@ -23,3 +23,8 @@ export interface QueueParts {
   readonly say: (text: string, code: string) => void;
   readonly fail: (error: unknown) => void;
 }
+
+/** On the new connection, DRBD resynchronizes every block that either copy has marked. */
+export async function reconnectDisk(name: string, host: QueueParts["host"]): Promise<void> {
+  for (const verb of ["disconnect", "connect"]) await host.must("drbdadm", verb, name);
+}

@@ -19,7 +19,7 @@ import {
   takesTurn,
 } from "../../../storage/mod.ts";
 import { Comparisons } from "./comparisons.ts";
-import type { QueueParts } from "./host.ts";
+import { type QueueParts, reconnectDisk } from "./host.ts";
 import { Pacer } from "./pacer.ts";
 import { trimDisk, type TrimPass } from "./trim.ts";
 
@@ -128,7 +128,7 @@ export class DiskQueue {
     const { host, say } = this.#parts;
     const text = `disk ${name}: the resynchronization stands still; reconnecting the copies`;
     say(text, "storage.resync-stalled");
-    for (const verb of ["disconnect", "connect"]) await host.must("drbdadm", verb, name);
+    await reconnectDisk(name, host);
   }
 
   /** A new or grown copy lacks the end of the disk. DRBD need not read what is trimmed there. */
