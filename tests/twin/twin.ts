@@ -19,9 +19,6 @@ import { Side } from "./side.ts";
 /** How long each condition may take to come true: several times what an idle machine needs. */
 const LIMITS_S = { serves: 100, quiet: 120, same: 30, named: 45 } as const;
 
-/** pentad distrusts a node that has gone off this often in this time. */
-const UNSTEADY = { times: 3, withinMs: 620_000 } as const;
-
 /** pentad has refused a command while a fault lasts. The step is taken again afterwards. */
 export class Refusal extends Error {}
 
@@ -239,10 +236,7 @@ export class Twin {
     if (!this.#bed.isHealthy || this.pair.isUnmanaged || this.isBroken) return;
     const subjects = this.#caveats.map(({ subject }) => subject);
     for (const node of NODES) {
-      const since = this.#bed.outages[node].at(-UNSTEADY.times) ?? -Infinity;
-      if (performance.now() - since < UNSTEADY.withinMs) {
-        subjects.push(new RegExp(`${node} keeps losing`));
-      }
+      if (this.#bed.isUnsteady(node)) subjects.push(new RegExp(`${node} keeps losing`));
     }
     const found = await poll(LIMITS_S.quiet, async () => {
       const complaints = (await this.#readComplaints()).filter((text) => !this.#reported.has(text));

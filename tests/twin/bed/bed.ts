@@ -19,6 +19,8 @@ export type Node = typeof NODES[number];
 const HOSTS = [...NODES, "plain", "client"];
 /** How long a command of an administrator may take on a busy machine. */
 export const COMMAND_LIMIT_S = 240;
+/** pentad distrusts a node that has gone off this often in this time. */
+export const UNSTEADY = { times: 3, withinMs: 620_000 } as const;
 /** This folder has a `pentad` that does what each command means on one server. */
 export const ONE_SERVER = "/given/one-server";
 
@@ -64,7 +66,7 @@ export class Bed {
   /** True while a fault lasts that leaves both nodes on. */
   isTroubled = false;
   /** When each node has gone off. */
-  readonly outages: Record<Node, number[]> = { nodeA: [], nodeB: [] };
+  readonly #outages: Record<Node, number[]> = { nodeA: [], nodeB: [] };
   /** What configuration management has run on every host, and so runs on a new one. */
   readonly provisioning: string[] = [];
   readonly #disk: SharedDisks;
@@ -96,6 +98,11 @@ export class Bed {
 
   get isHealthy(): boolean {
     return !this.isTroubled && this.liveNodes.length === NODES.length;
+  }
+
+  isUnsteady(node: Node): boolean {
+    const since = this.#outages[node].at(-UNSTEADY.times) ?? -Infinity;
+    return performance.now() - since < UNSTEADY.withinMs;
   }
 
   get client(): Client {
@@ -204,7 +211,7 @@ export class Bed {
   }
 
   async cutPower(node: Node): Promise<void> {
-    this.outages[node].push(performance.now());
+    this.#outages[node].push(performance.now());
     await this.rack.cutPower(node, this.#disk.mounts);
     await this.#disk.release(node);
   }

@@ -2,7 +2,7 @@
 import { type Round, type Stage, STAGES } from "../../../mod/operations/update/round.ts";
 import { findNode } from "../../../mod/operations/update/stage.ts";
 import { until } from "../../../scripts/lab/shell.ts";
-import { type Bed, COMMAND_LIMIT_S, findPeer, type Node, NODES } from "../bed/bed.ts";
+import { type Bed, COMMAND_LIMIT_S, findPeer, type Node, NODES, UNSTEADY } from "../bed/bed.ts";
 import { cutPower, endure } from "../faults.ts";
 import type { Procedure, Scene } from "./procedure.ts";
 import { publishNextVersions } from "./update.ts";
@@ -16,11 +16,15 @@ import {
   runUpdate,
 } from "./update_cases.ts";
 
-interface PowerCut {
+export interface PowerCut {
   readonly stage: Stage;
   /** The node that the stage is about, and the one that loses power, by their roles at the start. */
   readonly of: "active" | "standby";
   readonly victim: "active" | "standby";
+}
+
+export function definePowerCut(cut: PowerCut): Procedure {
+  return defineNextVersionCase((scene) => cutDuringUpdate(scene, cut));
 }
 
 async function cutDuringUpdate(scene: Scene, { stage, of, victim }: PowerCut): Promise<void> {
@@ -59,6 +63,9 @@ async function cutDuringUpdate(scene: Scene, { stage, of, victim }: PowerCut): P
     return await readOpenUpdate(bed) === null;
   });
   scene.observer.say((await first).err);
+
+  // An update rightly moves nothing to a node with three power cuts in the last ten minutes.
+  await until(`${node} counts again`, UNSTEADY.withinMs / 1000, () => !bed.isUnsteady(node));
   await runUpdate(scene);
 }
 
@@ -78,33 +85,3 @@ async function awaitStage(bed: Bed, node: Node, wanted: Stage): Promise<void> {
     return (isOfAll || findNode(round) === node) && rank(round.stage) >= rank(wanted);
   });
 }
-
-const CUTS = [
-  {
-    of: "active",
-    victim: "active",
-    stages: ["plan", "prepare", "copy", "repair", "apply", "restart", "verify", "review"],
-  },
-  {
-    of: "standby",
-    victim: "standby",
-    stages: ["refresh", "survey", "apply", "install", "inspect", "reboot", "followers"],
-  },
-  {
-    of: "active",
-    victim: "active",
-    stages: ["ready", "move", "check", "install", "release", "catch-up", "spread", "finish"],
-  },
-  { of: "standby", victim: "active", stages: ["apply", "install"] },
-  { of: "active", victim: "standby", stages: ["apply", "check"] },
-] as const;
-
-/** In `cut-active-at-standby-install`, the active node loses power while the standby installs. */
-export const UPDATE_CUTS: Readonly<Record<string, Procedure>> = Object.fromEntries(
-  CUTS.flatMap(({ of, victim, stages }) =>
-    stages.map((stage) => [
-      `cut-${victim}-at-${of}-${stage}`,
-      defineNextVersionCase((scene) => cutDuringUpdate(scene, { stage, of, victim })),
-    ])
-  ),
-);
