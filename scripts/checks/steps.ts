@@ -85,7 +85,7 @@ export async function runStep(step: Step, logs?: string): Promise<StepResult> {
   const { success, timedOut } = await runInGroup(
     [...(step.computes ? LEFTOVERS : []), Deno.execPath(), ...step.arguments],
     {
-      env: { ...step.env, NO_COLOR: "1", PATH },
+      env: { ...step.env, DENO_NO_UPDATE_CHECK: "1", NO_COLOR: "1", PATH },
       log,
       limitMs: (step.minutesMax ?? MINUTES_MAX) * 60_000,
     },

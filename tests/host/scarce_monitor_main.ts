@@ -7,6 +7,9 @@ import { LinuxAddressPort } from "../../mod/host/linux/net/virtual_address.ts";
 import { ProcessHunt } from "../../mod/host/linux/process/process_tracker.ts";
 import { runMonitor } from "../../mod/host/linux/process/session.ts";
 
+// A daemon does this first. Otherwise the runtime opens its pipe for signals later, and panics if it cannot.
+Deno.addSignalListener("SIGTERM", () => Deno.exit(1));
+
 const id = resourceId("exec:web");
 const spec = { id, command: ["/bin/true"], environment: {}, directory: null };
 const token = "0".repeat(32);
