@@ -43,6 +43,8 @@ export interface Task {
   findNode?(cluster: Cluster): string;
   /** Throws if the task would be refused. Called before anything changes; its writes are dropped. */
   check?(cluster: Cluster): void;
+  /** Throws if the task can no longer succeed. Called before each `run`, and while its node is away. */
+  guard?(cluster: Cluster): void;
   run(cluster: Cluster): Stepping<TaskStep>;
   /** Takes the place of `run` if the task's node is away, or has left the cluster. */
   defer?(cluster: Cluster): void;

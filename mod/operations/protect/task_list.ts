@@ -57,6 +57,7 @@ export function* runTasks(
 ): Asking<ListStep> {
   const at = indexOf(tasks, position);
   const [task, next] = [tasks[at] as Task, tasks[at + 1]];
+  task.guard?.(cluster);
   if (
     task.defer &&
     !cluster.status.nodes.some(({ name, state }) => name === task.node && isThere(state))

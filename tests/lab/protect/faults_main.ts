@@ -214,22 +214,41 @@ async function returnToSource(): Promise<void> {
   }
 }
 
-/** The service is still protected while `unprotect` copies its files. */
-async function takeover(): Promise<void> {
-  await site.run(source, `pentad ${PROTECT}`);
+/** Cuts the source's power while a command copies, and waits for the takeover. Returns the operation. */
+async function cutInCopy(words: string): Promise<string> {
   await returnToSource();
   await source.host.must("sync");
-  const id = await begin("unprotect nginx --yes");
+  const id = await begin(words);
+  await reach(id, ["copying the files", "copying what has changed"]);
   await source.host.cut();
   await client.goOn(NGINX.address);
+  return id;
+}
 
-  await source.boot();
+async function mustHaveMetMove(id: string): Promise<void> {
   assert.equal(await outcome(id), "undone");
   assert.match((await observer.ask("GET", `/v1/operations/${id}`)).problem.why, /has moved to h1/);
+}
 
+async function repeatOnSource(words: string): Promise<void> {
   await site.whole();
   await returnToSource();
-  await site.run(source, "pentad unprotect nginx --yes");
+  await site.run(source, `pentad ${words}`);
+}
+
+/** The service is still protected while an addition or `unprotect` copies its files. */
+async function takeover(): Promise<void> {
+  const addition = "protect nginx --data /srv/more --yes";
+  await site.run(source, `mkdir /srv/more; echo more > /srv/more/a; pentad ${PROTECT}`);
+  await mustHaveMetMove(await cutInCopy(addition));
+  await source.boot();
+  await repeatOnSource(addition);
+
+  const id = await cutInCopy("unprotect nginx --yes");
+  await source.boot();
+  await mustHaveMetMove(id);
+  await repeatOnSource("unprotect nginx --yes");
+  await site.run(source, "grep -q more /srv/more/a");
   await tidyUp();
 }
 

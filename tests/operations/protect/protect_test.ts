@@ -436,6 +436,31 @@ Deno.test("protect again adds a directory before the address, and unprotect retu
   ]);
 });
 
+Deno.test("a change is taken back by the host that takes over during its copy", async () => {
+  using pair = new Pair();
+  const { node } = pair;
+  const world = withProtected(node);
+  setNode(node, "nodeB", { version: "0.4.0" });
+  const before = pictureOf(node, world);
+
+  let host = "nodeA";
+  const run = node.runOnHost;
+  node.runOnHost = (job) => {
+    if (job.name === "nginx: copying what has changed") {
+      pair.kill("nodeA");
+      host = "nodeB";
+    }
+    return run(job);
+  };
+  const { why } = await ended(pair, "/v1/protect", MORE, () => {
+    const resources = node.document.resources.map((each) => ({ ...each, node: host }));
+    node.document = { ...node.document, resources };
+  });
+
+  assert.match(why, /has moved to nodeB .* pentad ha relocate group:nginx nodeA$/);
+  assert.deepEqual(pictureOf(node, world), before);
+});
+
 Deno.test("a change after which the service does not start is taken back", async () => {
   using pair = new Pair();
   const world = withProtected(pair.node);

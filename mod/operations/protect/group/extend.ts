@@ -24,6 +24,7 @@ import {
 } from "./members.ts";
 import { copyTask, type GroupRecipe, recordService, setAside } from "./protect.ts";
 import { readRecovery, setRecovery } from "./recovery.ts";
+import { failIfMoved, undoBesideDisk } from "./takeover.ts";
 import { planJobWait } from "../../jobs/waiting.ts";
 
 /** The service keeps running. A disk that has grown stays so, also if the change is taken back. */
@@ -32,7 +33,7 @@ export function growDisk(plan: Plan): readonly Task[] {
   const size = plan.disk?.size ?? 0;
   const growth = { name, size, formerSize: null, isOrdered: false };
   const resizing = "growing the file system";
-  return [{
+  return failIfMoved(plan, [{
     name: "growing the disk",
     runsOn: node,
     run(cluster) {
@@ -55,41 +56,25 @@ export function growDisk(plan: Plan): readonly Task[] {
       const request = { root: rootOf(plan), device: deviceOf(diskIn(cluster.files, name)) };
       return runJob(plan, { name: resizing, verb: "grow-file-system", request }, cluster);
     },
-  }];
+  }]);
 }
 
 /** The same cutover as the first one, for what is added. `members` are those of the whole service. */
 export function extendGroup(plan: Plan, recipe: GroupRecipe): Task[] {
   const { prepare = [], preflight, stop, members } = recipe;
   const { source, standby } = plan;
+  const secondCopy = endWithPreflight(
+    copyTask(plan, "copying what has changed", "live"),
+    preflight,
+  );
   return [
-    {
-      ...copyTask(plan, "copying the files", "live"),
-      undo(cluster, { mayHaveServed }) {
-        const places = plan.service.directories.map(placeOf);
-        if (mayHaveServed && places.length > 0) {
-          cluster.note(`the disk keeps its copy of ${places.join(", ")}, below ${rootOf(plan)}`);
-          return DONE;
-        }
-        const request = { root: rootOf(plan), places };
-        return runJob(plan, { name: "deleting the copies", verb: "drop-copies", request }, cluster);
-      },
-    },
-    ...planJobWait(plan),
-    endWithPreflight(copyTask(plan, "copying what has changed", "live"), preflight),
-    ...prepare,
-    {
-      name: "stopping the resources",
-      runsOn: source,
-      run(cluster) {
-        confineDisk(plan, [source], cluster);
-        return stopAll(cluster, listPaused(plan, cluster));
-      },
-      undo(cluster) {
-        resume(plan, cluster);
-        return DONE;
-      },
-    },
+    ...failIfMoved(plan, [
+      undoBesideDisk(plan, firstCopyTask(plan)),
+      ...planJobWait(plan),
+      undoBesideDisk(plan, secondCopy),
+      ...prepare,
+      pauseTask(plan),
+    ]),
     ...stop,
     ...setAside(plan, source),
     copyTask(plan, "copying the last changes", "last"),
@@ -97,6 +82,36 @@ export function extendGroup(plan: Plan, recipe: GroupRecipe): Task[] {
     // Until now, a takeover would have needed the standby's own directories.
     ...setAside(plan, standby),
   ];
+}
+
+function firstCopyTask(plan: Plan): Task {
+  return {
+    ...copyTask(plan, "copying the files", "live"),
+    undo(cluster, { mayHaveServed }) {
+      const places = plan.service.directories.map(placeOf);
+      if (mayHaveServed && places.length > 0) {
+        cluster.note(`the disk keeps its copy of ${places.join(", ")}, below ${rootOf(plan)}`);
+        return DONE;
+      }
+      const request = { root: rootOf(plan), places };
+      return runJob(plan, { name: "deleting the copies", verb: "drop-copies", request }, cluster);
+    },
+  };
+}
+
+function pauseTask(plan: Plan): Task {
+  return {
+    name: "stopping the resources",
+    runsOn: plan.source,
+    run(cluster) {
+      confineDisk(plan, [plan.source], cluster);
+      return stopAll(cluster, listPaused(plan, cluster));
+    },
+    undo(cluster) {
+      resume(plan, cluster);
+      return DONE;
+    },
+  };
 }
 
 /** The members of the group that stop for the change: all but the disk and the former mounts. */

@@ -23,6 +23,7 @@ import {
   untilGone,
 } from "./members.ts";
 import { dropMembers } from "./protect.ts";
+import { failIfMoved } from "./takeover.ts";
 import { planJobWait } from "../../jobs/waiting.ts";
 import { planJobRelease } from "../../jobs/release.ts";
 
@@ -72,8 +73,7 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
   };
   return [
     ...plan.isOrphaned ? [...expectUnitsDown(plan, "looking"), ...remountDisk(plan)] : [],
-    ...live.map((task) => failIfMoved(plan, task)),
-    stop,
+    ...failIfMoved(plan, [...live, stop]),
     ...stopped,
     last,
     ...plan.isOrphaned ? expectUnitsDown(plan, "looking again") : [],
@@ -82,20 +82,6 @@ export function unprotectGroup(plan: Plan, recipe: UngroupRecipe): Task[] {
     hostTask(plan, { name: "putting the files in place", node, run: use }),
     ...plan.inPlace ? [...returnVolume(plan, plan.inPlace), ...start] : [...start, removal],
   ];
-}
-
-/** The service stays protected until its stop, so a takeover can leave the source without the disk. */
-function failIfMoved(plan: Plan, task: Task): Task {
-  const [disk] = storageOf(plan);
-  return {
-    ...task,
-    run(cluster) {
-      const { state, node } = cluster.status.resources.find(({ id }) => id === disk) ?? {};
-      if (state !== "started" || node === plan.source) return task.run(cluster);
-      const why = `${plan.service.name} has moved to ${node} in the meantime`;
-      throw new ProblemError("ha.task-failed", why);
-    },
-  };
 }
 
 /** Without its resources, nothing has kept the administrator from starting the service by hand. */
