@@ -65,6 +65,10 @@ export class Trio {
    */
   async whole({ votes = true } = {}): Promise<void> {
     await this.lab.network.unblock();
+    if (this.lab.host(3).pid() === null) {
+      await this.lab.host(3).boot();
+      await serveWitness(this.lab);
+    }
     // Its watchdog may reset a host that is late, and nothing else would start it again.
     const bootAll = async () => {
       for (const node of this.nodes) if (node.host.pid() === null) await node.boot();

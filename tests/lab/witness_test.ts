@@ -8,7 +8,7 @@ import { labMissing } from "../../scripts/lab/missing.ts";
 import { until } from "../../scripts/lab/shell.ts";
 import { testSeed } from "../support/seed.ts";
 import { failHolders } from "./addresses/faults.ts";
-import { BEGIN_SECONDS, serveWitness } from "./forming.ts";
+import { BEGIN_SECONDS } from "./forming.ts";
 import type { LabNode } from "./lab_node.ts";
 import {
   LATE_SECONDS,
@@ -155,18 +155,16 @@ lab(
 );
 
 lab(
-  "the witness dies, and a node a minute later: the survivor's service keeps running",
+  "the witness dies, and then the standby: the survivor's service keeps running",
   async (trio) => {
     const owner = await trio.serving();
     const before = trio.beacons.lives.length;
     await trio.lab.host(3).cut();
-    for (const node of trio.nodes) {
-      await until("the witness counts no more", 60 + LATE_SECONDS, async () => {
-        return (await node.ask("GET", "/v1/storage/witness")).votes === false;
-      });
-    }
-    // The witness still counts until a heartbeat shows that the other node uses the new spec too.
-    await new Promise((done) => setTimeout(done, 5 * TIMING.beatMs));
+    await owner.until(
+      "it is the sole owner",
+      ({ ha }) => ha.sole_owners?.includes(owner.name) === true,
+      LATE_SECONDS,
+    );
     await trio.other(owner).host.cut();
     await owner.until("it is alone", ({ config }) => !config.writable, LATE_SECONDS);
     const { leaseMs, watchdogMs } = TIMING;
@@ -175,8 +173,6 @@ lab(
       return (trio.beacons.lives.at(-1)?.to ?? 0) > end;
     });
     assert.equal(trio.beacons.lives.length, before, "the service ran all the time");
-    await trio.lab.host(3).boot();
-    await serveWitness(trio.lab);
     await trio.whole();
   },
 );
