@@ -57,7 +57,7 @@ import {
 } from "./service_stages.ts";
 import { enter, findNode, type RoundStep, stop, waitOrStop } from "./stage.ts";
 import { isLeftUnfinished, settleSkews } from "./version_skew.ts";
-import { undo } from "./way_back.ts";
+import { isUnverified, undo } from "./way_back.ts";
 
 const ON_HOST: readonly Stage[] = [
   "refresh",
@@ -150,17 +150,25 @@ export const ROLLING_UPDATE = operation({
 });
 
 function* next(round: Round, cluster: Cluster): Asking<RoundStep> {
-  const { stage, tries, origin, installation } = round;
+  const { stage, tries } = round;
+  const lost = cluster.status.nodes.filter(({ state }) => state === "down").map(({ name }) => name);
+  const needed = lost.find((name) => stopsWithout(round, name));
+  if (needed !== undefined) stop(`${needed} has gone down`);
+
   const node = findNode(round);
-  // Its services may need the host that is in maintenance, or one that is barred.
-  const lost = cluster.status.nodes
-    .find(({ name, state }) => (installation || name !== node) && state === "down");
-  if (lost !== undefined) stop(`${lost.name} has gone down`);
+  const origin = isUnverified(round) && lost.includes(round.origin) ? node : round.origin;
   const place = ON_HOST.includes(stage) ? node : ON_ORIGIN.includes(stage) ? origin : undefined;
   const away = handOver(place, cluster);
   if (away === null) return yield* takeStage(round, cluster);
   if ("wait" in away) return waitOrStop(cluster, away.wait, true);
   return { ...enter(round, stage, { tries }), ...away };
+}
+
+/** The services of a lost host may need the one that is in maintenance, or one that is barred. */
+function stopsWithout(round: Round, lost: string): boolean {
+  if (lost === findNode(round)) return Boolean(round.installation);
+  // The way back would take a healthy service to old code, and its data would be converted again.
+  return !isUnverified(round);
 }
 
 function* takeStage(round: Round, cluster: Cluster): Asking<RoundStep> {

@@ -37,6 +37,11 @@ import { amendSkew, beginSkew, readSkew, settleSkews } from "./version_skew.ts";
 const UNVERIFIED: readonly Stage[] = ["repair", "apply", "restart", "verify", "revert"];
 const AFTER_MOVE: readonly Stage[] = ["move", "check", "spread", "finish"];
 
+/** Returns true while new code may have met a service's data, and has yet to pass its check. */
+export function isUnverified({ installation, stage }: Round): boolean {
+  return Boolean(installation?.services.length) && UNVERIFIED.includes(stage);
+}
+
 /** Takes the next step of the way back. */
 export function* undo(round: Round, cluster: Cluster): Asking<RoundStep | typeof UNDONE> {
   const { stage, queue, beforeMove, outcome, installation } = round;
@@ -75,7 +80,7 @@ function* undoInPlace(round: Round, cluster: Cluster): Asking<RoundStep> {
   const { node, repairs } = findInstallation(round);
   const { stage, tries } = round;
   const away = handOver(node, cluster);
-  if (!UNVERIFIED.includes(stage) || (away !== null && "wait" in away)) {
+  if (!isUnverified(round) || (away !== null && "wait" in away)) {
     return releaseServices(round, cluster, {});
   }
   if (away !== null) return { ...enter(round, stage, { tries }), ...away };

@@ -222,6 +222,18 @@ for (const hasRoom of [true, false]) {
   });
 }
 
+Deno.test("if the standby dies during dpkg, the service keeps its new version", async () => {
+  using pair = new PackagedPair();
+  pair.onInstall = () => pair.kill("nodeB");
+  assert.equal(await pair.update(), "nodeB has gone down");
+  assert.equal(pair.history.join("; "), "keep on nodeA; a on nodeA");
+
+  pair.onInstall = () => {};
+  await pair.reviveOnceMissed();
+  assert.equal(await pair.update(), "");
+  assert.equal(pair.history.join("; "), "a on nodeB");
+});
+
 Deno.test("beside version 0.3.0, update refuses a service's packages, but no others", async () => {
   using pair = new PackagedPair();
   setNode(pair.node, "nodeA", { version: "0.3.0+a7993d6a" });
