@@ -71,8 +71,9 @@ function generationOf(
 export function withMetadata(
   disk: ReplicatedDisk,
   copy: CopyMetadata,
-  { self, isReached, now }: {
+  { self, own, isReached, now }: {
     readonly self: string;
+    readonly own: string;
     readonly isReached: boolean;
     readonly now: number;
   },
@@ -86,6 +87,9 @@ export function withMetadata(
     if (flaw === null) return { ...disk, flaws: without(disk.flaws, self) };
     return withFlaw(disk, { node: self, flaw, now });
   }
+  // After `disk use`, this copy is promoted by force. DRBD 8.4 then begins two generations at once,
+  // and forgets the present one.
+  if (own === "Outdated" && disk.rejected.length > 0) return null;
   const [present] = copy.generations;
   if (!isCurrent || disk.generations[self] === present) return null;
   return { ...disk, generations: { ...disk.generations, [self]: present } };
@@ -127,7 +131,7 @@ export class CopyProofs {
     const sample = yield* this.#sample(name, { minor, version });
     if (sample === null || this.#states.countsOf(name).events !== events) return;
     const now = this.#node.now();
-    const corrected = withMetadata(disk, sample, { self, isReached, now });
+    const corrected = withMetadata(disk, sample, { self, own, isReached, now });
     const entered = this.seals.enterAttachment(name, corrected ?? disk, sample.isWhole);
     const next = entered ?? corrected;
     if (next === null) return;

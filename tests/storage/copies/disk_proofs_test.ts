@@ -22,6 +22,9 @@ import { replicatedDisk } from "../../support/replicated_disk.ts";
 const FIRST = "B72482E65A6539E5:0000000000000000:0000000000000000:0000000000000000:1:1:1:1:0:0:0\n";
 const ALONE = "51ED64564CE41BC3:B72482E65A6539E5:0000000000000000:0000000000000000:1:1:1:0:0:1:0\n";
 const HALF = "51ED64564CE41BC2:0000000000000000:B72582E65A6539E4:B72482E65A6539E5:0:0:0:0:0:0:0\n";
+/** After `primary --force` of an outdated copy, which has forgotten the generation from before. */
+const FORCED =
+  "E8B77602EE8DC190:BDCE6C4082A0743D:0000000000000000:0000000000000000:1:1:0:0:0:1:0\n";
 const [OLD, NEW] = ["b72482e65a6539e4", "51ed64564ce41bc2"];
 const [EARLY_BOOT, LAST_BOOT, THIS_BOOT] = ["1".repeat(16), "2".repeat(16), "3".repeat(16)];
 const REFUSED = 6;
@@ -179,6 +182,21 @@ Deno.test("a copy that was emptied or restored is not current, and the newest on
       assert.equal(node.ask(event), REFUSED, event);
     }
   }
+});
+
+Deno.test("an old copy that was chosen is not taken for a restored one after its forced promotion", () => {
+  const node = new Node({ current: ["a"], rejected: ["b"] });
+  node.show("Outdated");
+  node.check();
+  node.metadata = FORCED;
+  node.show("UpToDate");
+  node.check();
+  assert.deepEqual([node.disk.flaws, node.ask("before-promotion")], [{}, 0]);
+
+  node.metadata = FIRST;
+  node.show("Outdated");
+  node.check();
+  assert.deepEqual(node.disk.flaws, { a: "rolled-back" }, "an image from before is still noticed");
 });
 
 Deno.test("a copy with a flaw never overwrites the other one, and an unproven one yields nothing", () => {
