@@ -44,9 +44,10 @@ async function cutDuringUpdate(scene: Scene, { stage, of, victim }: PowerCut): P
   }
 
   const first = bed.run(findPeer(node), "pentad update --yes", 4 * COMMAND_LIMIT_S);
+  await awaitStage(bed, scene[of], stage);
   if (stage === "install" || stage === "apply") {
     await bed.expectTrue("client", "[ ! -e /given/pause ]");
-  } else await awaitStage(bed, scene[of], stage);
+  }
   // A host that has just shut down has nothing left to flush.
   await (stage === "reboot" ? bed.cutPower(node) : cutPower(scene, node));
   await bed.shell("client", "touch /given/resume");
