@@ -150,11 +150,19 @@ const MISTAKES: readonly (Omit<Mutant, "shape" | "seeds"> & { shape?: string })[
   },
   {
     name: "the watchdog stops before the kill has ended",
+    file: "ha/pause/emergency_stop.ts",
+    find: " && !standing.listsGuests",
+    put: "",
+    shape: STORIES,
+    only: "cannot kill it",
+  },
+  {
+    name: "a restart is not announced for a listed guest",
     file: CORE,
     find: " && !this.#standing.listsGuests",
     put: "",
     shape: STORIES,
-    only: "cannot kill it",
+    only: "a restart of the daemon",
   },
   {
     name: "a new daemon stops the watchdog of the old record",
