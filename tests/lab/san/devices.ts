@@ -5,6 +5,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { predates } from "../../../mod/base/build/build.ts";
 import { DiskDriver } from "../../../mod/storage/block_driver.ts";
 import type { StorageEvent } from "../../../mod/storage/events.ts";
 import { linuxClock } from "../../../mod/host/linux/system/clock.ts";
@@ -12,7 +13,6 @@ import type { Millis } from "../../../mod/base/time.ts";
 import { A, B, C, lab } from "./bench.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 
-const MAIN = new URL("../../../main.ts", import.meta.url).pathname;
 const PR_MAIN = new URL("../programs/pr_main.ts", import.meta.url).pathname;
 
 lab(
@@ -40,8 +40,14 @@ lab(
     assert.deepEqual(await pr(`preempt ${B} ${A}`, `preempt ${A} ${B} abort`), ["conflict", "ok"]);
     assert.deepEqual((await b.inspect()).state.keys, [A]);
     assert.equal(await b.tryWrite(), "conflict");
-    const [released, read, cleared] = await pr(`release ${A} 5`, "read", `clear ${A}`);
-    assert.deepEqual([released, read, cleared], ["ok", "unsupported", "ok"]);
+
+    const canRead = !predates(await san.lab.host(1).must("uname -r"), "6.19.0");
+    for (const call of [`reserve ${A} 5`, `release ${A} 5`, `clear ${A}`]) {
+      const [result, read = ""] = await pr(call, "read");
+      assert.equal(result, "ok", call);
+      if (canRead) assert.deepEqual(JSON.parse(read), (await b.inspect()).state, call);
+      else assert.equal(read, "unsupported");
+    }
     assert.deepEqual(await a.keys(), []);
   },
 );
@@ -68,7 +74,7 @@ lab(
   async (bench) => {
     const { san, b, placeA } = bench;
     const second = await san.second(1, "lio");
-    const pentad = (await san.lab.program(MAIN)).join(" ");
+    const pentad = (await san.lab.pentad()).join(" ");
     const run = (words: string) => san.lab.host(1).run(`${pentad} storage ${words}`);
     const checked = await run(`check ${placeA} --second ${second} --json`);
     assert.equal(checked.code, 0, checked.out + checked.err);
@@ -94,7 +100,7 @@ lab(
   async (bench) => {
     const { san, placeA } = bench;
     const second = await san.second(1, "tgt");
-    const pentad = (await san.lab.program(MAIN)).join(" ");
+    const pentad = (await san.lab.pentad()).join(" ");
     const { code, out, err } = await san.lab.host(1).run(
       `${pentad} storage check ${placeA} --second ${second} --json`,
     );

@@ -70,7 +70,10 @@ export class PrWay implements ReservationWay {
       if (keys.total > REGISTRATIONS_MAX) {
         return { failure: "io", detail: `Too many registrations: ${keys.total}` };
       }
-      if (keys.generation !== held.generation) continue;
+      // If nobody holds a reservation, the SCSI driver does not report the generation with it.
+      const latest = held.type === 0 ? this.#file.prReadKeys(REGISTRATIONS_MAX) : held;
+      if ("end" in latest) return readFailure(latest);
+      if (keys.generation !== latest.generation) continue;
       const type = scsiType(held.type);
       return {
         generation: keys.generation,
