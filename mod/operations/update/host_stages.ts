@@ -13,7 +13,13 @@ import { plansIn } from "../protect/record.ts";
 import { errorOf, lookForLines } from "../protect/task.ts";
 import { preflightRestart } from "../protect/units/preflight.ts";
 import { inspectHost } from "./host_facts.ts";
-import { type Change, findNewMajor, formatRequest, parseChanges } from "./packages.ts";
+import {
+  type Change,
+  findNewMajor,
+  formatRequest,
+  listInterrupted,
+  parseChanges,
+} from "./packages.ts";
 import { findRebootObstacle } from "./placement.ts";
 import { type Host, mustInstall, type Round, wantsReboot } from "./round.ts";
 import {
@@ -85,15 +91,14 @@ export function* install(round: Round, cluster: Cluster): Asking<RoundStep> {
 /** Returns the script that makes these changes on the stage's host, or runs the user's command. */
 export function planInstall(round: Round, changes: readonly Change[], cluster: Cluster): Script {
   const { key, command, installation, installations = 0 } = round;
-  const { node, unconfigured = [], versions, changes: planned } = findHost(round);
-  const interrupted = unconfigured.filter((name) => !planned.some(([each]) => each === name))
-    .map((name) => `${name}=${versions[name]}`);
+  const host = findHost(round);
+  const interrupted = listInterrupted(host, host.unconfigured);
   return runInUnit(installation ? `${key}-${installations}` : key, {
     command: command ?? formatInstall(changes.map(formatRequest), interrupted),
     mounts: listServices(cluster, installation?.services ?? [])
       .flatMap(({ root, directories }) => root === null ? [] : directories),
     followers: listServices(cluster).filter((each) =>
-      each.nodes.includes(node) && each.node !== node
+      each.nodes.includes(host.node) && each.node !== host.node
     )
       .flatMap(({ engine }) => engine ?? []),
   });

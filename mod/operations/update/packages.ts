@@ -34,6 +34,19 @@ export function formatRequest([name, , to]: Change): string {
   return to === "" ? `${name}-` : `${name}=${to}`;
 }
 
+/**
+ * Returns `NAME=VERSION` for each unconfigured package that apt will not unpack again by itself. apt
+ * overlooks dpkg's journal, so after a power cut it also plans a version that is already unpacked.
+ */
+export function listInterrupted(
+  { versions, changes }: Pick<PackagePlan, "versions" | "changes">,
+  unconfigured: readonly string[] = [],
+): string[] {
+  return unconfigured
+    .filter((name) => changes.every(([each, , to]) => each !== name || to === versions[name]))
+    .map((name) => `${name}=${versions[name]}`);
+}
+
 /** Returns null for a package that is no database server. */
 export function findSeries(name: string, version = ""): string | null {
   return SERIES.get(name)?.exec(version.replace(/^\d+:/, ""))?.[0] ?? null;
