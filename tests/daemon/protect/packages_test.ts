@@ -7,6 +7,7 @@ import {
   type WorkerCall,
 } from "../../../mod/base/shell/data_verbs.ts";
 import { ask } from "../../../mod/operations/calls.ts";
+import { listInterrupted, parseChanges } from "../../../mod/operations/update/packages.ts";
 import {
   formatInstall,
   INSPECT_HOST,
@@ -38,12 +39,25 @@ const BUILD = `mkdir /repo; for version in 1 2 3; do
   printf '%s\\n' [Service] 'ExecStart=/bin/sleep infinity' > lib/systemd/system/shop.service
   SOURCE_DATE_EPOCH=160000\${version}000 dpkg-deb -Znone --build . /repo/$version.deb
 done`;
+/** The package `cut` kills dpkg at its first installation, as a power cut would. */
+const BUILD_CUT =
+  `mkdir -p /root/cut/DEBIAN; cd /root/cut; sed s/shop/cut/ ../1/DEBIAN/control > DEBIAN/control
+printf '%s\\n' '#!/bin/sh' '! mkdir /run/cut || kill -9 $PPID' > DEBIAN/preinst; chmod 755 DEBIAN/preinst
+dpkg-deb -Znone --build . /repo/cut.deb`;
 const MOUNT = `for path in /etc/shop /opt/shop; do mount --bind ${ROOT}$path $path; done`;
 
 /** One edit has a time in whole seconds, as after a restore from a tar file. */
 const PROTECT = `dpkg -i /repo/1.deb; systemctl daemon-reload; systemctl start shop
 mkdir -p ${ROOT}; mount -t tmpfs -o size=4M,mode=755 none ${ROOT}; cp -a --parents /etc/shop /opt/shop ${ROOT}
 ${MOUNT}; cd /etc/shop; echo mine | tee edited > restored; touch -d @1600001500 restored; rm deleted`;
+
+/** Makes these files all that apt is offered. */
+function scriptOffer(...files: readonly string[]): string {
+  return `cd /repo; for file in ${files.join(" ")}; do
+    dpkg-deb -f $file; [ $file != 3.deb ] || echo 'Phased-Update-Percentage: 50'
+    stat --printf 'Filename: %n\\nSize: %s\\n' $file; printf 'SHA256: %.64s\\n\\n' "$(sha256sum $file)"
+  done > Packages; apt-get -qq update`;
+}
 
 async function callWorker<Verb extends DataVerb>(
   host: InspectedHost,
@@ -113,12 +127,9 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
   });
 
   await test.step("a pin downgrades, and hosts agree on a phased update", async () => {
-    await host.sh(`cd /repo; rm -f /etc/apt/sources.list.d/* /etc/apt/apt.conf.d/*
+    await host.sh(`rm -f /etc/apt/sources.list.d/* /etc/apt/apt.conf.d/*
       echo 'deb [trusted=yes] file:/repo ./' > /etc/apt/sources.list
-      for file in 2.deb 3.deb; do
-        dpkg-deb -f $file; [ $file = 2.deb ] || echo 'Phased-Update-Percentage: 50'
-        stat --printf 'Filename: %n\\nSize: %s\\n' $file; printf 'SHA256: %.64s\\n\\n' "$(sha256sum $file)"
-      done > Packages; apt-get -qq update`);
+      ${scriptOffer("2.deb", "3.deb")}`);
     const { script, args } = runInUnit("1", {
       command: formatInstall(["shop=2"]),
       mounts: SERVICE.directories,
@@ -151,6 +162,37 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
     await host.sh("dpkg --unpack /repo/2.deb; umount /etc/shop /opt/shop");
     await host.sh(formatInstall(["shop=2"], ["shop=2"]));
     await host.sh(`dpkg -s shop | grep "/changed $(echo 2 | md5sum | cut -c -32)"`);
+  });
+
+  await test.step("it also learns them if only its journal says that they were unpacked", async () => {
+    await host.sh(`${BUILD_CUT}; ${scriptOffer("2.deb", "cut.deb")}
+      dpkg --force-confnew -i /repo/1.deb; ${MOUNT}
+      ! dpkg --unpack /repo/2.deb /repo/cut.deb; umount /etc/shop /opt/shop`);
+    const changes = parseChanges((await host.sh(SIMULATE_UPGRADE)).split("\n"));
+    assert.deepEqual(changes, [["shop", "1", "2"]]);
+    assert.match(await host.sh(INSPECT_HOST, ""), /^package shop unpacked 2$/m);
+
+    const interrupted = listInterrupted({ changes, versions: { shop: "2" } }, ["shop"]);
+    await host.sh(formatInstall(["shop=2"], interrupted));
+    await host.sh(`dpkg -s shop | grep "/changed $(echo 2 | md5sum | cut -c -32)"`);
+  });
+
+  await test.step("a conffile that dpkg has mistaken for an edited one is named, and repaired", async () => {
+    // The installation is completed by hand on the standby, while its peer gives the disk version 2.
+    await host.sh(`dpkg --force-confnew -i /repo/1.deb; ${MOUNT}; dpkg --unpack /repo/2.deb
+      umount /etc/shop /opt/shop; dpkg --configure --pending; ${MOUNT}
+      mv /etc/shop/changed.dpkg-new /etc/shop/changed; dpkg --force-confold -i /repo/3.deb`);
+    const readRuns = () => host.sh("cat /opt/shop/data");
+    const runs = await readRuns();
+    assert.deepEqual(await listSkipped(), [["/etc/shop/changed"]]);
+
+    await callWorker(host, "repair-skipped-updates", SERVICE);
+    assert.equal(
+      await host.sh("cd /etc/shop; echo $(cat changed edited restored)"),
+      "3 mine mine",
+    );
+    assert.equal(await readRuns(), runs);
+    assert.deepEqual(await listSkipped(), []);
   });
 
   await test.step("the kernel that will boot is judged, and needs no live patch", async () => {

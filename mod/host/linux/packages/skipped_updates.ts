@@ -117,6 +117,11 @@ async function inspectPackage(shipping: ShippingPackage, evidence: Evidence): Pr
       continue;
     }
 
+    if (await readRefusedConffile(file, evidence) !== null) {
+      readers.set(file.path, () => readRefusedConffile(file, evidence));
+      continue;
+    }
+
     const own = await readHostCopy(file, evidence);
     if (own === null || !await isOutdated(file, own.info, { ...evidence, isUnmet })) continue;
     readers.set(file.path, () => readHostCopy(file, evidence));
@@ -132,6 +137,19 @@ async function inspectPackage(shipping: ShippingPackage, evidence: Evidence): Pr
     lacksScript: (isUnmet || isOwed) && lstatFile(`${control}.postinst`) !== null,
     readReplacement: async (path) => await readers.get(path)?.() ?? null,
   };
+}
+
+/**
+ * Returns the new version of an unedited conffile that dpkg has kept nevertheless; null for any other
+ * file. dpkg does that if its checksum is of another version than the one that the peer has installed.
+ */
+async function readRefusedConffile(
+  { path, sum, isConffile }: PackagedFile,
+  service: ReplicatedFiles,
+): Promise<FileContent | null> {
+  const offered = isConffile ? await readContent(`${path}.dpkg-dist`) : null;
+  if (sumContent(offered) !== sum) return null;
+  return await wasShipped(service, path, sumContent(await readContent(path))) ? offered : null;
 }
 
 /** Returns the file as dpkg has installed it for this host alone; null if that is not to be had. */
