@@ -4,12 +4,12 @@
  *
  * @module
  */
-import { startApi, type ThreadedApi } from "../api/thread/api_thread.ts";
+import { type ApiThreadOptions, startApi, type ThreadedApi } from "../api/thread/api_thread.ts";
 import { useCrc32 } from "../base/codec/checksum.ts";
 import { RUNTIME_CIPHER, useCipher } from "../base/codec/seal.ts";
 import { isProblemCode, ProblemError, PROBLEMS } from "../base/problem/problem.ts";
 import { formatMillis } from "../base/time.ts";
-import { SAMPLE_MS } from "../base/timing.ts";
+import { SAMPLE_MS, timingOf } from "../base/timing.ts";
 import type { Settings } from "../base/settings.ts";
 import { useSelfCommand } from "../host/linux/data/worker_command.ts";
 import { Journal, JOURNAL_SOCKET, type JournalFields } from "../host/linux/system/journal.ts";
@@ -21,8 +21,13 @@ import { hostCrc32 } from "../host/ffi/host_crc.ts";
 import { startWorker } from "../host/ffi/priority.ts";
 import { takeDirectoryLock } from "../host/linux/database/port.ts";
 import { boottime } from "../host/ffi/pidfd.ts";
-import { type DaemonPulse, writePulse } from "../host/linux/keeper/daemon_pulse.ts";
+import {
+  type DaemonPulse,
+  withdrawDeadPulse,
+  writePulse,
+} from "../host/linux/keeper/daemon_pulse.ts";
 import { readStat } from "../host/linux/process/proc.ts";
+import { pause } from "../host/linux/process/process_tracker.ts";
 import { readersSocket } from "../host/linux/process/run_directory.ts";
 import { groupId } from "../host/linux/fuse/group.ts";
 import {
@@ -51,6 +56,8 @@ const NOTIFY_MS = 2000;
 const STOP_LIMIT_MS = 660_000;
 /** How long the process waits before it exits until the reason is recorded and printed. */
 const LAST_WRITES_MS = 3000;
+/** How long the API waits for a node that starts first. After the longest lease, nothing is gained. */
+const NODE_FIRST_MS = timingOf("standard").leaseMs;
 
 interface RunFlags {
   readonly acceptMachine: boolean;
@@ -98,19 +105,13 @@ export async function runDaemon(
     say(`bug: ${describe(event.reason)}`);
     ended.resolve(70);
   });
-  const api = await startApi(daemon, {
-    ...{ socket: settings.socket, api: settings.api, readers: readersOf(settings, say) },
-    every,
-    start: startWorker,
-    check: [...selfCommand, ...checkWords(settings, settingsPath)],
-    onCall: (name, ms) => daemon.watch.note(`the API call "${name}"`, ms),
-    onLost: (why) => say(`bug: the API stopped and is being restarted: ${why}`),
-  });
-  if (settings.api !== null && api.address === null) {
-    const { listen } = settings.api;
-    say(`the API is not listening on "${listen}" yet, but will keep trying: see pentad events`);
-  }
-  const service = new Service(daemon, { api, run: settings.run, release, protection });
+  const check = [...selfCommand, ...checkWords(settings, settingsPath)];
+  const readers = readersOf(settings, say);
+  const open = () => openApi(daemon, settings, { check, readers, say });
+  // A dead daemon's lease is running out, so its successor starts the node before the API.
+  let api = await withdrawDeadPulse(settings.run) ? null : await open();
+  const rest = () => api?.rest();
+  const service = new Service(daemon, { rest, run: settings.run, release, protection });
   const endProtection = protection.begin(settings.run, () => daemon.profile);
   const stop = () => {
     service.onStopping();
@@ -120,7 +121,9 @@ export async function runDaemon(
     });
   };
   try {
-    await daemon.start(acceptMachine);
+    const started = daemon.start(acceptMachine);
+    api ??= await Promise.race([started, pause(NODE_FIRST_MS)]).then(open);
+    await started;
     service.onReady();
     Deno.addSignalListener("SIGTERM", stop);
     Deno.addSignalListener("SIGINT", stop);
@@ -131,10 +134,35 @@ export async function runDaemon(
     Deno.removeSignalListener("SIGTERM", stop);
     Deno.removeSignalListener("SIGINT", stop);
     // A broken node may never answer the requests in progress, and its lease would expire meanwhile.
-    await Promise.all([isBroken || api.close(), daemon.record.close()]);
+    await Promise.all([isBroken || api?.close(), daemon.record.close()]);
     await settledIn(settings.state, LAST_WRITES_MS);
     lock.release();
   }
+}
+
+interface ApiParts extends Required<Pick<ApiThreadOptions, "check" | "readers">> {
+  readonly say: (text: string) => void;
+}
+
+/** Starts the API's thread, and resolves once its local socket answers. */
+async function openApi(
+  daemon: Daemon,
+  settings: Settings,
+  { check, readers, say }: ApiParts,
+): Promise<ThreadedApi> {
+  const api = await startApi(daemon, {
+    ...{ socket: settings.socket, api: settings.api, readers },
+    every,
+    start: startWorker,
+    check,
+    onCall: (name, ms) => daemon.watch.note(`the API call "${name}"`, ms),
+    onLost: (why) => say(`bug: the API stopped and is being restarted: ${why}`),
+  });
+  if (settings.api !== null && api.address === null) {
+    const { listen } = settings.api;
+    say(`the API is not listening on "${listen}" yet, but will keep trying: see pentad events`);
+  }
+  return api;
 }
 
 /** Logs the first synchronous file call that could have cost the node its lease. */
@@ -162,7 +190,8 @@ function readersOf({ readers, run }: Settings, say: (text: string) => void) {
 }
 
 interface ServiceParts {
-  readonly api: ThreadedApi;
+  /** Makes the API's thread collect its garbage. */
+  readonly rest: () => void;
   readonly run: string;
   readonly protection: LoadProtection;
   release(spare: Spare): Promise<void>;
@@ -183,7 +212,7 @@ class Service {
 
   constructor(
     daemon: Daemon,
-    { api, run, release, protection }: ServiceParts,
+    { rest, run, release, protection }: ServiceParts,
   ) {
     this.#run = run;
     const notifier = this.#notifier = new ServiceNotifier(run, Deno.env.get("NOTIFY_SOCKET"));
@@ -214,7 +243,7 @@ class Service {
       const spare = memory.look(anonymousBytes(), effortMs());
       pauseTurbofan(memory.isIdle);
       if (spare === null) return;
-      if (spare !== "free") api.rest();
+      if (spare !== "free") rest();
       if (spare === "garbage") daemon.defragment().then(() => release(spare));
       else release(spare);
     };

@@ -95,12 +95,22 @@ async function restarted(it: Host): Promise<void> {
     daemon = await it.show("MainPID");
     await it.until("it is started", async () => await it.resource("exec:web") === "started");
     assert.equal(await it.pids(COMMAND), web, words[0]);
+    assert.equal(await hasNodeStartedFirst(it), words[0] === "kill", words[0]);
   }
   // A resource does not belong to the service's control group, so systemd does not stop it with the
   // service.
   const group = await it.show("ControlGroup");
   const there = await it.host.must("cat", `/sys/fs/cgroup${group}/cgroup.procs`);
   assert.ok(!there.split("\n").includes(web), there);
+}
+
+/** Tells whether the running daemon started its node before it created the API's socket. */
+async function hasNodeStartedFirst(it: Host): Promise<boolean> {
+  const journal = await it.host.must("journalctl", "-u", "pentad", "-o", "short-unix");
+  const start = journal.split("\n").findLast((line) => line.includes("is running, boot="));
+  assert.ok(start !== undefined, journal);
+  const socketAt = await it.host.must("stat", "-c", "%.6Y", "/run/pentad/api.sock");
+  return parseFloat(start) < parseFloat(socketAt);
 }
 
 /** Whether the next daemon is in time for the lease depends on this machine's speed. */

@@ -8,7 +8,7 @@
 import type { Millis } from "../../../base/time.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { textOnce } from "../fs/polled.ts";
-import type { ProcessName } from "../process/proc.ts";
+import { isAlive, type ProcessName } from "../process/proc.ts";
 
 const NAME = "daemon.pulse";
 
@@ -37,4 +37,13 @@ export function readPulse(run: string): DaemonPulse | null {
   if (found === null) return null;
   const [pid = 0, start = 0, at = 0, startupMs = 0] = found.slice(1).map(Number);
   return { pid, start, at, startupMs };
+}
+
+/** Withdraws the pulse of a daemon that has crashed or was killed. Returns false if there is none. */
+export async function withdrawDeadPulse(run: string): Promise<boolean> {
+  const pulse = readPulse(run);
+  if (pulse === null || await isAlive(pulse) !== false) return false;
+
+  writePulse(run, null);
+  return true;
 }
