@@ -1,12 +1,10 @@
 /** Plays one scene from a protected site to a protected site, and gives the verdict. @module */
-import { stripVTControlCharacters } from "node:util";
 import { seconds } from "../../../scripts/bench/outage/table.ts";
+import { printEvidence } from "./evidence.ts";
 import { type SceneName, SCENES } from "./scenes.ts";
 import { SERVICES } from "./services.ts";
-import { type BootedSite, findNode, listServices, NODE_NAMES } from "./site.ts";
+import { type BootedSite, findNode, listServices } from "./site.ts";
 import { type ClientGaps, Stage } from "./stage.ts";
-
-const EVIDENCE = "pentad status; cat /proc/drbd; journalctl --no-hostname -o short-precise -n 300";
 
 export interface SceneResult {
   readonly name: SceneName;
@@ -66,14 +64,4 @@ async function gatherServices(site: BootedSite) {
     );
   }
   return { services, active };
-}
-
-async function printEvidence(site: BootedSite): Promise<void> {
-  const resets = site.listResets();
-  for (const name of NODE_NAMES) {
-    const host = site.host(name);
-    console.error(`--- ${name}\n${stripVTControlCharacters(host.console().slice(-2000))}`);
-    if (host.pid() === null || resets.includes(name)) continue;
-    console.error(await site.run(name, `set +e; ${EVIDENCE}`).catch(String));
-  }
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { RECOMMENDED } from "../../../../scripts/build/packages/deb.ts";
 import { provideImage } from "../../../../scripts/lab/debian/image.ts";
 import { promised } from "../../../support/promised.ts";
+import { printEvidence } from "../evidence.ts";
 import {
   BootedSite,
   type BootedSiteOptions,
@@ -44,6 +45,9 @@ export async function useSite(play: (site: BootedSite) => Promise<void>): Promis
   try {
     await site.protect([]);
     await play(site);
+  } catch (error) {
+    await printEvidence(site);
+    throw error;
   } finally {
     site.hangUp();
     if (keep === undefined) await site.lab.close();

@@ -14,6 +14,7 @@
 import { parseSize } from "../../../../mod/base/size.ts";
 import { labMissing } from "../../../../scripts/lab/missing.ts";
 import { parseArguments, refuseArguments } from "../../../../scripts/usage.ts";
+import { printEvidence } from "../evidence.ts";
 import { log } from "../servers/steps.ts";
 import { provideSite } from "../site.ts";
 import { createPools, makeLargeSite } from "./hosts.ts";
@@ -48,6 +49,9 @@ try {
   }
   await checkFiles(site);
   log("every file is as it was");
+} catch (error) {
+  await printEvidence(site);
+  throw error;
 } finally {
   console.log(rows.join("\n"));
   site.hangUp();

@@ -12,6 +12,7 @@
 import { labMissing } from "../../../../scripts/lab/missing.ts";
 import { parseArguments, refuseArguments } from "../../../../scripts/usage.ts";
 import { programsMissing } from "../../../support/skip.ts";
+import { printEvidence } from "../evidence.ts";
 import { BootedSite, provideSite } from "../site.ts";
 import { SOURCE_NAMES } from "./source.ts";
 import { log } from "./steps.ts";
@@ -35,6 +36,9 @@ try {
     await play(site);
     log(`ok ${name}`);
   }
+} catch (error) {
+  await printEvidence(site);
+  throw error;
 } finally {
   site.hangUp();
   if (values.keep === undefined) await site.lab.close();
