@@ -38,7 +38,7 @@ export function priorityFacts(root: string, run: string): PriorityFacts | null {
   };
 }
 
-/** Only a faster profile than `standard` needs the protection. */
+/** With `standard`, a lack is no warning, because its lease outlasts a host that is merely busy. */
 export function priorityFindings(facts: PriorityFacts | null, profile: string): Finding[] {
   if (facts === null) return [];
   const { nice, weight, mayLock, oomScore } = facts;
@@ -50,7 +50,9 @@ export function priorityFindings(facts: PriorityFacts | null, profile: string): 
   ].join(", ");
   if (lacks === "") return [well("priority", "the daemon is protected from load and from paging")];
   const what = `the daemon lacks ${lacks}`;
-  if (profile === "standard") return [well("priority", `${what}; only faster profiles need that`)];
+  if (profile === "standard") {
+    return [well("priority", `${what}; with standard, that matters only under severe overload`)];
+  }
   const fix = "run pentad install, then systemctl restart pentad; in a container, grant these " +
     "rights, or run pentad heartbeat profile standard";
   return [ill("warn", "priority", `${what}, so a busy host may lose its lease`, fix)];

@@ -44,9 +44,8 @@ export class LoadProtection {
     this.#paging.look(pagingNow());
     return every(LOOK_MS, () => {
       raiseHelpers();
-      // A lease of `standard` outlasts a slow disk, so it is not worth the locked memory.
+      this.#code.set(this.#paging.look(pagingNow()));
       const isShort = (profile() ?? "standard") !== "standard";
-      this.#code.set(isShort && this.#paging.look(pagingNow()));
       this.#isPressed = isShort && this.#hasWaited();
     });
   }

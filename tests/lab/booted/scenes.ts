@@ -201,6 +201,9 @@ function exhaustMemory(stage: Stage): Promise<void> {
         return await countOomKills(stage) > before;
       });
     });
+
+    const status = "cat /proc/$(systemctl show --value -p MainPID pentad)/status";
+    assert.match(await stage.site.run(stage.active, status), /^VmLck:\s+[1-9]/m);
   });
 }
 
