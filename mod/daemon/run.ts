@@ -151,7 +151,9 @@ async function openApi(
   { check, readers, say }: ApiParts,
 ): Promise<ThreadedApi> {
   const api = await startApi(daemon, {
-    ...{ socket: settings.socket, api: settings.api, readers },
+    socket: settings.socket,
+    api: settings.api,
+    readers,
     every,
     start: startWorker,
     check,
