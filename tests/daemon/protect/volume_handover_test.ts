@@ -60,8 +60,20 @@ const CASES = {
     losetup -d /mnt/standby; ${CHECK_STANDBY} | grep 'sectors of 512 bytes'`,
   "a volume is taken and given back, each of them twice": `
     ${call("take-volume")}; ${call("take-volume")}
-    mount -a; test -z "$(ls -A 'my data')"
-    ${call("return-volume")}; ${call("return-volume")}; ${AS_BEFORE}`,
+    mount -a; test ! -e 'my data'
+    ${call("return-volume")}; ${call("return-volume")}; ${AS_BEFORE}; test ! -e *.set-aside`,
+  "a file below the mount is set aside when the volume is taken": `
+    umount 'my data'; echo early > 'my data/stray'; mount device 'my data'
+    ${call("take-volume")} 2>&1 | grep 'are now in /mnt/my data.set-aside'
+    test ! -e 'my data'; grep early 'my data.set-aside/stray'`,
+  "a volume that returns hides no file": `${call("take-volume")}
+    mkdir 'my data'; echo late > 'my data/stray'
+    ${call("return-volume")} 2>&1 | grep 'are now in /mnt/my data.set-aside'
+    ${AS_BEFORE}; grep late 'my data.set-aside/stray'`,
+  "a mount point that cannot be removed delays nothing": `
+    umount 'my data'; echo early > 'my data/stray'; chattr +i 'my data'; mount device 'my data'
+    ${call("take-volume")} 2>&1 | grep 'stay hidden there'
+    ${call("return-volume")}; ${AS_BEFORE}`,
   "a volume that is in use stays as it is": `exec 8< 'my data/file'
     ${call("take-volume")} 2>&1 | grep 'cannot unmount'
     ${call("return-volume")}; ${AS_BEFORE}`,

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { messageOf } from "../../../base/problem/message_of.ts";
 import {
   type DataUser,
   describeUser,
@@ -151,6 +152,24 @@ export async function putBack(path: string, kept: string): Promise<void> {
   const link = await findUntrustedLink(kept);
   if (link === null) await putInPlace(kept, path, `${path}.set-aside`);
   else console.error(`${NOTE}${path} stays as it is, because ${link} is a user's symbolic link`);
+}
+
+/**
+ * Removes a mount point that nothing is mounted on, because the next mount would hide what is written
+ * there, and a mirror would take it for the data. Its files are kept. An immutable one stays.
+ */
+export async function removeMountPoint(path: string): Promise<void> {
+  if (!isThere(path) || findDevice(path) !== null) return;
+  using entry = await openEntry(path);
+  if (linkAt(entry.at) || (await outputOf(["rmdir", "--", entry.at])).code === 0) return;
+  if (isBlank(entry.at)) return;
+
+  const kept = `${path}.set-aside`;
+  const outcome = await displace(path, kept).then(
+    () => `are now in ${kept}`,
+    (error) => `stay hidden there, because ${messageOf(error).split("\n")[0]}`,
+  );
+  console.error(`${NOTE}files that were written to ${path} without its volume ${outcome}`);
 }
 
 /** Mounts the volume that was set aside as `kept` at `staged`, if its owner has emptied it. */

@@ -17,6 +17,7 @@ import type { DataRequest } from "../../../base/shell/data_verbs.ts";
 import { TRY_AGAIN } from "../../../base/shell/data_worker.ts";
 import { run } from "../data/programs.ts";
 import { unsealDirectory } from "../data/seal.ts";
+import { removeMountPoint } from "../data/set_aside.ts";
 import { findDevice } from "../data/volumes.ts";
 import { DataWorkerError } from "../data/worker_call.ts";
 import { folderOf, infoAt, isThere } from "../fs/files.ts";
@@ -32,7 +33,7 @@ const PATIENCE_MS = 3000;
 const POLL_MS = 50;
 const RETRY_MS = 1000;
 
-/** Leaves the volume unmounted, also at boot, with the layout of a service's disk. */
+/** Leaves the volume unmounted, also at boot, without a mount point, and with the layout of a service's disk. */
 export async function takeVolume({ volume, root }: VolumeHandover): Promise<void> {
   await mustHoldFileSystem(volume);
   await disableBootMount(volume);
@@ -43,6 +44,7 @@ export async function takeVolume({ volume, root }: VolumeHandover): Promise<void
       `${volume.device} is still mounted elsewhere, as in a container; stop that first`,
     );
   }
+  await removeMountPoint(volume.path);
 
   await useWorkMount({ volume, root }, (top) => nestContent(top, volume));
 }
@@ -73,13 +75,13 @@ async function attemptReturn(
 
   await useWorkMount({ volume, root }, (top) => restoreContent(top, volume, copies));
   await revealFileSystem(device);
+  await unsealDirectory(path);
+  await removeMountPoint(path);
+
   // A guard that came back after a power cut would keep the volume from being mounted.
   await outputOf(["sync", OVERRIDES_FOLDER, RULES_FOLDER]);
   await enableBootMount(volume);
-
-  if (await isMountedAt(volume, path)) return;
-  await unsealDirectory(path);
-  await mount(volume, path);
+  if (!await isMountedAt(volume, path)) await mount(volume, path);
 }
 
 /** After a boot, the device may be late, or another one may have its name. */
