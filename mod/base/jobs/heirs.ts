@@ -14,6 +14,8 @@ export interface JobRelease {
   readonly heir: string | null;
   /** The service whose protection has ended. It is absent after `job remove`. */
   readonly service?: string;
+  /** If true, the heir keeps the job off while a `protect` is under way. */
+  readonly isHeld?: true;
 }
 
 /** The release of each job, by its source. */
@@ -23,6 +25,12 @@ export type JobHeirs = Map<string, JobRelease | null>;
 export function listFormerJobs(text: string, service: string): string[] {
   const heirs = parseHeirs(text);
   return [...heirs.keys()].filter((source) => heirs.get(source)?.service === service);
+}
+
+/** Returns the jobs that a node keeps off for the first `protect` of their service. */
+export function listHeldJobs(text: string, node: string): string[] {
+  return [...parseHeirs(text)].filter(([, release]) => release?.isHeld && release.heir === node)
+    .map(([source]) => source);
 }
 
 /** Reads `ha/released-jobs`. A damaged file names no heir. */

@@ -56,6 +56,8 @@ export interface JobView {
   readonly fault: string | null;
   /** True if cron or systemd could start the job until now. */
   readonly wasReleased: boolean;
+  /** When the first `protect` switched the job off. What has been due since then is made up. */
+  readonly heldAt?: number | undefined;
 }
 
 export const INTERRUPTED: RunResult = {
@@ -92,10 +94,12 @@ export function reconcileRecord(record: JobRecord, view: JobView): JobRecord {
     .map((each) => each.claimedUntil > now + CORRECTION_MS ? { ...each, claimedUntil: now } : each);
   // An edited line may have run in its old form, on a host whose clock is ahead.
   const latest = Math.max(now, ...known.map((each) => each.claimedUntil));
+  const isFirst = record.zone === undefined && known.length === 0 && !view.wasReleased;
+  const since = isFirst ? Math.min(view.heldAt ?? now, now) : latest;
   const entries = view.entries.map(({ key, schedule }): JobEntry => {
     const old = known.find((each) => each.key === key);
     const isSame = old?.schedule === schedule && !old.isRemoved && zone?.name === record.zone?.name;
-    const claimedUntil = isSame && !view.wasReleased ? old.claimedUntil : latest;
+    const claimedUntil = isSame && !view.wasReleased ? old.claimedUntil : since;
     return {
       ...old,
       key,

@@ -103,6 +103,8 @@ export interface InspectorQuestions {
     owner: JobOwner,
     added: readonly string[],
   ): { readonly faults: readonly string[]; readonly strays: readonly Finding[] };
+  /** Says which of these jobs this host could still start by itself, or is running. */
+  listBusyJobs(sources: readonly string[]): readonly string[];
   /** Returns an encrypted archive of some files and passwords of this host. */
   packItems(items: readonly string[]): string;
   /** Installs such an archive. Unlike the other questions, this changes the host. */

@@ -38,6 +38,8 @@ export interface SchedulerParts {
 export class Scheduler {
   /** Set when cron or systemd may have started the job by themselves. */
   wasReleased = false;
+  /** Set when the first `protect` has switched the job off, until the job has a record. */
+  heldAt: number | undefined;
   readonly #parts: SchedulerParts;
   #read: { readonly job: JobDefinition; readonly at: number } | null = null;
   #due = { basis: "", times: new Map<string, number>() };
@@ -59,6 +61,7 @@ export class Scheduler {
         zone: await readTimeZone(),
         now: now(),
         wasReleased: this.wasReleased,
+        heldAt: this.heldAt,
       };
       let record = reconcileRecord(before, view);
       const dueAt = await this.#findDueTimes(job, record).catch((error) => {
@@ -75,7 +78,7 @@ export class Scheduler {
         !isActive() || !await replace(before, claim ? replaceEntry(record, claim) : record, reason)
       ) return;
       const definition = job.entries.find(({ key }) => key === claim?.key);
-      this.wasReleased = false;
+      [this.wasReleased, this.heldAt] = [false, undefined];
       if (claim === null || definition === undefined) return;
       // A pause may have been committed just before the claim.
       const mayStart = () => isActive() && !isPaused();

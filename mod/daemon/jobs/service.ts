@@ -42,7 +42,7 @@ import { Scheduler } from "./scheduler.ts";
 import { isJobPaused } from "../../operations/jobs/waiting.ts";
 import { openOperations } from "../../operations/journal.ts";
 import { listJobSecrets } from "../../host/linux/jobs/survey.ts";
-import { listFormerJobs, parseHeirs } from "../../base/jobs/heirs.ts";
+import { listFormerJobs, listHeldJobs, parseHeirs } from "../../base/jobs/heirs.ts";
 import type { ResourceId } from "../../base/id.ts";
 
 const TICK_MS: Millis = 1000;
@@ -51,6 +51,7 @@ const SURVEY_MS: Millis = 20_000;
 const IDLE_MS: Millis = 60_000;
 const SOURCES = [
   PROTECTED_FILE,
+  RELEASED_JOBS_FILE,
   REQUIREMENTS_FOLDER,
   DISKS_FOLDER,
   DATABASES_FOLDER,
@@ -157,7 +158,7 @@ export class Jobs {
       this.#isBusy = true;
       const hasWork = await this.#tick().catch(this.#report) ?? true;
       this.#isBusy = false;
-      if (hasWork || this.#listOwnSources().length > 0) this.#schedule(TICK_MS);
+      if (hasWork || this.#listKept().length > 0) this.#schedule(TICK_MS);
       else if (this.#services.length > 0) this.#schedule(IDLE_MS);
     }, delayMs);
   }
@@ -173,10 +174,11 @@ export class Jobs {
     for (const service of this.#listOwn()) {
       for (const source of service.sources) await this.#tend(source, service).catch(this.#report);
     }
+    for (const source of this.#listHeld()) await this.#hold(source).catch(this.#report);
     for (const source of (await this.#ledger.read()).keys()) {
-      if (this.#isDamaged || this.#listOwnSources().includes(source)) continue;
+      if (this.#isDamaged || this.#listKept().includes(source)) continue;
       await this.#parts.member.barrier();
-      if (this.#listOwnSources().includes(source)) continue;
+      if (this.#listKept().includes(source)) continue;
       this.#schedulers.delete(source);
       await this.#release(source).catch(this.#report);
     }
@@ -189,8 +191,7 @@ export class Jobs {
   }
 
   async #tend(source: string, service: ServiceJobs): Promise<void> {
-    const scheduler = this.#schedulers.get(source) ?? this.#createScheduler(source);
-    this.#schedulers.set(source, scheduler);
+    const scheduler = this.#provideScheduler(source);
 
     // As on one server, a job outlasts a restart of the service that leaves its data in place.
     const members = this.#parts.runtime.node.ha.listMembers(service.resource);
@@ -205,6 +206,11 @@ export class Jobs {
     await scheduler.tend(this.#self, resources);
   }
 
+  /** Switches off a job whose service is about to pause, and has no record yet. */
+  async #hold(source: string): Promise<void> {
+    if (await this.#ledger.hold(source, false)) this.#provideScheduler(source).heldAt = Date.now();
+  }
+
   /** Without an heir in the tree, as after `config undo`, the ledger decides by what it has seen. */
   async #release(source: string): Promise<void> {
     const heir = parseHeirs(this.#readText(RELEASED_JOBS_FILE)).get(source)?.heir;
@@ -213,6 +219,12 @@ export class Jobs {
       .some(({ kind, status }) => kind === "protect" && status === "undoing");
     if (heir === null || isUndoing) return;
     await this.#ledger.release(source, heir === undefined ? undefined : heir === this.#self);
+  }
+
+  #provideScheduler(source: string): Scheduler {
+    const scheduler = this.#schedulers.get(source) ?? this.#createScheduler(source);
+    this.#schedulers.set(source, scheduler);
+    return scheduler;
   }
 
   #createScheduler(source: string): Scheduler {
@@ -301,6 +313,19 @@ export class Jobs {
 
   #listOwnSources(): readonly string[] {
     return this.#listOwn().flatMap(({ sources }) => sources);
+  }
+
+  /** The hold ends with the operation, even if that is abandoned. */
+  #listHeld(): readonly string[] {
+    const held = listHeldJobs(this.#readText(RELEASED_JOBS_FILE), this.#self);
+    const isProtecting = held.length > 0 &&
+      openOperations(this.#parts.runtime.node.config).some(({ kind }) => kind === "protect");
+    return isProtecting ? held : [];
+  }
+
+  /** Returns the jobs that cron and systemd must not start on this host. */
+  #listKept(): readonly string[] {
+    return [...this.#listOwnSources(), ...this.#listHeld()];
   }
 
   #readRecord(source: string): JobRecord {

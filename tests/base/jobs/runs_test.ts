@@ -12,6 +12,7 @@ class World {
   skew = 0;
   earlier: World | null = null;
   isPaused = false;
+  heldAt: number | undefined;
   active = "a";
   keys = ["dump"];
   /** What is wrong with another line of the file. */
@@ -71,6 +72,7 @@ class World {
       },
     });
     scheduler.wasReleased = wasReleased;
+    scheduler.heldAt = this.heldAt;
     await scheduler.tend(node, []).catch((error) => assert.equal(error, "unanswered"));
   }
 
@@ -123,6 +125,19 @@ Deno.test("a line whose edit is undone does not repeat the runs of its edited fo
     assert.deepEqual(world.starts.map(({ key }) => key), ["dump", "edited"]);
     assert.deepEqual([await world.pass(0), await world.pass(1)], ["", "dump"]);
   }
+});
+
+Deno.test("a run that was due during the first protect is made up, and only once", async () => {
+  const world = new World();
+  world.heldAt = world.time;
+  assert.deepEqual([await world.pass(3), await world.pass(0)], ["dump", ""]);
+  world.keys = ["edited"];
+  assert.equal(await world.pass(0), "");
+
+  const released = new World();
+  released.heldAt = released.time - 3 * MINUTE;
+  await released.tend("a", true);
+  assert.deepEqual(released.starts, []);
 });
 
 Deno.test("missed runs are made up once and in turn, but not one that was cut off", async () => {

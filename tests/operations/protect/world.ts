@@ -175,6 +175,7 @@ function playInspector({ versions, users, outputs, directories }: FakeHost): Ins
       return null;
     },
     listCompanions: () => [],
+    listBusyJobs: () => [],
     readTraffic: () => ({ ...NO_TRAFFIC, sockets: parseSockets(outputs.sockets ?? "") }),
     reviewJobs: (_owner, added) => ({
       faults: added.includes("gone.timer") ? ["systemd cannot load gone.timer"] : [],

@@ -6,6 +6,7 @@ import { Bed, findMissing, finishAll, NODES } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
 import { FACTS } from "../services/all.ts";
 import { CRON_SOURCES, INSTALL_CRON_FILES, READ_OBSERVATIONS } from "./cron_files.ts";
+import { checkTally, startTally } from "./first_protect.ts";
 import { CHECK_PACKAGED_RUNS, updatePackagedJobs } from "./packaged_jobs.ts";
 
 const NAME = "jobs follow their service through a move and a power cut";
@@ -40,11 +41,14 @@ async function protect(bed: Bed): Promise<void> {
     "nodeA",
     `${DUMP}; systemctl start dump.timer; pentad protect postgresql --job dump.timer --yes`,
   );
+  const options = `${FACTS.nginx.protectOptions} ${await startTally(bed)}`;
   const plan = await rack.must(
     "nodeA",
-    `pentad protect nginx ${FACTS.nginx.protectOptions} --config /etc/letsencrypt --yes 2>&1`,
+    `pentad protect nginx ${options} --config /etc/letsencrypt --yes 2>&1`,
   );
+  await checkTally(bed);
   assert.deepEqual([...new Set(plan.match(/(?<=the job )\S+/g))], [
+    "tally.timer",
     "/etc/cron.d/shop",
     "/etc/cron.daily/export",
     "certbot.timer",

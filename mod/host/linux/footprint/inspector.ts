@@ -24,6 +24,7 @@ import { surveyService } from "./survey.ts";
 import { locateControlGroup, showUnits } from "./units.ts";
 import { listBarriers } from "./used_paths.ts";
 import { reviewJobs } from "../jobs/survey.ts";
+import { listBusyJobs } from "../jobs/triggers.ts";
 
 const CALL_CHARACTERS_MAX = 8 * 1024 ** 2;
 const IDLE_MS = 2000;
@@ -74,6 +75,7 @@ function bindAnswers(observers: Observers, tools: Tools): Answers {
     },
     describe: (usage) => describeHere(listUsageNeeds(usage), [], tools),
     reviewJobs,
+    listBusyJobs,
     readTraffic,
     packItems: (items) => packItems(items, tools.key),
     installItems: (archive) => installItems(archive, tools.key),

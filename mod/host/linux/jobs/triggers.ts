@@ -63,6 +63,22 @@ export async function isHeld(source: string): Promise<boolean> {
   return text === "" || text === addGuard(text);
 }
 
+/** Says of each job that is not at rest why. Nothing tells which processes of cron are a job's. */
+export async function listBusyJobs(sources: readonly string[]): Promise<string[]> {
+  const reasons = await Array.fromAsync(sources, async (source) => {
+    if (!await isHeld(source)) return `the job ${source} is not switched off yet`;
+    if (classifySource(source) !== "timer") return null;
+
+    const show = ["systemctl", "show", "--value"];
+    const unit = (await runTool(...show, "--property=Unit", "--", source)).trim();
+    const state = await runTool(...show, "--property=ActiveState,Job", "--", unit);
+    return ["inactive", "failed"].includes(state.trim())
+      ? null
+      : `the job ${source} is still running (to cut it off, run systemctl stop ${unit})`;
+  });
+  return reasons.filter((reason) => reason !== null);
+}
+
 export async function holdTrigger(source: string): Promise<void> {
   const kind = classifySource(source);
   if (kind === "table") await editTable(source, await chooseGuard(source));

@@ -21,6 +21,7 @@ import { POSTGRESQL } from "./postgresql.ts";
 import { REDIS } from "./redis.ts";
 import * as scripts from "./scripts.ts";
 import { addTasks, removeTasks, setDeferredJob } from "./tasks.ts";
+import { beginWithJobHold } from "../../jobs/hold.ts";
 import { planJobWait } from "../../jobs/waiting.ts";
 import { planJobRelease } from "../../jobs/release.ts";
 
@@ -115,7 +116,7 @@ function protect(engine: DatabaseEngine, plan: Plan<Facts>): readonly Task[] {
     });
   return [
     task(`setting the empty server on ${standby} aside`, standby, scripts.CLEAR),
-    task("preparing the server for replication", source, scripts.SET_UP),
+    beginWithJobHold(plan, task("preparing the server for replication", source, scripts.SET_UP)),
     task("taking the server over from systemd", source, scripts.TAKE_OVER),
     ...addTasks(plan, engine.engine, {
       ...engine.parameters(details),

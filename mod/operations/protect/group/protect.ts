@@ -9,6 +9,7 @@ import {
   editGroup,
   editRule,
 } from "../../files/definitions.ts";
+import { beginWithJobHold } from "../../jobs/hold.ts";
 import type { Cluster } from "../../operation.ts";
 import { prepareVolume, takeVolume } from "../in_place/tasks.ts";
 import { planWatch } from "../outline.ts";
@@ -46,7 +47,10 @@ export function protectAsGroup(plan: Plan, recipe: GroupRecipe): Task[] {
   const { prepare = [], preflight, stop, members } = recipe;
   const { disk, source, standby } = plan;
   const start = startTask(plan, [...mountsOf(plan), ...members]);
-  if (disk === null) return [...prepare, ...stop, start];
+  if (disk === null) {
+    const pause = stop.map((task, at) => at === 0 ? beginWithJobHold(plan, task) : task);
+    return [...prepare, ...pause, start];
+  }
   if (plan.inPlace !== undefined) {
     const { node: _, ...synchronize } = awaitStandby(plan);
     return [
@@ -63,6 +67,8 @@ export function protectAsGroup(plan: Plan, recipe: GroupRecipe): Task[] {
       synchronize,
     ];
   }
+
+  const secondCopy = copyTask(plan, "copying what has changed", "live");
   return [
     // Undone in reverse, so that a standby that is away delays nothing else.
     ...[standby, source].map((node) => volumeTask(plan, node)),
@@ -71,7 +77,7 @@ export function protectAsGroup(plan: Plan, recipe: GroupRecipe): Task[] {
     awaitStandby(plan),
     ...prepare,
     ...setAside(plan, standby),
-    endWithPreflight(copyTask(plan, "copying what has changed", "live"), preflight),
+    beginWithJobHold(plan, endWithPreflight(secondCopy, preflight)),
     ...stop,
     // Before the last copy, so that a program that writes by path cannot slip in after that.
     ...setAside(plan, source),

@@ -4,6 +4,7 @@ import type { OwnVolume } from "../../../base/replication/in_place.ts";
 import type { WorkerCall } from "../../../base/shell/data_verbs.ts";
 import type { Asking } from "../../calls.ts";
 import { diskExists, diskIn, statusOfDisk } from "../../disks/stored.ts";
+import { beginWithJobHold } from "../../jobs/hold.ts";
 import type { Cluster } from "../../operation.ts";
 import { removeDisk } from "../group/disk_tasks.ts";
 import { placeOf, rootOf } from "../group/members.ts";
@@ -22,7 +23,7 @@ export function prepareVolume(
   preflight: () => Asking<Preflight>,
 ): Task[] {
   const run = { script: 'sync -f -- "$1"', args: [volume.path] };
-  return [{
+  const check: Task = {
     name: "checking the service",
     runsOn: plan.source,
     *run() {
@@ -31,7 +32,11 @@ export function prepareVolume(
       if (user === null) return DONE;
       throw cannotProtect(`${user}, so its volume cannot be unmounted; stop that first`);
     },
-  }, hostTask(plan, { name: "flushing the volume", node: plan.source, run })];
+  };
+  return [
+    beginWithJobHold(plan, check),
+    hostTask(plan, { name: "flushing the volume", node: plan.source, run }),
+  ];
 }
 
 export function takeVolume(plan: Plan, volume: OwnVolume): Task {
