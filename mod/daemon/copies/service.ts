@@ -40,7 +40,14 @@ import { NotYetError } from "./metadata.ts";
 import { describeSecretBasis, peerSecret } from "./peer_secret.ts";
 import { pairOf } from "./resource_file.ts";
 import { isSameOrder, settled } from "./settled.ts";
-import { configuredPair, prepareHost, type SetUpCopy, setUpCopy, takeDownCopy } from "./setup.ts";
+import {
+  claimDetachedCopy,
+  configuredPair,
+  prepareHost,
+  type SetUpCopy,
+  setUpCopy,
+  takeDownCopy,
+} from "./setup.ts";
 import { sealCopies } from "./shutdown.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { HostWatch } from "./host/host_watch.ts";
@@ -326,6 +333,9 @@ export class ReplicatedDisks {
       origin: newVolume?.origin,
       giveUpCopy,
       onSeal: (boot) => this.#records.seals.noteSeal(name, boot),
+    }).catch(async (error) => {
+      if (disk.inPlace) await claimDetachedCopy(name).catch((cause) => this.#fail(cause));
+      throw error;
     });
   }
 

@@ -25,7 +25,7 @@ import {
 } from "./growth/growth.ts";
 import { answersPath } from "./helper.ts";
 import { identityOf, locate, signatureOf } from "./identity.ts";
-import { guardVolume, releaseClaim, removeGuards } from "./in_place/guard.ts";
+import { guardVolume, releaseClaim, removeGuards, renewClaim } from "./in_place/guard.ts";
 import { deleteMetadataFile, openMetadataFile } from "./in_place/metadata_file.ts";
 import type { PeerSecret } from "./peer_secret.ts";
 import { type CopyPlaces, installHelper, link } from "./places.ts";
@@ -197,6 +197,11 @@ export async function setUpCopy(
       },
     ...await advanceGrowth(name, disk, { copy, parts }),
   };
+}
+
+/** Keeps a volume from being mounted if its setup has failed, and DRBD has let go of it. */
+export async function claimDetachedCopy(name: string): Promise<void> {
+  await renewClaim(name, deviceIn(await readSmallText(resourceFile(name)) ?? ""));
 }
 
 /** Brings DRBD in line with the record. */

@@ -1,7 +1,7 @@
 /**
  * Keeps a host from mounting a volume behind DRBD's back. With external metadata, a copy looks like
  * any file system, and only the kernel's exclusive claim stops a mount, whatever name that uses.
- * DRBD has the claim while the copy is attached. Before that, a small mapping of the device mapper has
+ * DRBD has the claim while the copy is attached. Otherwise a small mapping of the device mapper has
  * it, which udev creates before it tells systemd of the device.
  *
  * A mount that fails would halt the boot, so the former mount unit is also replaced by an idle one.
@@ -54,6 +54,14 @@ export async function guardVolume(
     }%k --readonly --noudevsync --table '0 8 linear %M:%m 8'"`,
   ];
   await install(RULES_FOLDER, nameRule(name), `${formatHeading(name)}${rule.join(", ")}\n`);
+}
+
+/** Has udev claim a device that nothing holds. Its rule decides whether that is still the volume. */
+export async function renewClaim(name: string, device: string): Promise<void> {
+  if (!await pathExists(`${RULES_FOLDER}/${nameRule(name)}`)) return;
+  const number = (await statPath(device))?.rdev;
+  if (!number || readableNames(`${locateInSysfs(number)}/holders`).length > 0) return;
+  await must("udevadm", "trigger", "--settle", device);
 }
 
 /** Ends udev's claim, so that DRBD can take the device. */

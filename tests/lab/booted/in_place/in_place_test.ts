@@ -65,6 +65,20 @@ async function expectUnmountable(site: BootedSite, node: NodeName, names: string
   assert.equal(mounted, "");
 }
 
+/** Until it is replaced, nodeB's copy is detached, and nobody can mount it. */
+async function replaceWithoutMetadata(site: BootedSite): Promise<void> {
+  await site.until("the metadata is missed", async () => {
+    return /metadata .* is gone/.test(JSON.stringify((await site.nodes.nodeA.status())?.disks));
+  });
+  await assert.rejects(
+    site.run("nodeB", "mount -o ro,norecovery /dev/data/tally /mnt"),
+    /busy|already mounted|Can't open blockdev/,
+  );
+
+  await site.run("nodeA", "pentad disk replace tally --on nodeB");
+  await site.heal();
+}
+
 async function powerCuts(site: BootedSite): Promise<void> {
   const tally = await Tally.install(site, scriptPartition(SECTORS));
   const table = await site.run("nodeA", "cat /etc/fstab");
@@ -137,11 +151,12 @@ async function logicalVolumes(site: BootedSite): Promise<void> {
 
   await expectUnmountable(site, "nodeB", "/dev/data/tally");
   await site.run("nodeB", "rm /var/lib/pentad-disks/*.metadata; systemctl -q enable --now pentad");
-  await site.until("the metadata is missed", async () => {
-    return /metadata .* is gone/.test(JSON.stringify((await site.nodes.nodeA.status())?.disks));
-  });
-  await site.run("nodeA", "pentad disk replace tally --on nodeB");
-  await site.heal();
+  await replaceWithoutMetadata(site);
+
+  // This time, DRBD lets go of the volume while its host is up.
+  await site.run("nodeB", "rm /var/lib/pentad-disks/*.metadata");
+  await site.run("nodeB", "pentad disk tune tally --max-rate 200M");
+  await replaceWithoutMetadata(site);
 
   await site.run("nodeA", `${UNPROTECT}; test -f /srv/more/file; ! grep tally /etc/fstab`);
   await tally.expectReleased();
