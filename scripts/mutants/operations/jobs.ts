@@ -19,7 +19,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   {
     ...RULES,
     name: "jobs: an edited line forgets the claims",
-    find: "old.claimedUntil : latest",
+    find: "old.claimedUntil : since",
     put: "old.claimedUntil : now",
   },
   {
@@ -56,6 +56,14 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     find: "removeRecord(files, plan, null)",
     put: "removeRecord(files, plan)",
     shape: "tests/operations/jobs/release_test.ts",
+    seeds: 1,
+  },
+  {
+    name: "jobs: the first protect does not wait for a run",
+    file: "operations/jobs/hold.ts",
+    find: "busy.length > 0",
+    put: "false",
+    shape: "tests/operations/jobs/hold_test.ts",
     seeds: 1,
   },
   {
