@@ -8,8 +8,11 @@ import { PveHosts, pveHostsMissing } from "./pve_hosts.ts";
 
 const IDS = ["vm:100", "vm:101", "ct:102"];
 
-function untilCovered(host: GuestHost, node: number): Promise<void> {
-  return host.until(`node ${node} covers the guests`, async () => {
+async function untilCovered(host: GuestHost, node: number): Promise<void> {
+  await host.until("the manager has written its status", async () => {
+    return (await host.must("ls /etc/pve/ha")).split(/\s+/).includes("manager_status");
+  });
+  await host.until(`node ${node} covers the guests`, async () => {
     const { services } = JSON.parse(await host.must("cat /etc/pve/ha/manager_status"));
     return IDS.every((id) => services[id]?.covered && services[id].listedOn === node);
   });
