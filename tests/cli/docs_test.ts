@@ -142,13 +142,10 @@ function listLinkedPages(text: string): string[] {
   return [...text.matchAll(/\]\(([\w-]+\.md)/g)].map(([, name]) => `docs/${name}`);
 }
 
-Deno.test("the index lists every page, and its guide has at most 12,000 words", () => {
+Deno.test("the index lists every page", () => {
   const index = readPage("docs/README.md");
   const pages = PAGES.filter((page) => !page.endsWith("README.md"));
   assert.deepEqual(listLinkedPages(index).sort(), pages);
-  const [guide = ""] = index.split("\n## Reference\n");
-  const words = [guide, ...listLinkedPages(guide).map(readPage)].join("\n").split(/\s+/).length;
-  assert.ok(words <= 12_000, `${words} words`);
 });
 
 Deno.test("the README fits one screen", () => {

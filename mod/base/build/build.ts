@@ -27,9 +27,16 @@ export const FIRST_RELEASE = { version: "0.1.0", build: "dbb31b94" } as const;
 export const SECOND_RELEASE = { version: "0.1.0", build: "1da4955c" } as const;
 export const THIRD_RELEASE = { version: "0.2.0", build: "7b807da8" } as const;
 export const FOURTH_RELEASE = { version: "0.3.0", build: "a7993d6a" } as const;
+export const FIFTH_RELEASE = { version: "0.4.0", build: "a858909a" } as const;
 
 /** All releases, oldest first. Their interfaces must keep working, and their clusters upgrade. */
-export const RELEASES = [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE] as const;
+export const RELEASES = [
+  FIRST_RELEASE,
+  SECOND_RELEASE,
+  THIRD_RELEASE,
+  FOURTH_RELEASE,
+  FIFTH_RELEASE,
+] as const;
 export type Release = typeof RELEASES[number];
 
 /** True if `value` is a valid ID for {@link Build.build}. */
