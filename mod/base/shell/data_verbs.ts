@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { Ext4Misfit } from "../replication/ext4_limits.ts";
 import type { InPlaceVerbs } from "../replication/in_place.ts";
 import type { ComparisonVerbs } from "../server/comparison_verbs.ts";
 import type { GuestServerVerbs } from "../server/guest.ts";
@@ -40,6 +41,10 @@ export interface TreeMeasures {
   /** The number of files that are immutable or append-only, and the quoted path of the first. */
   readonly flaggedFiles: number;
   readonly firstFlagged: string | null;
+  /** The first few files that ext4 cannot hold. */
+  readonly misfits: readonly Ext4Misfit[];
+  /** The quoted path of the first file that its file system encrypts (fscrypt). */
+  readonly firstEncrypted: string | null;
 }
 
 /** Files or directories, each with the name that it has while it is set aside. */

@@ -1,15 +1,13 @@
 /** Fits a new disk to the room that its hosts have reported, and says what its place costs. Pure. @module */
 import type { PlaceRoom, TrialReport } from "../../base/platform/trial.ts";
 import { formatBytes } from "../../base/size.ts";
-import { USABLE } from "../protect/directories.ts";
+import { TABLE_BYTES_PER_FILE, USABLE } from "../protect/directories.ts";
 import type { DiskPlan } from "../protect/plan.ts";
 
 type Reports = ReadonlyMap<string, TrialReport>;
 
 const MIB = 1024 ** 2;
 const STEP_BYTES = 256 * MIB;
-/** Each file gets two inodes. */
-const TABLE_BYTES_PER_FILE = 512;
 /** The rest is for DRBD's metadata, and for what the host writes until the volume is created. */
 const ROOM_SHARE = 0.9;
 

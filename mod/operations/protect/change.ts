@@ -150,7 +150,7 @@ export function* lookAgain(
     ? yield* inspectAgain(request, before, cluster)
     : { ...before.service, units: [], directories: [], notes: [] };
   mustBeApart(service, listLivePlans(cluster.files));
-  const { disk: added, owners, notes } = yield* measure(service, undefined);
+  const { disk: added, owners, notes } = yield* measure(service, undefined, before.inPlace?.type);
   const disk = {
     bytes: 0,
     files: 0,

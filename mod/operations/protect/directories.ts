@@ -1,6 +1,7 @@
 /** Checks and measures the directories that go onto a replicated disk. Pure. @module */
 import { isToBeMade } from "../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import type { Ext4Misfit } from "../../base/replication/ext4_limits.ts";
 import { HOST_OWN, isWithin, UNMOUNTABLE } from "../../base/requirements/places.ts";
 import type { TreeMeasures } from "../../base/shell/data_verbs.ts";
 import { formatBytes, parseSize } from "../../base/size.ts";
@@ -24,6 +25,8 @@ const MANY_INODES = 2 ** 26;
 const INODES_MAX = 2 ** 30;
 /** What ext4 leaves of a small disk, after its journal and its tables. */
 export const USABLE = 0.8;
+/** Each file gets two inodes. */
+export const TABLE_BYTES_PER_FILE = 512;
 const DIRECTORIES_MAX = 32;
 
 /** Prints what is in the way of a mount at "$1", with the original at "$2". */
@@ -124,6 +127,7 @@ interface TreeFindings {
   readonly owners: readonly string[];
   /** The lines of a plan about what a copy would lose. */
   readonly notes: readonly string[];
+  readonly misfits: readonly Ext4Misfit[];
 }
 
 export interface Measured extends TreeFindings {
@@ -142,7 +146,18 @@ export function* measureTrees(
     for (const key of ["bytes", "files", "busyBytes", "copyMs"] as const) sums[key] += tree[key];
   }
   const owners = trees.flatMap((tree, at) => directories[at]?.hasForeignOwners ? [] : tree.owners);
-  return { sums, owners: [...new Set(owners)], notes: trees.flatMap(describeFlagged) };
+  return {
+    sums,
+    owners: [...new Set(owners)],
+    notes: trees.flatMap(describeFlagged),
+    misfits: trees.flatMap(({ misfits }) => misfits),
+  };
+}
+
+/** Throws if there is a file that ext4 cannot hold, because the copy would fail at that file. */
+export function mustFitExt4(misfits: readonly Ext4Misfit[]): void {
+  if (misfits.length === 0) return;
+  throw cannotProtect(misfits.map(({ what, remedy }) => `${what}; ${remedy}`).join("\n"));
 }
 
 function describeFlagged({ flaggedFiles, firstFlagged }: TreeMeasures): string[] {
@@ -155,8 +170,13 @@ function describeFlagged({ flaggedFiles, firstFlagged }: TreeMeasures): string[]
 }
 
 /** Reads through all directories. Throws if they would not fit on a disk of the size `asked`. */
-export function* measure(service: Service, asked: string | undefined): Asking<Measured> {
+export function* measure(
+  service: Service,
+  asked: string | undefined,
+  fileSystem = "ext4",
+): Asking<Measured> {
   const { sums, ...findings } = yield* measureTrees(service.directories);
+  if (fileSystem === "ext4") mustFitExt4(findings.misfits);
   if (service.directories.length === 0 && !service.extraBytes) return { disk: null, ...findings };
 
   const bytes = sums.bytes + (service.extraBytes ?? 0);
@@ -166,13 +186,24 @@ export function* measure(service: Service, asked: string | undefined): Asking<Me
   const usual = Math.ceil(2 * Math.max(1, bytes, files * BYTES_PER_INODE) / GIB) * GIB;
   const size = asked === undefined ? usual : parseSize(asked);
   if (size === null) throw cannotProtect(`"${asked}" is not a valid size (for example, 100G)`);
-  if (size * USABLE >= bytes) {
-    return { disk: { size, bytes, files, busyBytes, copyMs }, ...findings };
+
+  const remedy = `without --size, it gets ${formatBytes(usual)}`;
+  const spareBytes = size * USABLE - bytes;
+  if (spareBytes < 0) {
+    throw cannotProtect(
+      `${formatBytes(bytes)} of files do not fit on a disk of ${formatBytes(size)}; ${remedy}`,
+    );
   }
-  throw cannotProtect(
-    `${formatBytes(bytes)} of files do not fit on a disk of ${formatBytes(size)}; ` +
-      `without --size, it gets ${formatBytes(usual)}`,
-  );
+
+  // The share that is not usable has the tables for the usual number of inodes.
+  const filesMax = Math.floor(size / BYTES_PER_INODE / 2 + spareBytes / TABLE_BYTES_PER_FILE);
+  if (files > filesMax) {
+    throw cannotProtect(
+      `there are ${files} files, but ext4 on a disk of ${formatBytes(size)} has inodes for only ` +
+        `${filesMax} beside their data; ${remedy}`,
+    );
+  }
+  return { disk: { size, bytes, files, busyBytes, copyMs }, ...findings };
 }
 
 /** Returns the number of inodes for a new file system. */

@@ -192,6 +192,8 @@ const TREE: TreeMeasures = {
   owners: ["user 33"],
   flaggedFiles: 0,
   firstFlagged: null,
+  misfits: [],
+  firstEncrypted: null,
 };
 
 function answerVerb({ directories, outputs }: FakeHost, { verb, request }: WorkerCall): string {

@@ -7,7 +7,7 @@ import { shellWord } from "../../../base/text/shell_word.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
-import { measureTrees, mustBeMountable } from "../directories.ts";
+import { measureTrees, mustBeMountable, mustFitExt4 } from "../directories.ts";
 import { handOverGroup } from "../group/handover.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
@@ -83,7 +83,9 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
   layout.directories.forEach(mustBeMountable);
   const sources = layout.volumes.flatMap(({ source }) => source ?? []);
   const copied = survey.facts.volumes.filter(({ name }) => sources.includes(name));
-  const { sums, notes } = yield* measureTrees(copied.map(({ mountpoint: path }) => ({ path })));
+  const volumes = copied.map(({ mountpoint: path }) => ({ path }));
+  const { sums, notes, misfits } = yield* measureTrees(volumes);
+  mustFitExt4(misfits);
   const imageBytes = new Map(layout.images.map(({ id, bytes }) => [id, bytes])).values();
   const remote = survey.plan.mounts.flatMap(({ place, path }) =>
     place === "remote" ? path ?? [] : []

@@ -14,7 +14,7 @@ import { formatBytes } from "../../../base/size.ts";
 import { runTrials } from "../../abilities/trials.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
-import { GIB, measure, measureTrees } from "../directories.ts";
+import { GIB, measure, measureTrees, mustFitExt4 } from "../directories.ts";
 import { listUsers } from "../other_users.ts";
 import { addNotes, listCopied, type Plan } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
@@ -68,7 +68,8 @@ function* tryVolume(
     (yield* findLackOfRoom(plan, volume, cluster));
   if (obstacle !== null) return obstacle;
 
-  const { sums: { bytes, files }, owners, notes } = yield* measureTrees(listCopied(plan));
+  const { sums: { bytes, files }, owners, notes, misfits } = yield* measureTrees(listCopied(plan));
+  if (volume.type === "ext4") mustFitExt4(misfits);
   if (bytes > COPIED_BYTES_MAX) {
     return `the ${formatBytes(bytes)} of the other directories would be copied during the pause`;
   }

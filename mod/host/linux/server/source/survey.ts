@@ -13,16 +13,10 @@ import {
 } from "../../../../base/server/source/workload.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { safeText } from "../../../../base/text/safe_text.ts";
+import { surveyFiles } from "./file_survey.ts";
 import { findConfiguredPorts, readKernelFacts } from "./kernel_facts.ts";
-import { confine, Machine, UnreachableError } from "./machine.ts";
-import {
-  type FileLayout,
-  findExcept,
-  listExcluded,
-  readLayout,
-  readNetwork,
-  readProcessUnits,
-} from "./machine_facts.ts";
+import { Machine, UnreachableError } from "./machine.ts";
+import { readLayout, readNetwork, readProcessUnits } from "./machine_facts.ts";
 import { describeKeptUnits, findNodeObstacles } from "./node.ts";
 import { readServerState } from "./server_state.ts";
 
@@ -30,7 +24,6 @@ import { readServerState } from "./server_state.ts";
 const SYSTEMD_VERSION_MIN = 252;
 /** The survey is stored in the replicated tree. */
 const SURVEY_CHARACTERS_MAX = 48 * 1024;
-const BLOCK_BYTES = 4096;
 const NODE_FILE = "/var/lib/pentad/node.json";
 const PACKAGES = { rsync: "rsync", ip: "iproute2" };
 /** A container has these devices, or does well without them. */
@@ -67,16 +60,18 @@ export async function surveySource(
   const kernel = surveyKernelUse(await readKernelFacts(machine, workload.units));
   found.push(...kernel.obstacles, ...findUnwantedUnits(state));
   const kept = isNode ? await describeKeptUnits(machine, workload) : [];
+  const files = await surveyFiles(machine, layout);
+  found.push(...files.obstacles);
 
   const survey = {
     hostname: safeText((await machine.run(["uname", "--nodename"])).trim()),
     fileSystems: layout.fileSystems.map(safeText),
-    ...await measureFiles(machine, layout),
+    ...files.sums,
     memoryBytes: await measureMemory(machine),
     optionalDevices: ["/dev/net/tun", "/dev/fuse"].filter((path) => devices.has(path)),
     network,
     workload: { ...workload, hasFirewall: filtersInput(await machine.run(LIST_RULES)) },
-    notes: [...kernel.notes, ...kept].map(safeText),
+    notes: [...kernel.notes, ...kept, ...files.notes].map(safeText),
     obstacles: found.map((each) => ({
       ...each,
       key: safeText(each.key),
@@ -158,35 +153,6 @@ async function readNodePorts(node: Machine): Promise<string[]> {
   return parsePorts(
     sockets.filter((line) => !/cgroup:\S*\/pentad[\w-]*\.service/.test(line)).join("\n"),
   );
-}
-
-/** Counts the blocks in use, once for all the names of a file. */
-async function measureFiles(
-  machine: Machine,
-  layout: FileLayout,
-): Promise<Pick<SourceSurvey, "bytes" | "files" | "highestId">> {
-  let bytes = 0;
-  let files = 0;
-  let highestId = 0;
-
-  for (const mount of layout.fileSystems) {
-    const expression = ["-printf", "%b %U %G ", "(", "-type", "d", "-printf", "1\\0", "-o"];
-    const command = findExcept(listExcluded(layout, mount), [
-      ...expression,
-      "-printf",
-      "%n\\0",
-      ")",
-    ]);
-    for await (const records of machine.find(confine(mount, command), true)) {
-      for (const record of records.filter((each) => /^(\d{1,15} ){3}[1-9]\d{0,9}$/.test(each))) {
-        const [sectors = 0, user = 0, group = 0, links = 1] = record.split(" ").map(Number);
-        bytes += Math.ceil(sectors * 512 / BLOCK_BYTES) * BLOCK_BYTES / links;
-        files += 1 / links;
-        highestId = Math.max(highestId, user, group);
-      }
-    }
-  }
-  return { bytes: Math.ceil(bytes), files: Math.ceil(files), highestId };
 }
 
 async function measureMemory(machine: Machine): Promise<number> {
