@@ -100,8 +100,8 @@ export class DataRecords {
       return {
         cause: "old-version",
         what: `the update that its data has had on ${skew.node} is not complete`,
-        remedy: `run pentad update; if ${skew.node} is lost, install the same versions by hand, ` +
-          `and run pentad config rm ${path}`,
+        remedy: `run pentad update, which ends this once ${node} has the same package versions; ` +
+          `if ${skew.node} is lost, install those by hand, and run pentad config rm ${path}`,
         isBinding: true,
       };
     }

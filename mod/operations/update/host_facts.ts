@@ -10,12 +10,13 @@ import { plansIn } from "../protect/record.ts";
 import { askDataWorker, lookForLines } from "../protect/task.ts";
 import { findSeries } from "./packages.ts";
 import { listStaying } from "./placement.ts";
-import type { HostFacts } from "./round.ts";
+import type { HostFacts, Round } from "./round.ts";
 import { INSPECT_HOST } from "./scripts.ts";
-import { listServices } from "./services.ts";
+import { listPackages, listServices } from "./services.ts";
+import { readAppliedVersions } from "./version_skew.ts";
 
 /** Inspects the host of the node that takes the step. */
-export function* inspectHost(cluster: Ground, node: string): Asking<HostFacts> {
+export function* inspectHost(cluster: Ground, node: string, round: Round): Asking<HostFacts> {
   const hasDisk = cluster.status.disks?.some(({ nodes }) => nodes.includes(node));
   const lines = yield* lookForLines(INSPECT_HOST, hasDisk ? "drbd" : "");
   const list = (tag: string) =>
@@ -26,6 +27,9 @@ export function* inspectHost(cluster: Ground, node: string): Asking<HostFacts> {
   const own = [
     ...listOwnPackages(cluster).values(),
     ...Object.values(services).flatMap((each) => [each.own, each.server]),
+    // A package may belong to a service only in the newer version that another host has.
+    ...listServices(cluster).map(({ id }) => listPackages(round, id)),
+    ...listServices(cluster).map(({ id }) => Object.keys(readAppliedVersions(cluster, id))),
   ].flat();
   return {
     versions: Object.fromEntries(

@@ -63,7 +63,9 @@ export function* surveyHost(round: Round, cluster: Cluster): Asking<RoundStep> {
       preflights.push(...yield* preflightRestart(service));
     }
   }
-  const host = { ...yield* inspectHost(cluster, node), ...plan, node, rebootObstacle, preflights };
+  const facts = yield* inspectHost(cluster, node, round);
+  const surveyedVersions = facts.versions;
+  const host = { ...facts, ...plan, node, rebootObstacle, preflights, surveyedVersions };
   const stage = queue.length === 0 ? "plan" : beginSurvey(command);
   return enter(round, stage, { queue, hosts: [...round.hosts, host] });
 }
@@ -121,7 +123,7 @@ export function* inspectResult(before: Round, cluster: Cluster): Asking<RoundSte
   const old = findHost(before);
   const { node } = old;
   const hasRunCommand = before.command !== null;
-  const host = { ...old, ...yield* inspectHost(cluster, node), changes: [], hasRunCommand };
+  const host = { ...old, ...yield* inspectHost(cluster, node, before), changes: [], hasRunCommand };
   const round = { ...before, hosts: before.hosts.map((each) => each === old ? host : each) };
   mustBeAcceptable(before, host);
   if (wantsReboot(round, host) && host.rebootObstacle === null) return enter(round, "reboot");
@@ -187,6 +189,6 @@ export function* restartFollowers(round: Round, cluster: Cluster): Asking<RoundS
   // After a power cut, its server stays down until the maintenance ends.
   const { faults = [] } = cluster.status.databases?.find(({ name }) => name === database) ?? {};
   if (!faults.some((each) => each.node === node)) return step;
-  const { stale } = yield* inspectHost(cluster, node);
+  const { stale } = yield* inspectHost(cluster, node, round);
   return stale.includes(databaseResource(database)) ? waitOrStop(cluster, step.wait, false) : next;
 }

@@ -151,10 +151,13 @@ export function* applyPackages(round: Round, cluster: Cluster): Asking<RoundStep
   if (wait !== null) return wait;
   if (services.length === 0) return enter(round, "review");
 
-  const { versions } = yield* inspectHost(cluster, node);
+  const { versions, unconfigured = [] } = yield* inspectHost(cluster, node, round);
   for (const { id, name, engine } of listServices(cluster, services)) {
     if (engine !== null) yield* callPatiently(node, { kind: "share-config", id });
-    const applied = listPackages(round, id).map((each) => `${each}=${versions[each]}`);
+    const names = listPackages(round, id).filter((each) => each in versions);
+    // Unlike apt, a command may succeed without completing an interrupted installation.
+    const isComplete = round.command === null || !names.some((each) => unconfigured.includes(each));
+    const applied = isComplete ? names.map((each) => `${each}=${versions[each]}`) : [];
     amendSkew(cluster, id, { applied });
     cluster.note(`${node}: the packages of ${name} are installed; the output is in ${UPDATE_LOG}`);
   }
@@ -211,8 +214,9 @@ export function* verifyServices(round: Round, cluster: Cluster): Asking<RoundSte
 export function* reviewHost(round: Round, cluster: Cluster): Asking<RoundStep> {
   const { node, changes, services, repairs } = findInstallation(round);
   const old = findHost(round);
-  const facts = yield* inspectHost(cluster, node);
+  const facts = yield* inspectHost(cluster, node, round);
   const installed = changes.map(([name]) => name);
+  const completed = round.command === null ? installed : [];
   // A writer reads its new configuration only by handing over.
   const writers = listServices(cluster, services).filter(({ id, engine }) =>
     (engine !== null && repairs.includes(id)) ||
@@ -224,7 +228,7 @@ export function* reviewHost(round: Round, cluster: Cluster): Asking<RoundStep> {
     ...old,
     ...facts,
     changes: old.changes.filter(([name]) => !installed.includes(name)),
-    unconfigured: facts.unconfigured?.filter((name) => !installed.includes(name)) ?? [],
+    unconfigured: facts.unconfigured?.filter((name) => !completed.includes(name)) ?? [],
     stale: [...new Set([...facts.stale, ...writers, ...earlier])],
     hasRunCommand: old.hasRunCommand || (round.command !== null && changes.length > 0),
   };

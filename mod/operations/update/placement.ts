@@ -65,6 +65,28 @@ export function listStaying({ resources, nodes }: StatusDocument, name: string):
   ).map(({ id }) => id);
 }
 
+/** Returns true for a whole server, which each move reboots. */
+export function isWholeServer(id: string): boolean {
+  return id.startsWith("server:");
+}
+
+/**
+ * Returns the resources that stay where an update has moved them, so that a whole server reboots only
+ * once. Servers that ran on several hosts are spread again, because they would all end on one.
+ */
+export function listMovingOnce(status: StatusDocument, before: Placement): ResourceStatus[] {
+  const nameService = ({ id, protection }: ResourceStatus) => protection?.service ?? id;
+  const expected = listExpected(status, before);
+  const servers = expected.filter(({ id, protection }) =>
+    isWholeServer(id) && protection?.code !== "ha.pinned"
+  );
+  const homes = new Set(servers.map(({ id }) => before[id]?.nodes[0]));
+  if (homes.size !== 1) return [];
+
+  const services = servers.map(nameService);
+  return expected.filter((each) => services.includes(nameService(each)));
+}
+
 export function findRebootObstacle(status: StatusDocument, node: string): string | null {
   const staying = listStaying(status, node);
   return staying.length > 0 ? `${staying.join(", ")} cannot leave it` : whyNeeded(status, node);

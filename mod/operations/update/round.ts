@@ -7,7 +7,13 @@ import type { StatusDocument } from "../../node/view.ts";
 import type { Rolling } from "../cluster/reboot.ts";
 import type { Preflight } from "../protect/preflight.ts";
 import type { Change, PackagePlan, Versions } from "./packages.ts";
-import { listStaying, type Placement } from "./placement.ts";
+import {
+  isWholeServer,
+  listMovingOnce,
+  listStaying,
+  type Placement,
+  recordPlacement,
+} from "./placement.ts";
 
 const NAMED_MAX = 12;
 
@@ -66,6 +72,8 @@ export interface Host extends HostFacts, PackagePlan {
   /** What apt offers to a command that calls it. */
   readonly offered?: readonly Change[];
   readonly hasRunCommand?: boolean;
+  /** What it had before this update. Absent if version 0.4.0 has surveyed it. */
+  readonly surveyedVersions?: Versions;
 }
 
 /** A run of the package manager on a host that is not drained. */
@@ -161,17 +169,33 @@ function listFailed({ resources }: StatusDocument, name: string): string[] {
 }
 
 /**
- * The hosts that have work, the emptiest first, so that services move as seldom as possible. A host on
- * which a service has failed goes before those, because that service cannot move until then.
+ * The hosts that have work, the emptiest first, so that services move as seldom as possible. Whole
+ * servers count before all other services, because a move reboots them. A host on which a service has
+ * failed goes before those, because that service cannot move until then.
  */
 export function orderHosts(round: Round, status: StatusDocument): Host[] {
   const rank = ({ node }: Host) =>
     2 * listMoving(status, node).length + Number(node === round.origin);
+  const countServers = ({ node }: Host) =>
+    status.resources.filter((each) =>
+      isWholeServer(each.id) && each.node === node && each.wanted === "started"
+    ).length;
   const busy = round.hosts.filter((host) => listWork(round, host).length > 0);
   const moving = [...busy.flatMap(({ node }) => listMoving(status, node)), ...round.met ?? []];
   const isNeeded = ({ node }: Host) => listFailed(status, node).some((id) => moving.includes(id));
   return round.hosts.filter((host) => busy.includes(host) || isNeeded(host))
-    .sort((a, b) => Number(isNeeded(b)) - Number(isNeeded(a)) || rank(a) - rank(b));
+    .sort((a, b) =>
+      Number(isNeeded(b)) - Number(isNeeded(a)) || countServers(a) - countServers(b) ||
+      rank(a) - rank(b)
+    );
+}
+
+/** Tells in advance that a whole server does not return to its host. */
+function describeServerMoves(hosts: readonly Host[], status: StatusDocument): string[] {
+  return listMovingOnce(status, recordPlacement(status))
+    .filter(({ id, node }) => isWholeServer(id) && hosts.some((host) => host.node === node))
+    .filter(({ id, node }) => !listStaying(status, node ?? "").includes(id))
+    .map(({ id, node }) => `${id} does not return to ${node}, because each move reboots it`);
 }
 
 /** Returns no line if there is nothing to do. */
@@ -202,6 +226,7 @@ export function formatPlan(round: Round, status: StatusDocument): string[] {
   const { guests_outside_ha: guests = [] } = status;
   return turns.length === 0 ? [] : [
     ...turns,
+    ...describeServerMoves(hosts, status),
     ...hosts.flatMap(({ preflights }) => preflights.flatMap(({ notes }) => notes)),
     ...round.hosts.filter((host) => !hosts.includes(host)).map(({ node }) =>
       `${node} is up to date`

@@ -123,7 +123,9 @@ export function describeInPlaceWork(round: Round, cluster: Ground): string[] {
     const { id, name, node } = service;
     const host = round.hosts.find((each) => each.node === node);
     const { barred = [], node: tried } = readSkew(cluster, id) ?? {};
-    const lines = barred.map((each) => `${name} may run on ${each} again once that is up to date`);
+    const lines = barred.map((each) =>
+      `${name} may run on ${each} again once that has the same package versions as ${tried}`
+    );
     const isOutdatedElsewhere = listOutdatedNodes(round, service, node ?? "").some((each) =>
       each !== tried
     );

@@ -9,6 +9,7 @@ import { callPatiently, currentRun } from "../control/restart.ts";
 import { awaitJobs } from "../jobs/waiting.ts";
 import type { Cluster, Wait } from "../operation.ts";
 import { mustLeaveNothing } from "./findings.ts";
+import { listUnequalNodes, mayHaveChanged } from "./installed_versions.ts";
 import {
   dropHopeless,
   findFailure,
@@ -17,6 +18,7 @@ import {
   findOldCopy,
   listDisplaced,
   listExpected,
+  listMovingOnce,
   listStaying,
   orderReturn,
   type Placement,
@@ -24,7 +26,7 @@ import {
 } from "./placement.ts";
 import type { Round } from "./round.ts";
 import { advance, chooseInstallation } from "./schedule.ts";
-import { listServices } from "./services.ts";
+import { hasData, listServices } from "./services.ts";
 import {
   enter,
   findHost,
@@ -35,6 +37,7 @@ import {
   stop,
   waitOrStop,
 } from "./stage.ts";
+import { mustHaveUnbarredHost, mustLeaveNoBar, readSkew } from "./version_skew.ts";
 
 /** Some servers lock out a host after many connections without a login. */
 const RETRY_MS = 3000;
@@ -82,7 +85,9 @@ export function* awaitStandbys(round: Round, cluster: Cluster): Asking<RoundStep
 
   const staying = listStaying(status, node);
   const here = status.resources.filter((each) => each.node === node && each.wanted === "started");
-  mustLeaveNothing(cluster, here.map(({ id }) => id).filter((id) => !staying.includes(id)));
+  const moving = here.map(({ id }) => id).filter((id) => !staying.includes(id));
+  mustLeaveNothing(cluster, moving);
+  mustHaveUnbarredHost(round, cluster, moving);
 
   const others = status.nodes.map(({ name }) => name).filter((name) => name !== node);
   const why = findMoveObstacle(status, node) ??
@@ -182,12 +187,28 @@ export function spreadServices(round: Round, cluster: Cluster): RoundStep {
     .filter(({ instances, protection }) => !instances && protection?.code !== "ha.pinned")
     .map(({ id }) => round.initial[id]?.nodes[0]);
   mustNotFail(round, cluster);
+  mustLeaveNoBar(round, cluster);
   if (new Set(homes).size <= 1) return enter(round, "finish");
 
-  const resources = listDisplaced(status, round.initial).map(({ id }) => id);
+  const servers = listMovingOnce(status, round.initial).map(({ id }) => id);
+  const kept = [...servers, ...listKeptAway(round, cluster)];
+  const placement = Object.fromEntries(
+    Object.entries(round.initial).filter(([id]) => !kept.includes(id)),
+  );
+  const resources = listDisplaced(status, placement).map(({ id }) => id);
   if (round.tries === 0) mustLeaveNothing(cluster, resources);
   const wait = round.tries === 0 ? awaitJobs(cluster, { resources }) : null;
-  return wait ?? restorePlacement(round, cluster, round.initial) ?? enter(round, "finish");
+  return wait ?? restorePlacement(round, cluster, placement) ?? enter(round, "finish");
+}
+
+/** Returns the resources that do not go back, because their data would meet code that no other host has. */
+function listKeptAway(round: Round, cluster: Cluster): string[] {
+  return listServices(cluster).filter((service) => {
+    const home = round.initial[service.resources[0] ?? ""]?.nodes[0] ?? "";
+    if (!hasData(service) || readSkew(cluster, service.id)?.node === home) return false;
+    return mayHaveChanged(round, service, home) &&
+      listUnequalNodes(round, service, home).includes(service.node ?? "");
+  }).flatMap(({ resources }) => resources);
 }
 
 /** Returns null once the resources are back, or cannot be expected to. */

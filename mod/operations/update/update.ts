@@ -34,6 +34,7 @@ import {
   reviewHost,
   verifyServices,
 } from "./in_place_stages.ts";
+import { describeDifference } from "./installed_versions.ts";
 import { judgeChanges } from "./packages.ts";
 import { findRebootObstacle, recordPlacement } from "./placement.ts";
 import {
@@ -55,6 +56,7 @@ import {
   endMaintenance,
   spreadServices,
 } from "./service_stages.ts";
+import { listServices } from "./services.ts";
 import { enter, findNode, type RoundStep, stop, waitOrStop } from "./stage.ts";
 import { isLeftUnfinished, settleSkews } from "./version_skew.ts";
 import { isUnverified, undo } from "./way_back.ts";
@@ -248,13 +250,19 @@ function* makePlan(round: Round, cluster: Cluster): Asking<RoundStep> {
   return advance({ ...round, queue, outcome, usual, initial: recordPlacement(status) }, cluster);
 }
 
-function finish({ hosts, outcome }: Round, cluster: Cluster): RoundStep {
+function finish(round: Round, cluster: Cluster): RoundStep {
+  const { hosts, outcome } = round;
   const due = hosts.filter(({ node, whyReboot }) => whyReboot && !outcome.rebooted.includes(node));
   for (const { node, whyReboot, rebootObstacle, kernelFlaws } of due) {
     const obstacle = kernelFlaws[0] ?? rebootObstacle;
     const but = obstacle === null ? "" : `, but ${obstacle}`;
     cluster.note(`${node} still needs a reboot: ${whyReboot}${but}`);
   }
-  if (due.length === 0) cluster.note("all hosts are up to date");
+
+  const differences = listServices(cluster).flatMap((service) =>
+    describeDifference(round, service)
+  );
+  for (const line of differences) cluster.note(line);
+  if (due.length + differences.length === 0) cluster.note("all hosts are up to date");
   return { result: { ...outcome, needs_reboot: due.map(({ node }) => node) } };
 }

@@ -12,6 +12,13 @@ import { errorOf } from "../protect/task.ts";
 import { handOver } from "../protect/task_list.ts";
 import { inspectHost, listOwnPackages } from "./host_facts.ts";
 import { listPrograms } from "./in_place_stages.ts";
+import {
+  findVersionsOn,
+  hasVersions,
+  listNodesBehind,
+  mayHaveChanged,
+} from "./installed_versions.ts";
+import type { Versions } from "./packages.ts";
 import { listDisplaced, type Placement, planPlacement } from "./placement.ts";
 import type { Round, Stage } from "./round.ts";
 import { AWAIT_DPKG, UPDATE_LOG } from "./scripts.ts";
@@ -23,6 +30,7 @@ import {
   listPackages,
   listPending,
   listServices,
+  type UpdatedService,
 } from "./services.ts";
 import {
   enter,
@@ -32,7 +40,14 @@ import {
   PATIENCE_MS,
   type RoundStep,
 } from "./stage.ts";
-import { amendSkew, beginSkew, readSkew, settleSkews } from "./version_skew.ts";
+import {
+  amendSkew,
+  beginSkew,
+  describeBar,
+  readAppliedVersions,
+  readSkew,
+  settleSkews,
+} from "./version_skew.ts";
 
 const UNVERIFIED: readonly Stage[] = ["repair", "apply", "restart", "verify", "revert"];
 const AFTER_MOVE: readonly Stage[] = ["move", "check", "spread", "finish"];
@@ -68,10 +83,11 @@ function noteLog(round: Round, cluster: Cluster): void {
 }
 
 function noteSkews(cluster: Cluster): void {
-  for (const { id, name } of listServices(cluster)) {
-    const { node, copy, barred = [] } = readSkew(cluster, id) ?? {};
-    const changed = `a newer version may have changed the data of ${name}`;
-    if (barred.length > 0) cluster.note(`${changed}, so it cannot start on ${barred.join(", ")}`);
+  for (const service of listServices(cluster)) {
+    const { node, copy } = readSkew(cluster, service.id) ?? {};
+    const bar = describeBar(cluster, service);
+    const changed = `a newer version may have changed the data of ${service.name}`;
+    if (bar !== null) cluster.note(bar);
     else if (copy) cluster.note(`${changed}; ${node} has its files from before in ${copy}/files`);
   }
 }
@@ -93,12 +109,15 @@ function* undoInPlace(round: Round, cluster: Cluster): Asking<RoundStep> {
   noteLog(round, cluster);
   if ("progress" in job) return releaseServices(round, cluster, {});
 
-  const { versions, isHalfInstalled } = yield* inspectHost(cluster, node);
-  const isSame = JSON.stringify(versions) === JSON.stringify(findHost(round).versions);
+  // The survey has not asked for the packages that only a later host has named.
+  const { versions, isHalfInstalled } = yield* inspectHost(cluster, node, round);
+  const isSame = Object.entries(findHost(round).versions)
+    .every(([name, version]) => versions[name] === version) &&
+    findInstallation(round).changes.every(([name, from]) => (versions[name] ?? from) === from);
   if (!isSame || isHalfInstalled || repairs.length > 0) return enter(round, "revert");
 
   yield* startHeldPrograms(round, cluster);
-  settleSkews(round, cluster);
+  settleSkews({ ...round, installation: null }, cluster);
   return enter(round, "return", { installation: null, beforeMove: {} });
 }
 
@@ -108,7 +127,7 @@ function* revertServices(round: Round, cluster: Cluster): Asking<RoundStep> {
   const services = listServices(cluster, ids).filter(({ engine }) => engine === null);
   const findFallback = (service: typeof services[number]) =>
     readSkew(cluster, service.id)?.allowsOldCode
-      ? listOutdatedNodes(round, service, node).find((each) => isOnline(each, cluster))
+      ? listFormerNodes(round, service).find((each) => isOnline(each, cluster))
       : undefined;
 
   const next = services[round.tries];
@@ -132,6 +151,16 @@ function* revertServices(round: Round, cluster: Cluster): Asking<RoundStep> {
   return releaseServices(round, cluster, Object.assign({}, ...places));
 }
 
+/** Returns the other hosts that still have the versions from before this installation. */
+function listFormerNodes(round: Round, service: UpdatedService): string[] {
+  const { node: changed, changes } = findInstallation(round);
+  const outdated = listOutdatedNodes(round, service, changed);
+  const versions = changes.length > 0 ? findHost(round).versions : null;
+  return service.nodes.filter((node) =>
+    outdated.includes(node) || hasVersions(round, service, { node, versions })
+  );
+}
+
 function isOnline(node: string, { status }: Cluster): boolean {
   return status.nodes.some(({ name, state }) => name === node && state === "online");
 }
@@ -153,13 +182,19 @@ function* restartOnce(round: Round, ids: string[]): Asking<void> {
   }
 }
 
-/** Ends an installation in place. Only the hosts with old code stay barred, and only without a copy. */
+/** Ends an installation in place. Without a copy, every host that may have old code stays barred. */
 function releaseServices(round: Round, cluster: Cluster, placement: Placement): RoundStep {
   const { node, services } = findInstallation(round);
   for (const service of listServices(cluster, services)) {
-    const allowsOldCode = readSkew(cluster, service.id)?.allowsOldCode;
-    const barred = allowsOldCode ? [] : listOutdatedNodes(round, service, node);
-    amendSkew(cluster, service.id, { barred });
+    const { id } = service;
+    const { allowsOldCode, barred: before = [] } = readSkew(cluster, id) ?? {};
+    const versions = findVersionsOn(round, node, listPackages(round, id)) ??
+      readAppliedVersions(cluster, id);
+    const outdated = listOutdatedNodes(round, service, node);
+    const mayBeOld = (other: string) =>
+      outdated.includes(other) || !hasVersions(round, service, { node: other, versions });
+    const barred = allowsOldCode ? [] : before.filter(mayBeOld);
+    amendSkew(cluster, id, { barred });
   }
 
   const isApplied = round.stage !== "repair" && round.stage !== "apply";
@@ -191,32 +226,46 @@ function beginReturn(round: Round, cluster: Cluster): RoundStep {
 }
 
 /**
- * Bars the outdated hosts of a service that has failed over to an updated one. It waits for that
- * start, because an earlier bar could leave the service without any host.
+ * Bars the hosts that may have old code from a service that has gone to an updated one. It waits for
+ * that start, because an earlier bar could leave the service without any host.
  */
 function barAfterFailover(round: Round, cluster: Cluster): Wait | null {
-  const installing = round.stage === "install" || round.stage === "inspect" ? round.queue[0] : "";
-  const exposed = listServices(cluster).filter(hasData).flatMap((service) => {
-    const home = round.initial[service.resources[0] ?? ""]?.nodes[0] ?? "";
-    const barred = listOutdatedNodes(round, service, installing ?? "");
-    const isSkewed = barred.includes(home) && barred.length < service.nodes.length;
-    return isSkewed && readSkew(cluster, service.id) === null ? [{ service, home, barred }] : [];
-  });
+  const exposed = listServices(cluster)
+    .filter((service) => hasData(service) && readSkew(cluster, service.id) === null)
+    .map((service) => ({ service, home: round.initial[service.resources[0] ?? ""]?.nodes[0] }));
 
-  const moving = exposed.find(({ service, home }) =>
-    !isPresent(home, cluster) && (service.node ?? home) === home
-  );
+  const moving = exposed.find(({ service, home }) => {
+    if (home === undefined || isPresent(home, cluster) || (service.node ?? home) !== home) {
+      return false;
+    }
+    return service.nodes.some((node) => listNodesBehind(round, service, node).includes(home));
+  });
   if (moving !== undefined && cluster.waitedMs < PATIENCE_MS) {
     return { wait: `waiting for the takeover of ${moving.service.name}` };
   }
 
-  for (const { service, home, barred } of exposed) {
-    const { id, node } = service;
-    if (node === null || barred.includes(node)) continue;
-    const pending = round.hosts.filter((host) => host.node === home && !round.met?.includes(id))
-      .flatMap((host) => listPending(round, host, listPackages(round, id)));
-    const missed = Object.fromEntries(pending.map(([name, from]) => [name, from]));
+  for (const { service, home } of exposed) {
+    const { node } = service;
+    if (node === null || home === undefined) continue;
+    if (node === home && !mayHaveChanged(round, service, node)) continue;
+
+    const barred = listNodesBehind(round, service, node);
+    if (barred.length === 0) continue;
+    const missed = listMissedVersions(round, service, home);
     beginSkew(cluster, service, { node, barred, missed, copy: null, allowsOldCode: false });
   }
   return null;
+}
+
+/** Returns the packages that may have changed without meeting the data, each with its former version. */
+function listMissedVersions(round: Round, service: UpdatedService, home: string): Versions {
+  const host = round.hosts.find(({ node }) => node === home);
+  if (host === undefined || round.met?.includes(service.id)) return {};
+
+  const names = listPackages(round, service.id);
+  const now = findVersionsOn(round, service.node ?? home, names);
+  const differing = Object.entries(host.surveyedVersions ?? host.versions)
+    .filter(([name, version]) => names.includes(name) && now?.[name] !== version);
+  const pending = listPending(round, host, names).map(([name, from]) => [name, from]);
+  return Object.fromEntries([...differing, ...pending]);
 }

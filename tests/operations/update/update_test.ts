@@ -56,6 +56,58 @@ Deno.test("update leaves services that ran on both hosts where they were", async
   ]);
 });
 
+const SERVER_MOVES = [
+  ["alone", { "server:s": "nodeA" }, "server:s to nodeB"],
+  [
+    "beside an address on the other host",
+    { "server:s": "nodeA", "ip:b": "nodeB" },
+    "ip:b to nodeA; server:s to nodeB; ip:b to nodeB",
+  ],
+  [
+    "although its host is the emptier one",
+    { "server:s": "nodeB", "ip:a": "nodeA", "ip:b": "nodeA" },
+    "ip:a to nodeB; ip:b to nodeB; server:s to nodeA; ip:a to nodeA; ip:b to nodeA",
+  ],
+  [
+    "while its neighbor returns",
+    { "server:s": "nodeA", "ip:a": "nodeA", "ip:b": "nodeB" },
+    "ip:b to nodeA; server:s to nodeB; ip:a to nodeB; ip:b to nodeB; ip:a to nodeA",
+  ],
+] as const;
+for (const [name, places, moves] of SERVER_MOVES) {
+  Deno.test(`update moves a whole server once, ${name}`, async () => {
+    for (const origin of ["nodeA", "nodeB"] as const) {
+      using pair = new Pair();
+      const { history } = play(pair, places);
+      const { id } = await post(pair[origin], PATH, {});
+      assert.deepEqual(await ending(pair, id), ["done"]);
+      assert.equal(history.filter((line) => !line.startsWith("install")).join("; "), moves);
+      assert.match(String(readOperation(pair.node, id)?.notes), /server:s does not return to node/);
+    }
+  });
+}
+
+Deno.test("update keeps a whole server's disk with it", async () => {
+  using pair = new Pair();
+  const { history } = play(pair, { "disk:s": "nodeA", "server:s": "nodeA", "ip:b": "nodeB" });
+  const protection = { service: "group:s" } as Protection;
+  const resources = pair.node.document.resources
+    .map((each) => each.id.endsWith(":s") ? { ...each, protection } : each);
+  pair.node.document = { ...pair.node.document, resources };
+
+  await update(pair);
+  const moves = history.filter((line) => line.includes(":s to"));
+  assert.deepEqual(moves, ["disk:s to nodeB", "server:s to nodeB"]);
+});
+
+Deno.test("update spreads whole servers again that ran on both hosts", async () => {
+  using pair = new Pair();
+  play(pair, { "server:a": "nodeA", "server:b": "nodeB" });
+  const { notes } = await update(pair);
+  assert.deepEqual(pair.node.document.resources.map(({ node }) => node), ["nodeA", "nodeB"]);
+  assert.doesNotMatch(notes, /does not return/);
+});
+
 Deno.test("update drains a host without updates only if a resource runs replaced code", async () => {
   using pair = new Pair();
   const hosts = play(pair);
