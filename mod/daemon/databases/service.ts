@@ -48,7 +48,7 @@ import type { Recorder } from "../recorder/event_log.ts";
 import type { DatabaseStatus } from "../../node/view.ts";
 import { Packages } from "../../host/linux/footprint/packages.ts";
 import type { InspectorProcess } from "../requirements/inspector_process.ts";
-import { readRequirements, updateRequirements } from "../requirements/records.ts";
+import { openRequirementRecords, type RequirementRecords } from "../requirements/records.ts";
 import { DatabaseAgent } from "./agent.ts";
 import { DatabaseInspector } from "./inspector.ts";
 import { DatabaseKeeper } from "./keeper.ts";
@@ -99,6 +99,7 @@ export class ReplicatedDatabases {
   /** One for each keeper or stand-in of a removed database that may still be there. */
   readonly #releases = new Set<{ readonly until: number }>();
   readonly #packages = new Packages();
+  readonly #requirements: RequirementRecords;
   readonly #peers: Peers;
   readonly #faults: RepeatedFaults;
   /** The most recently read resource definitions, with the versions of their files. */
@@ -115,6 +116,7 @@ export class ReplicatedDatabases {
     this.#parts = parts;
     this.store = openDatabaseRecords(parts.runtime, majorityRequests(parts));
     this.#folder = `${parts.settings.run}/databases`;
+    this.#requirements = openRequirementRecords(parts);
     this.#peers = new Peers(parts);
     this.#faults = new RepeatedFaults(parts.recorder, "databases");
   }
@@ -182,7 +184,7 @@ export class ReplicatedDatabases {
       const status = databaseStatus(
         name,
         shown,
-        readRequirements(this.#parts, databaseResource(name)),
+        this.#requirements.read(databaseResource(name)),
       );
       const { role, waitsFor } = this.#kept.get(name)?.keeper.monitor.instance ?? {};
       const waits = role === "writer" && waitsFor?.some((node) => !this.#peers.isAlive(node));
@@ -244,10 +246,11 @@ export class ReplicatedDatabases {
         return [writer, ...Object.keys(checks)].find((node) => node && node !== this.#self) ?? "";
       },
       instance: () => keeper.monitor.instance,
-      read: () => readRequirements(this.#parts, databaseResource(name)),
+      read: () => this.#requirements.read(databaseResource(name)),
       update: (edit) =>
-        updateRequirements(this.#parts, databaseResource(name), {
-          edit: (record) => this.#kept.has(name) ? edit(record) : record,
+        this.#requirements.update(databaseResource(name), {
+          edit,
+          isWanted: () => this.#kept.has(name),
           reason: `database ${name}: ${this.#self} has inspected its instance`,
         }),
     });
@@ -256,6 +259,7 @@ export class ReplicatedDatabases {
     this.#timer ??= setInterval(() => {
       this.#kept.forEach((_, each) => this.#work(each));
       this.store.tendSoon();
+      this.#requirements.flush().catch((error) => this.#faults.report(error));
       this.#guardUnits();
     }, TICK_MS);
   }

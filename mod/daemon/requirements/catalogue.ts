@@ -9,7 +9,7 @@ import type { Watch } from "../../operations/protect/host_calls.ts";
 import { parsePlans, type Plan } from "../../operations/protect/plan.ts";
 import { describeWatch } from "../../operations/protect/watch.ts";
 import type { TreeParts } from "../members/edit_tree_file.ts";
-import { readRequirements } from "./records.ts";
+import { readRequirements, type RequirementRecords } from "./records.ts";
 
 /** The ha core reads the resources of a new plan a moment later. */
 const UNDEFINED_MS: Millis = 30_000;
@@ -28,13 +28,15 @@ export interface Entry extends Stored {
 
 export class Catalogue {
   readonly #parts: TreeParts;
+  readonly #records: RequirementRecords;
   /** Null if the tree has changed since it was read. */
   #stored: readonly Stored[] | null = null;
   #isDamaged = false;
   #plannedAt = -Infinity;
 
-  constructor(parts: TreeParts) {
+  constructor(parts: TreeParts, records: RequirementRecords) {
     this.#parts = parts;
+    this.#records = records;
   }
 
   /** Returns true if the change may concern a service. */
@@ -60,7 +62,11 @@ export class Catalogue {
     const { ha } = this.#parts.runtime.node;
     const isEarly = performance.now() < this.#plannedAt + UNDEFINED_MS;
     return (this.#stored ??= this.#read())
-      .map((each) => ({ ...each, members: ha.listMembers(each.plan.service.resource) }))
+      .map((each) => ({
+        ...each,
+        members: ha.listMembers(each.plan.service.resource),
+        record: this.#records.addUnstored(each.plan.service.resource, each.record),
+      }))
       .filter(({ members }) => isEarly || members.length > 0);
   }
 

@@ -25,7 +25,7 @@ import { Catalogue, type Entry } from "./catalogue.ts";
 import { type ClientsParts, ServiceClients } from "./clients.ts";
 import { convergeDropIns, formatDropIn } from "./drop_ins.ts";
 import { InspectorProcess } from "./inspector_process.ts";
-import { updateRequirements } from "./records.ts";
+import { openRequirementRecords, type RequirementRecords } from "./records.ts";
 import { measureUse, type Role, ServiceInspector, type ServiceParts } from "./service_inspector.ts";
 import { Upkeep, type UpkeepParts } from "./upkeep.ts";
 
@@ -45,6 +45,7 @@ export class ProtectedServices {
   readonly #process: InspectorProcess;
   readonly #faults: RepeatedFaults;
   readonly #inspectors = new Map<string, ServiceInspector>();
+  readonly #records: RequirementRecords;
   readonly #catalogue: Catalogue;
   readonly #upkeep: Upkeep;
   readonly #clients: ServiceClients;
@@ -59,7 +60,8 @@ export class ProtectedServices {
 
   constructor(parts: ServicesParts) {
     this.#parts = parts;
-    this.#catalogue = new Catalogue(parts);
+    this.#records = openRequirementRecords(parts);
+    this.#catalogue = new Catalogue(parts, this.#records);
     this.#faults = new RepeatedFaults(parts.recorder, "protected services");
     this.#process = new InspectorProcess(() =>
       deriveKey(parts.runtime.node.join.keys.clusterKey, "pentad requirements 1")
@@ -177,6 +179,7 @@ export class ProtectedServices {
     if (this.isRecordDamaged) return;
     if (performance.now() > this.#usedAt + LINGER_MS) this.#expected = null;
     if (performance.now() >= this.#retryAt) await this.#watch();
+    this.#records.flush().catch((error) => this.#faults.report(error));
     this.#clients.tend(this.#listOwn()).catch((error) => this.#faults.report(error));
     const names = this.#listOwn().map(({ plan }) => plan.service.name);
     for (const name of this.#inspectors.keys()) {
@@ -237,8 +240,9 @@ export class ProtectedServices {
       },
       read: () => this.#catalogue.find(name)?.record ?? NO_REQUIREMENTS,
       update: (edit) =>
-        updateRequirements(this.#parts, this.#catalogue.find(name)?.plan.service.resource ?? name, {
-          edit: (record) => this.#catalogue.find(name) === undefined ? record : edit(record),
+        this.#records.update(this.#catalogue.find(name)?.plan.service.resource ?? name, {
+          edit,
+          isWanted: () => this.#catalogue.find(name) !== undefined,
           reason: `service ${name}: ${this.#self} has inspected its host`,
         }),
     };
