@@ -111,6 +111,8 @@ const OTHERS: Readonly<Record<string, string>> = {
   "storage.database-current": "the set of nodes that have every confirmed transaction has changed",
   "storage.database-fault": "a node cannot run its database instance",
   "ha.job-interrupted": "a run of a job was cut off",
+  "ha.job-overdue": "a job has not run at its time",
+  "ha.job-waiting": "a job starts no run at the moment",
   "ha.job-stray": "a timer or cron job works on a protected service, but does not follow it",
   "ha.job-unready": "a host could not run a job as the other host does",
   "ha.service-finding": "the inspection of a protected service has found something worth knowing",

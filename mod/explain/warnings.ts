@@ -55,6 +55,7 @@ import { warningsOfRecords } from "./record_warnings.ts";
 import { noteGuestsOutsideHa, noteSoleOwners, warningsOfHost } from "./host_warnings.ts";
 import { awaitedBy, awaitsStop, startsOf, startsUnderWay } from "./starts.ts";
 import { warnOfFileSystem } from "./services/file_system_warnings.ts";
+import { noteWaitingJobs } from "./services/job_warnings.ts";
 import { warnOfElectable } from "./services/removed_node.ts";
 import { awaitsProtect } from "./services/under_way.ts";
 import { describeTakeover } from "./services/waiting.ts";
@@ -117,6 +118,7 @@ export function notesOf(status: StatusDocument): Note[] {
     ...doubtsOfProtection(status).map(({ code, what, fix }) => ({ code, what, fix })),
     ...listServiceFindings(status, ({ kind }) => kind === "note"),
     ...noteSoleOwners(status),
+    ...noteWaitingJobs(status),
     ...notePublicLinks(status),
     ...noteGuestsOutsideHa(status),
     ...ofDeath(status),

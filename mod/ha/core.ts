@@ -558,7 +558,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   /** The node on which the manager has a resource started; null if none, or if HA is disarmed. */
   findHost(id: ResourceId): NodeId | null {
     const entry = this.#files.status.services.get(id);
-    const isManaged = this.#isFresh && this.#files.mode !== "disarmed" &&
+    // A new daemon without a majority passes no read barrier, but knows what runs under its lease.
+    const isKnown = this.#isFresh || (this.#lease.held && this.#agent.serves(id, false));
+    const isManaged = isKnown && this.#files.mode !== "disarmed" &&
       this.definitionOf(id)?.wanted === "started";
     return isManaged && entry?.state === "started" ? entry.node : null;
   }

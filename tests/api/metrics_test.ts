@@ -61,7 +61,8 @@ Deno.test("user-supplied text stays within one label, whatever it contains", () 
 });
 
 Deno.test("every metric that a rule or the dashboard reads is served", async () => {
-  const served = await metricsOf(withVerdict(PROTECTED));
+  const job = { name: "x", source: "x", service: "shop", node: null, fault: null, entries: [] };
+  const served = await metricsOf({ ...withVerdict(PROTECTED), jobs: [job] });
   const read = `${alertRules()}${JSON.stringify(dashboard())}`.match(/pentad_[a-z_]+/g) ?? [];
   assert.ok(read.length > 20);
   for (const name of new Set(read)) assert.ok(served.includes(`# TYPE ${name} `), name);

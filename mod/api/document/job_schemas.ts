@@ -1,6 +1,7 @@
 /** The schemas of the jobs in the status document. @module */
 import * as z from "zod";
 import { OUTCOMES } from "../../base/jobs/runs.ts";
+import { JOB_WAITS } from "../../base/jobs/status.ts";
 
 export function describeJobFields() {
   const last = z.strictObject({
@@ -13,6 +14,13 @@ export function describeJobFields() {
     schedule: z.string(),
     running_since: z.string().nullable(),
     last: last.nullable(),
+    due_at: z.string().nullable().optional().meta({ description: "When its next run is due" }),
+    overdue: z.boolean().optional().meta({
+      description: "True if that run should have begun some time ago",
+    }),
+    succeeded_at: z.string().nullable().optional().meta({
+      description: "When its last successful run ended",
+    }),
   });
   const job = z.strictObject({
     name: z.string(),
@@ -20,6 +28,7 @@ export function describeJobFields() {
     service: z.string(),
     node: z.string().nullable().meta({ description: "Null while it waits for its service" }),
     fault: z.string().nullable(),
+    waits: z.enum(JOB_WAITS).optional().meta({ description: "Why it starts no run at the moment" }),
     entries: z.array(entry).readonly().meta({ description: "One for each line of a cron file" }),
   });
   const finding = z.strictObject({

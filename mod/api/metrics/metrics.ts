@@ -10,6 +10,7 @@ import { warningsOf } from "../../explain/mod.ts";
 import { servicesOf, VERDICTS } from "../../explain/protection.ts";
 import type { NodeStatus, Overview, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { gauge, type Labels, type Metric, type Sample } from "./exposition.ts";
+import { measureJobs } from "./job_metrics.ts";
 
 /**
  * All possible states of a node (`MemberState`). Each state is always exported as a time series,
@@ -90,6 +91,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
     ]),
     ...configMetrics(status),
     ...measureServices(status),
+    ...measureJobs(status.jobs ?? []),
   ];
 }
 

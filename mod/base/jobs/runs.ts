@@ -1,6 +1,6 @@
 /**
  * `ha/jobs/NAME`, and the rules that decide which run is due. A node starts a run only after it has
- * committed the claim for it. Times are in milliseconds since 1970. Pure.
+ * committed the claim for it, or under a grant (`grant.ts`). Times are in milliseconds since 1970. Pure.
  *
  * @module
  */
@@ -35,6 +35,18 @@ export interface JobEntry {
   readonly isRemoved?: true | undefined;
   readonly run?: Run | undefined;
   readonly last?: Run & RunResult & { readonly endedAt: number } | undefined;
+  /** The end of the last run that succeeded, if that is not `last`. */
+  readonly succeededAt?: number | undefined;
+  /** The first due time after the claim `after`, for the nodes that cannot read the job. */
+  readonly due?: { readonly after: number; readonly at: number } | undefined;
+}
+
+/** One host's right to claim the runs of a job without a majority. */
+export interface JobGrant {
+  readonly node: string;
+  readonly id: string;
+  /** That of the holder's note from which the record was made. */
+  readonly serial: number;
 }
 
 export interface JobRecord {
@@ -45,6 +57,7 @@ export interface JobRecord {
   /** Why that host cannot run the job, or a part of it. */
   readonly fault?: string | undefined;
   readonly entries: readonly JobEntry[];
+  readonly grant?: JobGrant | undefined;
 }
 
 /** What the service's host sees. */
@@ -76,10 +89,18 @@ export function parseJobRecord(text: string): JobRecord {
     const record: JobRecord = JSON.parse(text);
     const entries = record.entries.filter(({ key, schedule, claimedUntil, run, last }) =>
       /^\w+$/.test(key) && typeof schedule === "string" && isTime(claimedUntil) &&
-      (last === undefined || typeof last.why === "string") &&
+      (last === undefined || (typeof last.why === "string" && isTime(last.endedAt))) &&
       [run, last].every((each) => each === undefined || isTime(each.startedAt))
     );
-    return { ...record, entries };
+    const readTimes = ({ due, succeededAt }: JobEntry) => ({
+      due: due && isTime(due.after) && isTime(due.at) ? due : undefined,
+      succeededAt: isTime(succeededAt ?? NaN) ? succeededAt : undefined,
+    });
+    return {
+      ...record,
+      entries: entries.map((each) => ({ ...each, ...readTimes(each) })),
+      grant: typeof record.grant?.node === "string" ? record.grant : undefined,
+    };
   } catch {
     return { entries: [] };
   }
@@ -160,7 +181,19 @@ export function mustFollow(record: JobRecord, earlier: JobRecord, due: number): 
 }
 
 export function endRun({ run, ...entry }: JobEntry, result: RunResult, now: number): JobEntry {
-  return run === undefined ? entry : { ...entry, last: { ...run, ...result, endedAt: now } };
+  if (run === undefined) return entry;
+  const succeededAt = result.outcome === "succeeded" ? undefined : findLastSuccess(entry);
+  return { ...entry, succeededAt, last: { ...run, ...result, endedAt: now } };
+}
+
+/** Returns when the entry's last successful run ended, if one is known. */
+export function findLastSuccess({ last, succeededAt }: JobEntry): number | undefined {
+  return last?.outcome === "succeeded" ? last.endedAt : succeededAt;
+}
+
+/** Returns the entry with its next due time, which is Infinity if there is none. */
+export function noteDueTime(entry: JobEntry, at: number): JobEntry {
+  return { ...entry, due: Number.isFinite(at) ? { after: entry.claimedUntil, at } : undefined };
 }
 
 export function replaceEntry(record: JobRecord, entry: JobEntry): JobRecord {

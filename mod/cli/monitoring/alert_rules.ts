@@ -128,6 +128,15 @@ const RULES: readonly Rule[] = [
     next: "free some space: a node whose disk is full stops its resources",
   },
   {
+    name: "PentadJobOverdue",
+    expression: "pentad_job_overdue == 1",
+    lasts: "1m",
+    severity: "warning",
+    summary: "The job {{ $labels.name }} of {{ $labels.service }} has not run at its time, " +
+      "as seen from {{ $labels.instance }}",
+    next: "pentad status says what the job waits for",
+  },
+  {
     name: "PentadBackupFailed",
     expression: "pentad_backup_failed == 1",
     ...{ lasts: "0m", severity: "warning" },

@@ -6,7 +6,8 @@ import {
   reportSkippedUpdate,
   reportUnready,
 } from "../../base/jobs/findings.ts";
-import type { JobRecord } from "../../base/jobs/runs.ts";
+import { findNextDue, isOverdue } from "../../base/jobs/overdue.ts";
+import { findLastSuccess, type JobRecord } from "../../base/jobs/runs.ts";
 import { nameJob } from "../../base/jobs/source.ts";
 import { matchesWaiver } from "../../base/requirements/record.ts";
 import type { Finding } from "../../base/requirements/requirement.ts";
@@ -140,26 +141,36 @@ export function listJobFindings(
   ];
 }
 
+/** `earlier` has the records of the scripts that run before this job. */
 export function describeJob(
   { entries, fault }: JobRecord,
-  job: Pick<JobStatus, "source" | "service" | "node">,
+  job: Pick<JobStatus, "source" | "service" | "node" | "waits">,
+  { earlier, now }: { readonly earlier: readonly JobRecord[]; readonly now: number },
 ): JobStatus {
   const formatTime = (ms: number) => new Date(ms).toISOString();
+  const formatKnown = (ms: number | null = null) => ms === null ? null : formatTime(ms);
+  const underWay = {
+    host: job.waits === "unknown" ? null : job.node,
+    ahead: [...entries, ...earlier.flatMap((each) => each.entries)],
+  };
   return {
     name: nameJob(job.source),
     ...job,
     fault: fault ?? null,
-    entries: entries.map(({ schedule, run, last }) => ({
-      schedule,
-      running_since: run ? formatTime(run.startedAt) : null,
-      last: last
+    entries: entries.map((entry) => ({
+      schedule: entry.schedule,
+      running_since: formatKnown(entry.run?.startedAt),
+      last: entry.last
         ? {
-          node: last.node,
-          started_at: formatTime(last.startedAt),
-          outcome: last.outcome,
-          why: maskSecrets(last.why),
+          node: entry.last.node,
+          started_at: formatTime(entry.last.startedAt),
+          outcome: entry.last.outcome,
+          why: maskSecrets(entry.last.why),
         }
         : null,
+      due_at: formatKnown(findNextDue(entry)),
+      overdue: isOverdue(entry, underWay, now),
+      succeeded_at: formatKnown(findLastSuccess(entry)),
     })),
   };
 }

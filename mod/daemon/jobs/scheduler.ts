@@ -1,5 +1,6 @@
 /** Claims and starts the runs of one job while its service is here, and records how they end. @module */
 import type { ResourceId } from "../../base/id.ts";
+import { GRANT_WAIT_MS, writeOffGrant } from "../../base/jobs/grant.ts";
 import {
   claimRun,
   endRun,
@@ -7,8 +8,11 @@ import {
   type JobEntry,
   type JobRecord,
   mustFollow,
+  noteDueTime,
   reconcileRecord,
   replaceEntry,
+  type Run,
+  type RunResult,
 } from "../../base/jobs/runs.ts";
 import { classifySource, nameJob } from "../../base/jobs/source.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
@@ -27,12 +31,18 @@ export interface SchedulerParts {
   readonly read: () => JobRecord;
   /** Returns the records of the scripts that run-parts would run before this one. */
   readonly readEarlier: () => readonly JobRecord[];
-  /** Commits `next` if the record is still `before`. Throws if the outcome is unknown. */
+  /** Stores `next` if the record is still `before`. Throws if the outcome is unknown. */
   readonly replace: (before: JobRecord, next: JobRecord, reason: string) => Promise<boolean>;
   /** True while all of the service runs on this node, under its lease. */
   readonly isActive: () => boolean;
   /** True while a planned move waits for the job, or is about to begin. */
   readonly isPaused: () => boolean;
+}
+
+interface EndedRun {
+  readonly run: Run | undefined;
+  readonly result: RunResult;
+  readonly endedAt: number;
 }
 
 export class Scheduler {
@@ -43,17 +53,33 @@ export class Scheduler {
   readonly #parts: SchedulerParts;
   #read: { readonly job: JobDefinition; readonly at: number } | null = null;
   #due = { basis: "", times: new Map<string, number>() };
+  /** The results that the record still lacks, by the key of their entry. */
+  readonly #ended = new Map<string, EndedRun>();
+  /** Since when the service has run here, while the record has another host's grant. */
+  #awaitsGrantSince = Infinity;
 
   constructor(parts: SchedulerParts) {
     this.#parts = parts;
   }
 
+  /** Returns the record with the results that this host has seen, even if it could not store them. */
+  readSeen(): JobRecord {
+    const record = this.#parts.read();
+    const entries = record.entries.map((entry) => {
+      const ended = this.#findEnded(entry);
+      return ended ? endRun(entry, ended.result, ended.endedAt) : entry;
+    });
+    return { ...record, entries };
+  }
+
   /** Must be called about once a second. A run ends before any of `resources` stops. */
   async tend(node: string, resources: readonly ResourceId[]): Promise<void> {
     const { source, launcher, now, read, replace, isActive, isPaused, readTimeZone } = this.#parts;
+    if (!isActive()) this.#awaitsGrantSince = Infinity;
     await this.#recordResults(node);
     while (isActive()) {
       const before = read();
+      if (this.#awaitsGrant(before)) return;
       const job = await this.#readJob(before);
       const view = {
         ...job,
@@ -63,21 +89,25 @@ export class Scheduler {
         wasReleased: this.wasReleased,
         heldAt: this.heldAt,
       };
-      let record = reconcileRecord(before, view);
+      let record = reconcileRecord(writeOffGrant(before, view.now), view);
       const dueAt = await this.#findDueTimes(job, record).catch((error) => {
         record = { ...record, fault: messageOf(error) };
         return new Map<string, number>();
       });
+      record = noteDueTimes(record, dueAt);
       const earlier = this.#parts.readEarlier();
       const inTurn = [...dueAt].filter(([, due]) =>
         !earlier.some((each) => mustFollow(record, each, due))
       );
-      const claim = isPaused() ? null : claimRun(record, new Map(inTurn), view);
+      const chosen = isPaused() ? null : claimRun(record, new Map(inTurn), view);
+      const definition = job.entries.find(({ key }) => key === chosen?.key);
+      const nextDue = chosen &&
+        await definition?.findDue(chosen, record.zone?.name ?? "UTC").catch(() => null);
+      const claim = chosen && noteDueTime(chosen, nextDue ?? Infinity);
       const reason = `job ${nameJob(source)}: ${node} ${claim ? "starts a run" : "has read it"}`;
       if (
         !isActive() || !await replace(before, claim ? replaceEntry(record, claim) : record, reason)
       ) return;
-      const definition = job.entries.find(({ key }) => key === claim?.key);
       [this.wasReleased, this.heldAt] = [false, undefined];
       if (claim === null || definition === undefined) return;
       // A pause may have been committed just before the claim.
@@ -91,20 +121,41 @@ export class Scheduler {
     [this.#read, this.wasReleased] = [null, false];
   }
 
+  /** Returns true while the holder of a grant may still give it back, together with its runs. */
+  #awaitsGrant({ grant }: JobRecord): boolean {
+    const now = this.#parts.now();
+    this.#awaitsGrantSince = grant ? Math.min(this.#awaitsGrantSince, now) : Infinity;
+    return grant !== undefined && now < this.#awaitsGrantSince + GRANT_WAIT_MS;
+  }
+
+  /** Reads all results before it stores one, because that fails without a majority. */
   async #recordResults(node: string): Promise<void> {
     const { source, launcher, now, read, isActive } = this.#parts;
-    for (const claim of read().entries.filter(({ run }) => run?.node === node)) {
+    const claims = read().entries.filter(({ run }) => run?.node === node);
+    for (const claim of claims.filter((each) => !this.#findEnded(each))) {
       const found = await launcher.readResult(source, claim);
       if (found === null) continue;
       const result = found.outcome === "failed" && !isActive()
         ? { ...found, outcome: INTERRUPTED.outcome }
         : found;
+      this.#ended.set(claim.key, { run: claim.run, result, endedAt: now() });
+    }
+
+    for (const claim of claims) {
+      const ended = this.#findEnded(claim);
+      if (ended === undefined) continue;
       await this.#settle(
         claim,
-        (entry) => endRun(entry, result, now()),
-        `${result.outcome} on ${node}`,
+        (entry) => endRun(entry, ended.result, ended.endedAt),
+        `${ended.result.outcome} on ${node}`,
       );
     }
+    if (claims.length === 0) this.#ended.clear();
+  }
+
+  #findEnded({ key, run }: JobEntry): EndedRun | undefined {
+    const ended = this.#ended.get(key);
+    return isSameRun(run, ended?.run) ? ended : undefined;
   }
 
   /** Does nothing if the next host has written the run off. */
@@ -112,7 +163,7 @@ export class Scheduler {
     const { source, read, replace } = this.#parts;
     const before = read();
     const entry = before.entries.find(({ key, run }) =>
-      key === claim.key && run?.node === claim.run?.node && run?.startedAt === claim.run?.startedAt
+      key === claim.key && isSameRun(run, claim.run)
     );
     if (entry) {
       await replace(before, replaceEntry(before, edit(entry)), `job ${nameJob(source)}: ${what}`);
@@ -138,4 +189,16 @@ export class Scheduler {
     this.#due = { basis, times };
     return times;
   }
+}
+
+function noteDueTimes(record: JobRecord, dueAt: ReadonlyMap<string, number>): JobRecord {
+  const entries = record.entries.map((entry) => {
+    const at = dueAt.get(entry.key);
+    return at === undefined ? entry : noteDueTime(entry, at);
+  });
+  return { ...record, entries };
+}
+
+function isSameRun(first: Run | undefined, second: Run | undefined): boolean {
+  return first?.node === second?.node && first?.startedAt === second?.startedAt;
 }

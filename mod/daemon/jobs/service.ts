@@ -1,10 +1,11 @@
 /** Makes timers and cron jobs follow their protected service. See `DESIGN.md`. @module */
+import { voters } from "../../base/cluster/cluster.ts";
 import { databasePath, parseDatabase } from "../../base/cluster/replicated_database.ts";
 import { diskPath, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { type JobRecord, locateJobRecord, parseJobRecord } from "../../base/jobs/runs.ts";
 import { classifySource, nameJob, runsBefore } from "../../base/jobs/source.ts";
-import type { JobFinding, JobStatus } from "../../base/jobs/status.ts";
+import type { JobFinding, JobStatus, JobWait } from "../../base/jobs/status.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { REQUIREMENTS_FOLDER } from "../../base/requirements/record.ts";
 import type { Settings } from "../../base/settings.ts";
@@ -24,14 +25,18 @@ import { parsePlans } from "../../operations/protect/plan.ts";
 import { describeJobOwner } from "../../operations/protect/watch.ts";
 import type { Fact } from "../../streams.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
+import { Peers } from "../copies/peers.ts";
 import { editFile, type TreeParts } from "../members/edit_tree_file.ts";
 import type { Recorder } from "../recorder/event_log.ts";
 import type { InspectorProcess } from "../requirements/inspector_process.ts";
 import { readRequirements } from "../requirements/records.ts";
+import { openGrantNote } from "./grant_note.ts";
 import { Launcher } from "./launcher.ts";
 import { Ledger } from "./ledger.ts";
+import { JobRecordStore } from "./record_store.ts";
 import {
   describeJob,
+  type HostReport,
   listJobFindings,
   parseReport,
   REPORT_PREFIX,
@@ -49,6 +54,8 @@ const TICK_MS: Millis = 1000;
 const SURVEY_MS: Millis = 20_000;
 /** Without jobs, there are only strays to look for. */
 const IDLE_MS: Millis = 60_000;
+/** Without a majority no move goes on, and nothing ends its pause. An election takes less than this. */
+const STALLED_MS: Millis = 60_000;
 const SOURCES = [
   PROTECTED_FILE,
   RELEASED_JOBS_FILE,
@@ -73,8 +80,14 @@ export class Jobs {
   readonly #launcher: Launcher;
   readonly #ledger: Ledger;
   readonly #schedulers = new Map<string, Scheduler>();
+  readonly #stores = new Map<string, JobRecordStore>();
+  readonly #peers: Peers;
+  /** What this host last found about its jobs, which the tree may lack. */
+  #ownReport: HostReport | null = null;
   #services: readonly ServiceJobs[] = [];
   #isDamaged = false;
+  /** When this node last had a majority, or else when this daemon started. */
+  #majorityAt = performance.now();
   #surveyAt = -Infinity;
   #isSurveying = false;
   #isBusy = false;
@@ -90,9 +103,11 @@ export class Jobs {
       (source) => listJobSecrets(source, this.#services.flatMap(({ directories }) => directories)),
     );
     this.#ledger = new Ledger(parts.settings.state);
+    this.#peers = new Peers(parts);
   }
 
   onFact(fact: Fact): void {
+    this.#peers.onFact(fact);
     if (fact.fact !== "config.applied" || !SOURCES.some((path) => touches(fact, path))) return;
     const isReported = touches(fact, REPORT_PREFIX) && !touches(fact, REPORT_PREFIX + this.#self);
     if (isReported || touches(fact, PROTECTED_FILE)) this.#surveyAt = -Infinity;
@@ -102,13 +117,14 @@ export class Jobs {
 
   status(): readonly JobStatus[] {
     return this.#services.flatMap((each) =>
-      each.sources.map((source) =>
-        describeJob(this.#readRecord(source), {
-          source,
-          service: each.name,
-          node: this.#findHost(each),
-        })
-      )
+      each.sources.map((source) => {
+        const waits = this.#findWait(source, each);
+        return describeJob(
+          this.#provideScheduler(source).readSeen(),
+          { source, service: each.name, node: this.#findHost(each), ...waits && { waits } },
+          { earlier: this.#readEarlier(source), now: Date.now() },
+        );
+      })
     );
   }
 
@@ -121,6 +137,23 @@ export class Jobs {
   get #self(): string {
     const { spec, self } = this.#parts.runtime;
     return spec.members.find(({ id }) => id === self)?.name ?? "";
+  }
+
+  get #hasMajority(): boolean {
+    return this.#parts.runtime.node.config.view().quorate;
+  }
+
+  /**
+   * True if one more failure could take the majority from this node, and leave it its services: as a
+   * sole owner, or with half of the votes. The grant is not held otherwise, because the next host can
+   * make up for no run of a holder that dies.
+   */
+  get #needsGrants(): boolean {
+    const { node, spec } = this.#parts.runtime;
+    if (node.ha.isSoleOwner) return true;
+    const all = voters(spec);
+    const isEven = all.length > 2 && all.reduce((sum, { votes }) => sum + votes, 0) % 2 === 0;
+    return isEven && all.some(({ name }) => !this.#peers.isAlive(name));
   }
 
   /** A damaged file must not hand the jobs back to every host. */
@@ -146,6 +179,10 @@ export class Jobs {
         waived: [...waive, ...readRequirements(this.#parts, resource).waived],
       };
     });
+    this.#listFindings();
+  }
+
+  #listFindings(): void {
     this.findings = this.#services.flatMap((each) =>
       listJobFindings(each, (node) => this.#readReport(node))
     );
@@ -163,23 +200,29 @@ export class Jobs {
     }, delayMs);
   }
 
-  /** Without a majority nothing can be claimed, and the next tick tries again. */
+  /** The next tick repeats a refused commit. Until then, `status` shows what it would have stored. */
   readonly #report = (error: unknown): undefined => {
     if (!(error instanceof ProblemError) && !this.#isClosed) this.#faults.report(error);
   };
 
   /** Returns true while this host runs or holds a job. */
   async #tick(): Promise<boolean> {
+    if (this.#hasMajority) this.#majorityAt = performance.now();
     const isRunning = await this.#launcher.sweep();
+    for (const source of this.#listOwnSources()) {
+      await this.#provideStore(source).load().catch(this.#report);
+    }
     for (const service of this.#listOwn()) {
       for (const source of service.sources) await this.#tend(source, service).catch(this.#report);
     }
     for (const source of this.#listHeld()) await this.#hold(source).catch(this.#report);
     for (const source of (await this.#ledger.read()).keys()) {
-      if (this.#isDamaged || this.#listKept().includes(source)) continue;
+      if (this.#isDamaged || !this.#hasMajority || this.#listKept().includes(source)) continue;
       await this.#parts.member.barrier();
       if (this.#listKept().includes(source)) continue;
       this.#schedulers.delete(source);
+      this.#stores.delete(source);
+      await openGrantNote(this.#parts.settings.state, source).write(null).catch(this.#report);
       await this.#release(source).catch(this.#report);
     }
     if (!this.#isSurveying && performance.now() >= this.#surveyAt) {
@@ -203,7 +246,20 @@ export class Jobs {
       .some((each) => each.source === source && each.wasEnabled);
 
     if (await this.#ledger.hold(source, hasData, wasEnabled)) scheduler.wasReleased = true;
-    await scheduler.tend(this.#self, resources);
+    const store = this.#provideStore(source);
+    await scheduler.tend(this.#self, resources).catch(this.#report);
+
+    // The grant outlasts a restart of the service or the daemon, during which the majority may go.
+    const { ha } = this.#parts.runtime.node;
+    const isWanted = this.#needsGrants && members.every((id) => ha.isPlacedHere(id));
+    const lead = `job ${nameJob(source)}: ${this.#self}`;
+    await store.flush(
+      isWanted,
+      `${lead} ${isWanted ? "reports its runs" : "gives its grant back"}`,
+    );
+    if (isWanted && this.#isActive(source)) {
+      await store.takeGrant(`${lead} may run it without a majority`);
+    }
   }
 
   /** Switches off a job whose service is about to pause, and has no record yet. */
@@ -228,51 +284,89 @@ export class Jobs {
   }
 
   #createScheduler(source: string): Scheduler {
+    const store = this.#provideStore(source);
     return new Scheduler({
       source,
       readJob,
       readTimeZone,
       launcher: this.#launcher,
       now: Date.now,
-      read: () => this.#readRecord(source),
-      readEarlier: () =>
-        this.#services.flatMap((service) =>
-          service.sources.filter((each) =>
-            runsBefore(each, source) && this.#findHost(service) !== null
-          )
-        ).map((each) => this.#readRecord(each)),
-      isActive: () => {
-        const { ha } = this.#parts.runtime.node;
-        const service = this.#services.find(({ sources }) => sources.includes(source));
-        return !this.#isClosed && service !== undefined && this.#findHost(service) === this.#self &&
-          ha.restartProgress(ha.listMembers(service.resource)).outcome === "done";
-      },
+      read: () => store.read(),
+      readEarlier: () => this.#readEarlier(source),
+      isActive: () => this.#isActive(source),
       isPaused: () => this.#isPaused(source),
-      replace: async (before, next, reason) => {
-        const [old, text] = [JSON.stringify(before), JSON.stringify(next)];
-        let isCurrent = false;
-        const edit = () => {
-          isCurrent = this.#listOwnSources().includes(source) &&
-            JSON.stringify(this.#readRecord(source)) === old;
-          return isCurrent && text !== old ? encodeText(text) : null;
-        };
-        await editFile(this.#parts, {
-          path: locateJobRecord(source),
-          folder: JOBS_FOLDER,
-          edit,
-          reason,
-        });
-        return isCurrent;
-      },
+      replace: (before, next, reason) => store.replace(before, next, reason),
     });
   }
 
+  #provideStore(source: string): JobRecordStore {
+    const store = this.#stores.get(source) ?? new JobRecordStore({
+      node: () => this.#self,
+      noteFile: openGrantNote(this.#parts.settings.state, source),
+      hasMajority: () => this.#hasMajority,
+      barrier: () => this.#parts.member.barrier(),
+      readStored: () => this.#readRecord(source),
+      commit: (edit, reason) => this.#commit(source, edit, reason),
+    });
+    this.#stores.set(source, store);
+    return store;
+  }
+
+  async #commit(
+    source: string,
+    change: (stored: JobRecord) => JobRecord | null,
+    reason: string,
+  ): Promise<boolean> {
+    let isAccepted = false;
+    const edit = () => {
+      const stored = this.#readRecord(source);
+      const next = this.#listOwnSources().includes(source) ? change(stored) : null;
+      isAccepted = next !== null;
+      const text = JSON.stringify(next ?? stored);
+      return text === JSON.stringify(stored) ? null : encodeText(text);
+    };
+    const path = locateJobRecord(source);
+    await editFile(this.#parts, { path, folder: JOBS_FOLDER, edit, reason });
+    return isAccepted;
+  }
+
+  #readEarlier(source: string): readonly JobRecord[] {
+    return this.#services.flatMap((service) =>
+      service.sources.filter((each) => runsBefore(each, source) && this.#findHost(service) !== null)
+    ).map((each) => this.#provideStore(each).read());
+  }
+
+  #isActive(source: string): boolean {
+    const { ha } = this.#parts.runtime.node;
+    const service = this.#services.find(({ sources }) => sources.includes(source));
+    return !this.#isClosed && service !== undefined && this.#findHost(service) === this.#self &&
+      ha.restartProgress(ha.listMembers(service.resource)).outcome === "done";
+  }
+
+  /** Returns why a job starts no run at the moment, as far as this node can see. */
+  #findWait(source: string, service: ServiceJobs): JobWait | null {
+    if (service.unmanagedOn !== null) return "unmanaged";
+    if (this.#parts.runtime.node.ha.view().mode === "disarmed") return "disarmed";
+
+    const host = this.#findHost(service);
+    const isHere = host === this.#self;
+    if (!isHere && !this.#hasMajority) return "unknown";
+    if (host === null || (isHere && !this.#isActive(source))) return "service";
+
+    const store = this.#provideStore(source);
+    if (!this.#hasMajority && !store.holdsGrant) return "majority";
+    const { grant } = store.read();
+    if (grant !== undefined && (isHere || grant.node !== host)) return "former-host";
+    return this.#isPaused(source, host) ? "move" : null;
+  }
+
   /** A deferred move ends with its command, so the pause lasts until the manager has read that. */
-  #isPaused(source: string): boolean {
+  #isPaused(source: string, node = this.#self): boolean {
+    if (!this.#hasMajority && performance.now() > this.#majorityAt + STALLED_MS) return false;
     const pauses = openOperations(this.#parts.runtime.node.config).flatMap((each) =>
       each.paused_jobs ?? []
     );
-    return isJobPaused(pauses, { name: nameJob(source), node: this.#self }) ||
+    return isJobPaused(pauses, { name: nameJob(source), node }) ||
       this.#readText(COMMANDS_FILE).trim() !== "";
   }
 
@@ -284,8 +378,12 @@ export class Jobs {
       inspect: this.#parts.inspect,
       readReport: (other) => this.#readReport(other),
     });
+    if (this.#isClosed) return;
     const text = JSON.stringify(report);
-    if (this.#isClosed || text === JSON.stringify(this.#readReport(node))) return;
+    this.#ownReport = parseReport(text);
+    this.#listFindings();
+
+    if (text === JSON.stringify(parseReport(this.#readText(REPORT_PREFIX + node)))) return;
     const reason = `${node} has inspected its timers and cron jobs`;
     await editFile(this.#parts, {
       path: REPORT_PREFIX + node,
@@ -332,7 +430,8 @@ export class Jobs {
     return parseJobRecord(this.#readText(locateJobRecord(source)));
   }
 
-  #readReport(node: string) {
+  #readReport(node: string): HostReport {
+    if (node === this.#self && this.#ownReport !== null) return this.#ownReport;
     return parseReport(this.#readText(REPORT_PREFIX + node));
   }
 

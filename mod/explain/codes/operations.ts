@@ -21,8 +21,18 @@ export const OPERATIONS: Explanations = {
   ],
   "ha.job-interrupted": [
     "its work may be half done; pentad does not repeat it, since that may do harm",
-    "its service moved or stopped during the run, or its host failed",
+    "its service moved or stopped during the run, or its host failed before it reported the run",
     "wait for its next run, or run pentad job run NAME",
+  ],
+  "ha.job-overdue": [
+    "its work, such as a backup, is not being done; the missed run is made up once",
+    "its service is stopped or unmanaged, HA is disarmed, or its previous run has not ended",
+    "do what the message says, or run pentad job remove NAME if the job is no longer needed",
+  ],
+  "ha.job-waiting": [
+    "a run that falls due meanwhile is made up once, and is reported after five minutes",
+    "its service is stopped, moving or unmanaged, or HA is disarmed",
+    "wait, or do what the message says",
   ],
   "ha.job-stray": [
     "it runs on its host even while the service and its data are on another",

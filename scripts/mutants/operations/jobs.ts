@@ -2,6 +2,11 @@
 import type { Mutant } from "../mutant.ts";
 
 const RULES = { file: "base/jobs/runs.ts", shape: "tests/base/jobs/runs_test.ts", seeds: 1 };
+const GRANTS = {
+  file: "daemon/jobs/record_store.ts",
+  shape: "tests/base/jobs/grant_test.ts",
+  seeds: 1,
+};
 
 export const JOB_MUTANTS: readonly Mutant[] = [
   {
@@ -41,6 +46,45 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: "daemon/jobs/scheduler.ts",
     find: "isActive() && !isPaused()",
     put: "isActive()",
+  },
+  {
+    ...GRANTS,
+    name: "jobs: a grant leaves the due times open to an older version",
+    file: "base/jobs/grant.ts",
+    find: "({ ...each, claimedUntil: RESERVED_UNTIL })",
+    put: "each",
+  },
+  {
+    ...GRANTS,
+    name: "jobs: the next host makes up for the runs of a grant's holder",
+    file: "base/jobs/grant.ts",
+    find: "due.at > now",
+    put: "true",
+  },
+  {
+    ...GRANTS,
+    name: "jobs: the next host ends a grant at once",
+    file: "daemon/jobs/scheduler.ts",
+    find: "if (this.#awaitsGrant(before)) return;",
+    put: "",
+  },
+  {
+    ...GRANTS,
+    name: "jobs: a host claims alone after it has proposed to give its grant back",
+    find: "{ ...note, isHeld: false }",
+    put: "note",
+  },
+  {
+    ...GRANTS,
+    name: "jobs: a claim without a majority is not written to the disk",
+    find: "await this.#writeNote(changed);",
+    put: "this.#note = changed;",
+  },
+  {
+    ...GRANTS,
+    name: "jobs: an outdated note counts",
+    find: "note.serial >= grant.serial",
+    put: "true",
   },
   {
     name: "jobs: a planned move cuts a run off",

@@ -56,13 +56,14 @@ function locateJob(given: string): string {
 
 function formatRows({ name, service, node, fault, entries }: JobStatus): string[][] {
   const current = entries.filter((each) => each.running_since !== null || !isSourceGone(fault));
-  const rows = current.map(({ schedule, running_since: since, last }) => {
+  const rows = current.map(({ schedule, running_since: since, last, overdue, due_at: due }) => {
     const startedAt = since ?? last?.started_at;
     const result = last ? `${last.outcome} on ${last.node}${last.why && `: ${last.why}`}` : "–";
+    const state = since ? "running" : result;
     return [
       schedule,
       startedAt ? localDate(Date.parse(startedAt)) : "–",
-      since ? "running" : result,
+      overdue && due ? `overdue since ${localDate(Date.parse(due))}; last run: ${state}` : state,
     ];
   });
   if (fault !== null || rows.length === 0) rows.push(["–", "–", fault ?? "–"]);
