@@ -17,7 +17,11 @@ const COMMON = {
   O_DSYNC: 0o10000,
   O_CLOEXEC: 0o2000000,
   O_PATH: 0o10000000,
+  F_SETSIG: 10,
+  F_RDLCK: 0,
+  F_UNLCK: 2,
   // linux/fcntl.h, linux/falloc.h
+  F_SETLEASE: 1024,
   AT_FDCWD: -100,
   AT_SYMLINK_NOFOLLOW: 0x100,
   AT_REMOVEDIR: 0x200,
@@ -26,6 +30,12 @@ const COMMON = {
   AT_EMPTY_PATH: 0x1000,
   FALLOC_FL_KEEP_SIZE: 1,
   FALLOC_FL_PUNCH_HOLE: 2,
+  // linux/fanotify.h
+  FAN_CLOEXEC: 1,
+  FAN_CLASS_CONTENT: 4,
+  FAN_MARK_ADD: 1,
+  FAN_MARK_REMOVE: 2,
+  FAN_OPEN_PERM: 0x10000,
   // sys/stat.h
   S_IFMT: 0o170000,
   S_IFDIR: 0o040000,
@@ -44,6 +54,7 @@ const COMMON = {
   SYS_pidfd_open: 434,
   SYS_pidfd_getfd: 438,
   // linux/time.h
+  CLOCK_REALTIME: 0,
   CLOCK_PROCESS_CPUTIME_ID: 2,
   CLOCK_THREAD_CPUTIME_ID: 3,
   CLOCK_BOOTTIME: 7,
@@ -51,6 +62,7 @@ const COMMON = {
   SIGINT: 2,
   SIGKILL: 9,
   SIGTERM: 15,
+  SIGURG: 23,
   // sys/wait.h, spawn.h
   WNOHANG: 1,
   POSIX_SPAWN_SETSID: 0x80,
@@ -178,6 +190,9 @@ export const ABI = {
     O_DIRECTORY: 0o200000,
     O_NOFOLLOW: 0o400000,
     SYS_mknodat: 259,
+    SYS_clock_gettime: 228,
+    SYS_fanotify_init: 300,
+    SYS_fanotify_mark: 301,
   },
   // arch/arm64/include/uapi/asm/fcntl.h
   aarch64: {
@@ -186,6 +201,9 @@ export const ABI = {
     O_DIRECTORY: 0o40000,
     O_NOFOLLOW: 0o100000,
     SYS_mknodat: 33,
+    SYS_clock_gettime: 113,
+    SYS_fanotify_init: 262,
+    SYS_fanotify_mark: 263,
   },
 } as const;
 

@@ -3,6 +3,8 @@ import type { Mutant } from "../mutant.ts";
 
 const INTERRUPTED = "tests/operations/interrupted/interrupted_test.ts";
 const COPY = "tests/host/copy/tree_copy_test.ts";
+const WRITERS = "tests/host/copy/drawn_writers_test.ts";
+const KERNEL = "tests/host/copy/kernel_answers_test.ts";
 const SCRIPTS = "tests/daemon/protect/scripts_test.ts";
 
 export const PROTECT_MUTANTS: readonly Mutant[] = [
@@ -103,6 +105,42 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
     put: "",
     shape: COPY,
     only: "mapped and dirty",
+    seeds: 1,
+  },
+  {
+    name: "protect: a copy trusts a file that is still being written",
+    file: "host/linux/data/tree_copy.ts",
+    find: ".concat(findFilesWithWriters(source, older))",
+    put: "",
+    shape: WRITERS,
+    only: "from xfs",
+    seeds: 1,
+  },
+  {
+    name: "protect: a server's copy trusts a file that is still being written",
+    file: "host/linux/server/source/mirror.ts",
+    find: "written.has(each)",
+    put: "false",
+    shape: WRITERS,
+    only: "from xfs",
+    seeds: 1,
+  },
+  {
+    name: "protect: a copy trusts times although the clock has been set",
+    file: "host/linux/data/copy/clock_offset.ts",
+    find: "return first.minNs <= second.maxNs && second.minNs <= first.maxNs;",
+    put: "return true;",
+    shape: KERNEL,
+    only: "clock has been set",
+    seeds: 1,
+  },
+  {
+    name: "protect: the lease of a copy makes the service's open() fail",
+    file: "host/linux/data/copy/writers.ts",
+    find: "mark(HERE.FAN_MARK_ADD);",
+    put: "",
+    shape: KERNEL,
+    only: "that meets a lease",
     seeds: 1,
   },
   {

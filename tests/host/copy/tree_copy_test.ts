@@ -3,10 +3,13 @@ import assert from "node:assert/strict";
 import { mustBeUnused } from "../../../mod/host/linux/data/set_aside.ts";
 import { type Bed, type PassOptions, testCopy } from "./bed.ts";
 
+/** Python's mapping keeps a descriptor of its own, so this closes both. */
 const MAPPER = `import mmap, os
-pages = mmap.mmap(os.open("host/data/file", os.O_RDWR), 0)
+pages = mmap.mmap(os.open("host/data/file", os.O_RDWR), 0); os.closerange(3, 99)
 for text in [b"one", b"two", b"end"]:
     open("go").read(); pages[:3] = text; open("done", "w").close()`;
+const OVERLAY = `cd host; mkdir lower upper work
+  mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work none data`;
 /**
  * The device keeps its number, and so each file keeps its status. The mount point is removed, because
  * the mount's copies in other tests' namespaces would keep the file system in use.
@@ -61,9 +64,10 @@ testCopy("a sparse file of terabytes costs only its data", async (bed) => {
   assert.equal(bed.sh(`cd disk/data; ${read}`), `\x0023 ${4 * 1024 ** 4} 16\n`);
 });
 
-for (const type of ["ext4", "tmpfs"]) {
+for (const type of ["ext4", "tmpfs", "overlayfs"]) {
   testCopy(`a page of ${type} that is mapped and dirty shows its next change`, async (bed) => {
     if (type === "tmpfs") bed.sh("mount -t tmpfs none host/data");
+    if (type === "overlayfs") bed.sh(OVERLAY);
     bed.sh("mkfifo go done; echo old > host/data/file");
     await using _mapper = new Deno.Command("/usr/bin/python3", {
       args: ["-c", MAPPER],
@@ -106,10 +110,11 @@ testCopy("hard links are split, joined, and moved with their directory", async (
 testCopy("a copy is compared again if its record may be wrong", async (bed) => {
   const doubts = {
     "the clock has stepped back": () => bed.copy("live", { aheadMs: -3_600_000 }),
-    "the service may have run on the copy": () => bed.copy("last"),
+    "the service may have run on the copy": () => after(":").then(() => bed.copy("last")),
     "the host has booted": () => after("printf other | dd of=disk/stamp bs=1 seek=15 conv=notrunc"),
     "the source may have been on the other host": () => after(REMOUNT),
     "an older version has made a pass": () => after("printf '12 file\\0' > disk/stamp"),
+    "0.4.0 has made a pass": () => after("printf 2 | dd of=disk/stamp bs=1 seek=13 conv=notrunc"),
     "an older version was interrupted": () => after("touch disk/stamp.next"),
     "the stamp is cut off": () => after("truncate -s -9 disk/stamp"),
     "somebody has changed the directory": () => after("touch disk/data/stray"),

@@ -27,6 +27,7 @@ const HEADERS = [
   ...["linux/fs.h", "scsi/sg.h", "linux/pr.h", "linux/watchdog.h", "linux/nvme_ioctl.h"],
   "linux/ipmi.h",
   "sys/epoll.h",
+  "sys/fanotify.h",
   "sys/stat.h",
   "sys/un.h",
   "sys/wait.h",

@@ -56,6 +56,8 @@ export interface SourceSurvey {
   readonly fileSystems: readonly string[];
   readonly bytes: number;
   readonly files: number;
+  /** The size of the large files that are in use, which the last pass reads. 0.4.0 does not tell. */
+  readonly busyBytes?: number;
   /** The highest user or group ID that owns a file. */
   readonly highestId: number;
   readonly memoryBytes: number;

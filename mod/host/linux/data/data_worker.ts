@@ -31,6 +31,7 @@ import {
   stageVolumes,
 } from "./container_volumes.ts";
 import { measureTree } from "./copy/measure.ts";
+import { addOpenFiles } from "./copy/rehearsal.ts";
 import { copyToDisk, dropCopies, dropKeptDisk, keepDisk } from "./disk_copies.ts";
 import { deleteVolume, formatDisk, growFileSystem } from "./service_disk.ts";
 import { dropStaged, stageFromDisk, useStaged } from "./staging.ts";
@@ -53,7 +54,8 @@ const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
   "grow-file-system": growFileSystem,
   "delete-volume": deleteVolume,
   "copy-to-disk": copyToDisk,
-  "measure-trees": ({ paths }) => Array.fromAsync(paths, measureTree),
+  "measure-trees": ({ paths }) =>
+    Array.fromAsync(paths, async (path) => addOpenFiles(path, await measureTree(path))),
   "drop-copies": dropCopies,
   "keep-disk": keepDisk,
   "drop-kept-disk": dropKeptDisk,

@@ -5,11 +5,14 @@
  * @module
  */
 import type { CopyPass } from "../../../base/shell/data_verbs.ts";
+import { HERE } from "../../ffi/abi.ts";
 import type { PathHandle } from "../fs/resolver.ts";
+import { isSameOffset, readClockOffset } from "./copy/clock_offset.ts";
 import { Descriptor } from "./copy/descriptor.ts";
 import { identifySession, removeStamp, returnStamp, takeStamp } from "./copy/stamp.ts";
 import { TreeUpdate } from "./copy/update.ts";
-import { walkTree } from "./copy/walk.ts";
+import { type WalkedDirectory, walkTree } from "./copy/walk.ts";
+import { findFilesWithWriters, type ListedFile } from "./copy/writers.ts";
 import { CopySandbox, SOURCE, TARGET } from "./copy_sandbox.ts";
 import { run } from "./programs.ts";
 import { mustBeMounted } from "./volumes.ts";
@@ -32,7 +35,7 @@ export interface TreeCopy {
 
 /**
  * Makes a pass, and resolves when the copy is durable. A live pass is repeated if it has lost a
- * directory or has taken long, which would leave that work to the pause.
+ * directory, has taken long, or has seen the clock being set, which would leave work to the pause.
  */
 export async function copyTree(copy: TreeCopy): Promise<void> {
   const { from, to, pass } = copy;
@@ -41,9 +44,9 @@ export async function copyTree(copy: TreeCopy): Promise<void> {
 
   let formerMs = Infinity;
   for (let attempt = 1; attempt <= (pass === "live" ? ATTEMPTS_MAX : 1); attempt++) {
-    const { hasLostDirectory, copyMs } = await makePass(copy, sandbox);
+    const { hasLostDirectory, wasClockSet, copyMs } = await makePass(copy, sandbox);
     const isCatchingUp = copyMs > SHORT_COPY_MS && copyMs < formerMs / 2;
-    if (!hasLostDirectory && !isCatchingUp) return;
+    if (!hasLostDirectory && !wasClockSet && !isCatchingUp) return;
     formerMs = copyMs;
   }
 }
@@ -53,10 +56,10 @@ async function makePass({ from, to, stamp, pass }: TreeCopy, sandbox: CopySandbo
   using target = Descriptor.openTop(sandbox.reach(TARGET), to.path);
   // Some file systems change a file's times only when they write its mapped pages.
   await flush(from);
-  const scope = { pass, session: identifySession(from.path) };
+  const scope = { pass, session: identifySession(from.path), clock: readClockOffset() };
   const walked = walkTree({ source, target }, await takeStamp(stamp, scope));
-  const settledBefore = Math.floor(Date.now() / 1000) - TIME_STEP_S;
-  // This makes each mapped page report its next change.
+  const unsettled = findUnsettled(source, walked, pass);
+  // A mapping through overlayfs is no writer there. This makes its pages report their next change.
   if (pass === "live") await flush(from);
 
   const began = performance.now();
@@ -64,12 +67,34 @@ async function makePass({ from, to, stamp, pass }: TreeCopy, sandbox: CopySandbo
   for (const directory of walked) update.copyDirectory(directory);
   await flush(to);
 
-  // A file that had only just changed may have done so again, within the same step of the clock.
-  for (const { status } of walked.flatMap(({ changes }) => changes ?? [])) {
-    if (status.long("ctime") >= settledBefore) status.distrust();
-  }
+  for (const { status } of unsettled) status.distrust();
   returnStamp(stamp, scope, update.records);
-  return { hasLostDirectory: update.hasLostDirectory, copyMs: performance.now() - began };
+  return {
+    hasLostDirectory: update.hasLostDirectory,
+    wasClockSet: !isSameOffset(scope.clock, readClockOffset()),
+    copyMs: performance.now() - began,
+  };
+}
+
+/**
+ * Returns the files that a pass is about to read, and that may change again under the same status.
+ * The last pass vouches for none of them, because asking the kernel would lengthen the pause.
+ */
+function findUnsettled(
+  source: Descriptor,
+  walked: readonly WalkedDirectory[],
+  pass: CopyPass,
+): readonly ListedFile[] {
+  const files = walked.flatMap(({ path, changes }) =>
+    (changes ?? []).map(({ name, status }) => ({ path, name, status }))
+  );
+  if (pass === "last") return files;
+
+  // A file that has only just changed may do so again within the same step of the clock.
+  const settledBefore = Math.floor(Date.now() / 1000) - TIME_STEP_S;
+  const isRecent = ({ status }: ListedFile) => status.long("ctime") >= settledBefore;
+  const older = files.filter((file) => !isRecent(file) && file.status.type === HERE.S_IFREG);
+  return files.filter(isRecent).concat(findFilesWithWriters(source, older));
 }
 
 async function flush(tree: PathHandle): Promise<void> {

@@ -59,6 +59,7 @@ export function* inspectSource(
     ),
     extraBytes: survey.bytes,
     extraFiles: survey.files,
+    extraBusyBytes: survey.busyBytes ?? 0,
     notes: listObstacles(survey, request).slice(0, OBSTACLES_MAX).map(({ what }) =>
       `accepted: ${what}`
     ).concat(survey.notes),

@@ -55,6 +55,16 @@ const SYMBOLS = {
   setxattr: { parameters: ["buffer", "buffer", "buffer", "usize", "i32"], result: "i32" },
   // int removexattr(const char *path, const char *name);
   removexattr: { parameters: ["buffer", "buffer"], result: "i32" },
+  // int fcntl(int fd, int command, int argument);
+  fcntl: { parameters: ["i32", "i32", "i32"], result: "i32" },
+  // int fanotify_init(unsigned int flags, unsigned int event_flags);
+  fanotify_init: { parameters: ["u32", "u32"], result: "i32" },
+  // int fanotify_mark(int group, unsigned int flags, uint64_t mask, int dirfd, const char *path);
+  fanotify_mark: { parameters: ["i32", "u32", "u64", "i32", "pointer"], result: "i32" },
+  // int poll(struct pollfd *fds, nfds_t count, int timeout);
+  poll: { parameters: ["buffer", "usize", "i32"], result: "i32" },
+  // int clock_gettime(clockid_t clock, struct timespec *time);
+  clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },
   // int memcmp(const void *first, const void *second, size_t count);
   memcmp: { parameters: ["buffer", "buffer", "usize"], result: "i32" },
   // char *strerror(int errno);

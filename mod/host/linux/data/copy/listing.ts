@@ -150,18 +150,26 @@ export function readListing(
   return { listing: new Uint8Array(scratch.buffer, 0, end).slice(), subdirectories };
 }
 
+export interface ListedDirectory {
+  readonly directory: Descriptor;
+  /** The names that lead to it from the top. */
+  readonly path: readonly string[];
+  readonly listing: Listing;
+}
+
 /** Lists a directory that has just been opened, and all those below it on the same file system. */
 export function* listTree(
   directory: Descriptor,
   device: bigint = FileStatus.read(directory).long("device"),
-): Generator<{ readonly directory: Descriptor; readonly listing: Listing }> {
+  path: readonly string[] = [],
+): Generator<ListedDirectory> {
   const { listing, subdirectories } = readListing(directory);
-  yield { directory, listing };
+  yield { directory, path, listing };
 
   for (const name of subdirectories) {
     using child = directory.openDirectory([name]);
     if (child !== null && FileStatus.read(child).long("device") === device) {
-      yield* listTree(child, device);
+      yield* listTree(child, device, [...path, name]);
     }
   }
 }

@@ -14,6 +14,7 @@ import { bytesAt, folderOf, infoAt, isThere, linkAt } from "../../fs/files.ts";
 import { removePath } from "../../fs/off_thread.ts";
 import { mountBelow, readMounts } from "../../fuse/mountinfo.ts";
 import { kernelBoot } from "../../process/proc.ts";
+import { type ClockOffset, formatOffset, isSameOffset, parseOffset } from "./clock_offset.ts";
 import { decodeName, encodeName } from "./libc.ts";
 import type { Listing } from "./listing.ts";
 
@@ -27,6 +28,8 @@ export interface StampScope {
   readonly pass: CopyPass;
   /** From {@link identifySession}. */
   readonly session: string;
+  /** As it was before the pass. */
+  readonly clock: ClockOffset;
 }
 
 /**
@@ -63,6 +66,7 @@ export function returnStamp(stamp: string, scope: StampScope, changed: Records):
   };
 
   write(encodeName(formatHeader(scope)));
+  write(encodeName(formatOffset(scope.clock)));
   file.seekSync(0, Deno.SeekMode.End);
   for (const [version, listing] of changed) {
     write(encodeName(`${version} ${listing.length}`));
@@ -77,9 +81,12 @@ export async function removeStamp(stamp: string): Promise<void> {
   for (const path of [stamp, `${stamp}.next`, `${stamp}.list`]) await removePath(path);
 }
 
-/** Returns a text that is equally long for either pass. */
+/**
+ * Returns a text that is equally long for either pass. A stamp of version 2 vouches for files that
+ * were still being written, so it counts as none.
+ */
 function formatHeader({ pass, session }: StampScope): string {
-  return `pentad-stamp-2 ${session} ${pass}`;
+  return `pentad-stamp-3 ${session} ${pass}`;
 }
 
 /** After the last pass the service may have run on the copy, so only a repetition trusts that stamp. */
@@ -89,7 +96,11 @@ function parseStamp(bytes: Uint8Array<ArrayBuffer> | null, scope: StampScope): R
   const { length } = trusted[0];
   if (bytes === null || !trusted.includes(decodeName(bytes.subarray(0, length)))) return records;
 
-  for (let at = length + 1; at < bytes.length;) {
+  const clockEnd = length + 1 + formatOffset(scope.clock).length;
+  const clock = parseOffset(decodeName(bytes.subarray(length + 1, clockEnd)));
+  if (!isSameOffset(clock, scope.clock)) return records;
+
+  for (let at = clockEnd + 1; at < bytes.length;) {
     const title = /^(\S+) (\d+)\0/.exec(decodeName(bytes.subarray(at, at + TITLE_BYTES_MAX)));
     const [whole = "", version = "", size] = title ?? [];
     const start = at + whole.length;

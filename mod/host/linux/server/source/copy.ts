@@ -9,6 +9,7 @@ import { INCOMPLETE, PARKED } from "../../../../base/server/source/parking.ts";
 import type { ServerFiles } from "../../../../base/server/source/verbs.ts";
 import { isGuest } from "../../../../base/server/guest.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
+import { identifySession } from "../../data/copy/stamp.ts";
 import { CopySandbox, TARGET } from "../../data/copy_sandbox.ts";
 import { reportGrowth } from "../../data/disk_copies.ts";
 import { run } from "../../data/programs.ts";
@@ -16,6 +17,7 @@ import { removeTree } from "../../data/remove_tree.ts";
 import { openDisk } from "../../data/service_disk.ts";
 import { isThere } from "../../fs/files.ts";
 import { openDirectory, type PathHandle } from "../../fs/resolver.ts";
+import { kernelBoot } from "../../process/proc.ts";
 import { translateOpaqueMarks } from "../run/opaque_marks.ts";
 import {
   listKernels,
@@ -26,7 +28,7 @@ import {
 } from "./bootable.ts";
 import { Enrollment } from "./enrollment.ts";
 import { fenceEarlierPasses } from "./fence.ts";
-import { confine, Machine, quoteComplaint } from "./machine.ts";
+import { confine, type Machine, quoteComplaint } from "./machine.ts";
 import { type FileLayout, listExcluded, readLayout, REPLACED } from "./machine_facts.ts";
 import { type Mirror, mirrorFileSystem } from "./mirror.ts";
 import { gateNewUnits } from "./node.ts";
@@ -47,7 +49,7 @@ export async function copyFromSource(
   enrollment.mustBeIn([pass === "live" ? "enrolled" : "parked"], `make a ${pass} copy of`);
   const machine = await enrollment.connect();
   const layout = await readSameLayout(enrollment, machine);
-  const stamps = await openStamps(enrollment, "from-source", machine);
+  const stamps = await openStamps(enrollment, "from-source", await identifyBoot(machine));
 
   // The copy has the machine's setuid programs, which no user of this host may reach.
   await Deno.chmod(disk.pinned, 0o700);
@@ -95,7 +97,9 @@ export async function copyToSource(
   if (isNode) kept.push(...NODE_FILES, ...pass === "live" ? ENABLED_UNITS : []);
   if (isNode && pass === "last") await gateNewUnits(enrollment, machine, rootfs);
   const spared = await listRunningKernelPaths(machine);
-  const stamps = await openStamps(enrollment, "to-source", Machine.atLogin(null));
+  // A guest's volume may be mounted anew when the guest stops, so only the boot counts there.
+  const session = isGuest(server.boot) ? kernelBoot() : identifySession(disk.path);
+  const stamps = await openStamps(enrollment, "to-source", session);
   for (const [index, mount] of layout.fileSystems.entries()) {
     if (isCovered(mount, kept)) continue;
     using directory = await disk.openBelow(locateCopy(mount));
@@ -137,14 +141,21 @@ async function readSameLayout({ record }: Enrollment, machine: Machine): Promise
   );
 }
 
-/** Returns the directory of the stamps. A crash may change a file, yet not its time, so each boot has one. */
+async function identifyBoot(machine: Machine): Promise<string> {
+  const boot = await machine.run(["cat", "/proc/sys/kernel/random/boot_id"]);
+  return boot.replace(/[^0-9a-f]/g, "").slice(0, 32);
+}
+
+/**
+ * Returns the directory of the stamps. A crash may change a file, yet not its time, so each boot of
+ * the sender has one, and so has each mount of a disk that may have been on the other host.
+ */
 async function openStamps(
   { directory }: Enrollment,
   direction: Mirror["direction"],
-  sender: Machine,
+  session: string,
 ): Promise<string> {
-  const boot = await sender.run(["cat", "/proc/sys/kernel/random/boot_id"]);
-  const stamps = `${directory}/stamps/${direction}-${boot.replace(/[^0-9a-f]/g, "").slice(0, 32)}`;
+  const stamps = `${directory}/stamps/${direction}-${session}`;
   if (!isThere(stamps)) await removeTree(`${directory}/stamps`);
   await Deno.mkdir(stamps, { recursive: true });
   return stamps;

@@ -2,15 +2,22 @@
  * Makes one file system of a machine and its directory on the server's disk equal, in either
  * direction, and in passes that may be repeated.
  *
- * As in `data/tree_copy.ts`, size and modification time are not trusted. Each pass first lists the
- * inode and the status change time of the sender's files, and copies those whose entry is new since
- * the previous pass. This compares no clocks. Without such a list, as after an interrupted pass or a
- * reboot of the sender, it compares the contents of all files.
+ * It trusts what `data/copy/DESIGN.md` allows. Each pass first lists the inode and the status change
+ * time of the sender's files, and copies those whose entry is new since the previous pass. A file
+ * that may change under the same time gets an entry that no other list has. Without a previous list,
+ * as after an interrupted pass, or if the sender has rebooted or its clock has been set, a pass
+ * compares the contents of all files.
  *
  * @module
  */
 import type { CopyPass } from "../../../../base/shell/data_verbs.ts";
 import { shellWord } from "../../../../base/text/shell_word.ts";
+import {
+  type ClockOffset,
+  formatOffset,
+  isSameOffset,
+  parseOffset,
+} from "../../data/copy/clock_offset.ts";
 import { CopySandbox, TARGET } from "../../data/copy_sandbox.ts";
 import { encodeRecords, readRecords, run } from "../../data/programs.ts";
 import { syncDirectory } from "../../fs/atomic_write.ts";
@@ -18,6 +25,7 @@ import { folderOf, isThere } from "../../fs/files.ts";
 import { removePath } from "../../fs/off_thread.ts";
 import type { PathHandle } from "../../fs/resolver.ts";
 import { confine, Machine, quoteComplaint, SSH_FAILED, UnreachableError, VIEW } from "./machine.ts";
+import { askClockOffset, askForWriters, inBatches } from "./kernel_probes.ts";
 import { findExcept } from "./machine_facts.ts";
 
 const RSYNC = [
@@ -40,6 +48,11 @@ const JUST_CHANGED = ["-cmin", "-0.05"];
 /** Such a file is updated in place, which writes only the changed blocks, and needs no room. */
 const LARGE_DATA = ["-type", "f", "-size", "+16M", "-links", "1", "!", "-perm", "/111"];
 const LARGE_FILES_MAX = 100_000;
+/** Begins the record with the sender's clock, which sorts first. The lists of 0.4.0 have none. */
+const CLOCK_RECORD = "!clock ";
+const CLOCK_RECORD_BYTES_MAX = 128;
+/** Begins the entry of a file that may change again under the same time. */
+const UNSETTLED = "?";
 
 export interface Mirror {
   readonly machine: Machine;
@@ -58,16 +71,30 @@ export interface Mirror {
 /** rsync has been unable to copy some files, as happens when they change meanwhile. */
 export class PartialCopyError extends Error {}
 
-/** Makes one pass, and resolves when the copy is durable. */
+/**
+ * Makes one pass, and resolves when the copy is durable. If the sender's clock is set during a live
+ * pass, a second one follows, so that the pause need not compare all files.
+ */
 export async function mirrorFileSystem(mirror: Mirror): Promise<void> {
+  const sender = findMachine(mirror, "sender");
+  const before = await askClockOffset(sender);
+  await makePass(mirror, before);
+  if (mirror.pass === "last" || before === null) return;
+
+  const after = await askClockOffset(sender);
+  if (!isSameOffset(before, after)) await makePass(mirror, after);
+}
+
+async function makePass(mirror: Mirror, clock: ClockOffset | null): Promise<void> {
   const { stamp } = mirror;
   await removePath(`${stamp}.previous`);
-  if (isThere(stamp)) await Deno.rename(stamp, `${stamp}.previous`);
+  if (isSameOffset(readListedClock(stamp), clock)) await Deno.rename(stamp, `${stamp}.previous`);
+  else await removePath(stamp);
   syncDirectory(folderOf(stamp));
 
   for (let attempt = 1;; attempt++) {
     try {
-      await copyDifferences(mirror);
+      await copyDifferences(mirror, clock);
       break;
     } catch (error) {
       if (!(error instanceof PartialCopyError) || attempt === ATTEMPTS_MAX) throw error;
@@ -122,10 +149,23 @@ export async function flush(mirror: Mirror, end: End): Promise<void> {
 
 type End = "sender" | "receiver";
 
-async function copyDifferences(mirror: Mirror): Promise<void> {
-  await listSenderFiles(mirror);
-  // Flushing makes each mapped page report its next change.
+/** Returns the offset that the sender's clock had before a list was made. */
+function readListedClock(list: string): ClockOffset | null {
+  if (!isThere(list)) return null;
+  using file = Deno.openSync(list);
+  const head = new Uint8Array(CLOCK_RECORD_BYTES_MAX);
+  file.readSync(head);
+
+  const [record = ""] = new TextDecoder().decode(head).split("\0");
+  return record.startsWith(CLOCK_RECORD) ? parseOffset(record.slice(CLOCK_RECORD.length)) : null;
+}
+
+async function copyDifferences(mirror: Mirror, clock: ClockOffset | null): Promise<void> {
+  // Some file systems change a file's times only when they write its mapped pages.
   await flush(mirror, "sender");
+  await listSenderFiles(mirror, clock);
+  // A mapping through overlayfs is no writer there. This makes its pages report their next change.
+  if (mirror.pass === "live") await flush(mirror, "sender");
 
   const hasPrevious = isThere(`${mirror.stamp}.previous`);
   if (hasPrevious) await copyChangedFiles(mirror);
@@ -133,16 +173,35 @@ async function copyDifferences(mirror: Mirror): Promise<void> {
   await transfer(mirror, ["--delete-before", ...isTrusted ? [] : ["--checksum"]]);
 }
 
-async function listSenderFiles(mirror: Mirror): Promise<void> {
+async function listSenderFiles(mirror: Mirror, clock: ClockOffset | null): Promise<void> {
   const next = `${mirror.stamp}.next`;
-  const unique = [...JUST_CHANGED, "-printf", `${crypto.randomUUID()} %P\\0`];
-  const expression = ["-type", "f", "(", ...unique, "-o", "-printf", "%i:%C@ %P\\0", ")"];
+  const unique = `${UNSETTLED}${crypto.randomUUID()}`;
+  const recent = [...JUST_CHANGED, "-printf", `${unique} %P\\0`];
+  const expression = ["-type", "f", "(", ...recent, "-o", "-printf", "%i:%C@ %P\\0", ")"];
 
-  await Deno.writeTextFile(next, "");
-  for await (const entries of findFiles(mirror, "sender", expression)) {
+  const header = clock === null ? [] : [CLOCK_RECORD + formatOffset(clock)];
+  await Deno.writeFile(next, encodeRecords(header));
+  for await (const batch of inBatches(findFiles(mirror, "sender", expression))) {
+    const written = await findEntriesWithWriters(mirror, batch);
+    const entries = batch.map((each) => written.has(each) ? `${unique} ${pathOf(each)}` : each);
     await Deno.writeFile(next, encodeRecords(entries), { append: true });
   }
   await run("sort", "-z", "-S", "64M", "-T", folderOf(next), "-o", next, "--", next);
+}
+
+/** The last pass asks nothing, because whatever still writes then is no part of the server. */
+async function findEntriesWithWriters(
+  mirror: Mirror,
+  entries: readonly string[],
+): Promise<ReadonlySet<string>> {
+  if (mirror.pass === "last") return new Set();
+  const older = entries.filter((entry) => !entry.startsWith(UNSETTLED));
+  const enter = (command: readonly string[]) => enterEnd(mirror, "sender", command);
+  return new Set(await askForWriters(findMachine(mirror, "sender"), enter, older));
+}
+
+function pathOf(entry: string): string {
+  return entry.slice(entry.indexOf(" ") + 1);
 }
 
 /** Updates the files whose entry is new, whatever their size and time say. */
@@ -155,7 +214,7 @@ async function copyChangedFiles(mirror: Mirror): Promise<void> {
     await Deno.writeTextFile(list, "");
     const changed = readRecords("comm", "-z", "-13", "--", `${stamp}.previous`, `${stamp}.next`);
     for await (const entries of changed) {
-      const paths = entries.map((entry) => entry.slice(entry.indexOf(" ") + 1));
+      const paths = entries.filter((entry) => !entry.startsWith(CLOCK_RECORD)).map(pathOf);
       // rsync would take a name that begins with "#" or ";" for a comment.
       const chosen = paths.filter((path) => large.has(path) === isInPlace).map((path) =>
         `./${path}`
@@ -192,10 +251,18 @@ function findFiles(
   end: End,
   expression: readonly string[],
 ): AsyncGenerator<string[]> {
-  const { machine, mount, directory, excluded, pass } = mirror;
-  const command = findExcept(excluded, expression);
-  if (isMachine(mirror, end)) return machine.find(confine(mount, command), pass === "live");
-  return Machine.atLogin(null).find(["env", "-C", directory.pinned, ...command], pass === "live");
+  const command = enterEnd(mirror, end, findExcept(mirror.excluded, expression));
+  return findMachine(mirror, end).find(command, mirror.pass === "live");
+}
+
+function findMachine(mirror: Mirror, end: End): Machine {
+  return isMachine(mirror, end) ? mirror.machine : Machine.atLogin(null);
+}
+
+/** Returns a command that works in the file system at one end. */
+function enterEnd(mirror: Mirror, end: End, command: readonly string[]): string[] {
+  if (isMachine(mirror, end)) return confine(mirror.mount, command);
+  return ["env", "-C", mirror.directory.pinned, ...command];
 }
 
 function isMachine({ direction }: Mirror, end: End): boolean {

@@ -13,6 +13,7 @@ import {
 } from "../../../../base/server/source/workload.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { safeText } from "../../../../base/text/safe_text.ts";
+import { measureBusyBytes } from "./busy_files.ts";
 import { surveyFiles } from "./file_survey.ts";
 import { findConfiguredPorts, readKernelFacts } from "./kernel_facts.ts";
 import { Machine, UnreachableError } from "./machine.ts";
@@ -67,6 +68,7 @@ export async function surveySource(
     hostname: safeText((await machine.run(["uname", "--nodename"])).trim()),
     fileSystems: layout.fileSystems.map(safeText),
     ...files.sums,
+    busyBytes: await measureBusyBytes(machine, layout),
     memoryBytes: await measureMemory(machine),
     optionalDevices: ["/dev/net/tun", "/dev/fuse"].filter((path) => devices.has(path)),
     network,
