@@ -1,5 +1,6 @@
 /** The keepers of a scheduled copy on two hosts, and a record that they share in place of the cluster's. */
 import type { ScheduledCopy } from "../../../mod/base/cluster/scheduled_copy.ts";
+import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { CopyKeeper } from "../../../mod/daemon/copies/scheduled/keeper.ts";
 import type { ShellPrefix } from "../../../mod/daemon/copies/scheduled/volume.ts";
 import { pause } from "../../support/local_cluster.ts";
@@ -16,6 +17,10 @@ export interface Shells {
   readonly there: (name: Name, port?: number) => ShellPrefix;
 }
 
+function refuseWithoutMajority(): Promise<never> {
+  return Promise.reject(new ProblemError("config.no-quorum", "there is no majority"));
+}
+
 export class CopyPair {
   readonly #shells: Shells;
   readonly #limitSeconds: number;
@@ -27,6 +32,8 @@ export class CopyPair {
   runsOn: Name | null = "a";
   /** The nodes that are alive. */
   readonly alive = new Set<string>(NAMES);
+  /** Without a majority, the record can be read, but not changed. */
+  hasMajority = true;
   /** The driver's pending request, by node. */
   readonly #questions = new Map<Name, string>();
   readonly answers = new Map<Name, string | null>();
@@ -103,12 +110,13 @@ export class CopyPair {
       self: name,
       read: () => ({ copy: this.copy, version: this.#version, runsOn: this.runsOn }),
       change: (next, version) => {
+        if (!this.hasMajority) return refuseWithoutMajority();
         if (version !== this.#version) return Promise.resolve(false);
         this.copy = next;
         this.#version++;
         return Promise.resolve(true);
       },
-      barrier: () => Promise.resolve(),
+      barrier: () => this.hasMajority ? Promise.resolve() : refuseWithoutMajority(),
       isAlive: (node) => this.alive.has(node),
       questions: () => [this.#questions.get(name) ?? []].flat(),
       answer: (questions, refusal) => {

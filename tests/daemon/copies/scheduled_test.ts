@@ -61,6 +61,21 @@ onHosts("a node takes over from its copy; the other one returns with newer data"
   assert.equal(hosts.copy.isWhole, true);
 });
 
+onHosts("without a majority, snapshots wait, and do not pile up", async (hosts) => {
+  await begin(hosts);
+  const listSnapshots = () => hosts.must("a", "ls -d /mnt/.pentad/*/*/data");
+  const before = await listSnapshots();
+
+  hosts.hasMajority = false;
+  hosts.pass(16);
+  let rounds = 0;
+  await hosts.until("a has looked five times", () => ++rounds > 5, ["a"]);
+  assert.equal(await listSnapshots(), before);
+
+  hosts.hasMajority = true;
+  await hosts.copied();
+});
+
 onHosts("an old copy is refused with its age, until a person accepts the loss", async (hosts) => {
   await begin(hosts);
   hosts.alive.delete("a");

@@ -187,6 +187,8 @@ export class CopySteps {
         return await host.remove(step.covers);
       case "take": {
         const { id, isFinal } = step;
+        // Without a majority the snapshot could not be recorded, and each look would take another.
+        await this.#parts.barrier();
         const held = { id, at: now() };
         await host.take(held);
         const seen = await this.#look(copy);
