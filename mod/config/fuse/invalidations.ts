@@ -10,6 +10,7 @@
  */
 import type { RowsView } from "../state/rows.ts";
 import type { RowEdit } from "../state/tree.ts";
+import type { Aliases } from "./aliases.ts";
 import type { Calls } from "./pending_calls.ts";
 import type { MountOutput } from "./context.ts";
 import { SWEEP_MAX } from "./limits.ts";
@@ -39,12 +40,14 @@ export interface EditNews {
 export class Notices {
   readonly #nodes: Nodes;
   readonly #calls: Calls;
+  readonly #aliases: Aliases;
   #queue = new Map<string, FuseNotice>();
   #sweep: IterableIterator<number> | null = null;
 
-  constructor(nodes: Nodes, calls: Calls) {
+  constructor(nodes: Nodes, calls: Calls, aliases: Aliases) {
     this.#nodes = nodes;
     this.#calls = calls;
+    this.#aliases = aliases;
   }
 
   /**
@@ -67,14 +70,31 @@ export class Notices {
   entry(ino: number, name: string): void {
     const directory = Nodes.nodeOfDirectory(ino);
     if (!this.#nodes.knows(directory)) return;
-    this.#add(`e${directory}/${name}`, { notice: "entry", directory, name });
+    for (const shown of this.#aliases.shownNames(ino, name)) {
+      this.#add(`e${directory}/${shown}`, { notice: "entry", directory, name: shown });
+    }
   }
 
   /** Called when the file `name` has been deleted from the directory with the inode `ino`. */
   gone(ino: number, name: string, child: number): void {
     const directory = Nodes.nodeOfDirectory(ino);
     if (!this.#nodes.knows(directory)) return;
-    this.#add(`e${directory}/${name}`, { notice: "delete", directory, child, name });
+    for (const shown of this.#aliases.shownNames(ino, name)) {
+      this.#add(`e${directory}/${shown}`, { notice: "delete", directory, child, name: shown });
+    }
+  }
+
+  /**
+   * Called when an inode has gained or lost its name. If the mount has two names for that one, the
+   * kernel needs a notice even for its own change, because it knows only the name that it used.
+   */
+  otherNames({ before, after }: RowEdit): void {
+    for (const row of [before, after]) {
+      if (row === null) continue;
+      if (this.#aliases.shownNames(row.parent, row.name).length > 1) {
+        this.entry(row.parent, row.name);
+      }
+    }
   }
 
   /** Called when an inode in the replicated file tree has changed. */

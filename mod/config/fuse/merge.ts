@@ -6,6 +6,7 @@
  */
 import type { Change } from "../../streams.ts";
 import type { RowsView } from "../state/rows.ts";
+import type { FileAlias } from "./aliases.ts";
 import type { Errno } from "./protocol/requests.ts";
 
 /** A file that is being renamed over `path`. */
@@ -27,6 +28,8 @@ export type MergeResult =
 export interface FileMerger {
   /** Plain data from which a replay can create the same merger. */
   readonly settings: unknown;
+  /** The files that must give up their names in the mount, because they cannot be merged at all. */
+  readonly aliases?: readonly FileAlias[];
   /** Called after each applied entry; `changes` is null if the whole tree is new. */
   observe(tree: Pick<RowsView, "find">, changes: readonly Change[] | null): void;
   handles(from: string, to: string): boolean;

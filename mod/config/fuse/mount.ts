@@ -86,6 +86,10 @@ export class Mount {
   /** Handles a kernel request. */
   request(request: FuseRequest, now: Instant): void {
     this.#shared.clock.now = now;
+    this.#dispatch(this.#shared.aliases.translate(request), now);
+  }
+
+  #dispatch(request: FuseRequest, now: Instant): void {
     const { calls, nodes, handles } = this.#shared;
     switch (request.call) {
       case "init":
@@ -305,6 +309,7 @@ export class Mount {
     }
     const replaced = before !== null && rows.child(before.parent, before.name) !== null;
     const placed = before?.parent !== after?.parent || before?.name !== after?.name;
+    if (placed) notices.otherNames(edit);
     const pending = after?.kind === "file" && placed
       ? nodes.pendingNamed(after.parent, after.name)
       : undefined;

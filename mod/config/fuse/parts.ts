@@ -8,6 +8,7 @@ import type { Instant } from "../../base/time.ts";
 import { isDecided, isManagerLock } from "../state/protected_files.ts";
 import { guestOf } from "../state/vmid_index.ts";
 import { NAME_BYTES_MAX, pathFault } from "../state/path.ts";
+import { Aliases } from "./aliases.ts";
 import { Calls } from "./pending_calls.ts";
 import { Committer } from "./committer.ts";
 import type { MountParts, StepClock } from "./context.ts";
@@ -44,6 +45,7 @@ export class Shared {
   readonly flights: Flights;
   readonly handles = new Handles();
   readonly nodes: Nodes;
+  readonly aliases: Aliases;
   readonly notices: Notices;
   readonly stat: Stat;
   readonly texts: Texts;
@@ -56,7 +58,8 @@ export class Shared {
     this.calls = new Calls(parts, clock);
     this.flights = new Flights(parts, clock);
     this.nodes = new Nodes(parts.tree);
-    this.notices = new Notices(this.nodes, this.calls);
+    this.aliases = new Aliases(parts.merger?.aliases ?? [], parts.tree);
+    this.notices = new Notices(this.nodes, this.calls, this.aliases);
     this.texts = new Texts(parts, clock);
     const { calls: _, nodes, handles, flights, notices, texts } = this;
     const startedAt = parts.wallSeconds(now);

@@ -10,6 +10,7 @@ import {
   STATUS_FILE,
 } from "../../ha/mod.ts";
 import { NOTIFICATIONS_FILE, readTargets } from "../../operations/files/notification_targets.ts";
+import { NOTIFICATION_SECRETS } from "./aliases.ts";
 import { DEFAULT_SCHEDULER, hiddenKeys, SCHEDULER, valuesOf, withValues } from "./datacenter.ts";
 import type { Dialect } from "./dialect.ts";
 import { Draft, type Read, Refusal } from "./draft.ts";
@@ -24,16 +25,13 @@ import {
   type SectionPath,
   withChanges,
 } from "./sections.ts";
-import { fileView, NOTIFICATION_SECRETS } from "./views.ts";
+import { fileView } from "./views.ts";
 
 const SECTION_FILES = [RESOURCES_FILE, RULES_FILE, GROUPS_FILE] as const;
+const MERGED_FILES: readonly string[] = [...SECTION_FILES, DATACENTER_FILE];
 
 /** The files that Proxmox VE and pentad both write, and that must not simply be copied. */
-export const CONVERTED_FILES: readonly string[] = [
-  ...SECTION_FILES,
-  DATACENTER_FILE,
-  NOTIFICATIONS_FILE,
-];
+export const CONVERTED_FILES: readonly string[] = [...MERGED_FILES, NOTIFICATIONS_FILE];
 
 /** What to write into pentad's tree, and sentences about what was translated or left out. */
 export interface Imported {
@@ -117,8 +115,10 @@ export interface Exported {
 export function toProxmox(pentad: Read, dialect: Dialect): Exported {
   const settings = hiddenKeys(fileText(pentad(DATACENTER_FILE)).text, dialect);
   const { targets } = readTargets(pentad(NOTIFICATIONS_FILE));
+  const files = new Map(MERGED_FILES.map((path) => [path, fileView(path, pentad, dialect)]));
+  files.set(NOTIFICATIONS_FILE, pentad(NOTIFICATION_SECRETS));
   return {
-    files: new Map(CONVERTED_FILES.map((path) => [path, fileView(path, pentad, dialect)])),
+    files,
     lost: [
       ...SECTION_FILES.flatMap((path) => lostIn(pentad, path, dialect)),
       ...settings.map((key) => `the setting "${key}" in ${DATACENTER_FILE}`),

@@ -4,9 +4,9 @@ import { COMMANDS_FILE } from "../../base/tree_paths.ts";
 import type { FileMerger, MergeRequest, MergeResult } from "../../config/mod.ts";
 import { DATACENTER_FILE } from "../../ha/files/datacenter.ts";
 import { fileText, SECTION_PATHS } from "../../ha/mod.ts";
-import { NOTIFICATIONS_FILE } from "../../operations/files/notification_targets.ts";
 import { COROSYNC_CONF } from "../adoption/corosync_conf.ts";
 import { CLUSTER_REFUSAL, isClusterSave } from "../cluster_page/refusal.ts";
+import { PROXMOX_ALIASES } from "./aliases.ts";
 import { mergeCommands } from "./command_merge.ts";
 import { hiddenKeys, mergeDatacenter } from "./datacenter.ts";
 import type { Dialect } from "./dialect.ts";
@@ -14,15 +14,14 @@ import { Draft, type Read, Refusal } from "./draft.ts";
 import { LockHistory } from "./lock_history.ts";
 import { isViewOfSections, mergeSections } from "./section_merge.ts";
 import { isSectionPath } from "./sections.ts";
-import { NOTIFICATION_SECRETS } from "./views.ts";
 
-const OTHER_FILES: readonly string[] = [COMMANDS_FILE, DATACENTER_FILE, NOTIFICATIONS_FILE];
+const OTHER_FILES: readonly string[] = [COMMANDS_FILE, DATACENTER_FILE];
 
 export class ProxmoxMerger implements FileMerger {
   readonly settings: Dialect;
+  readonly aliases = PROXMOX_ALIASES;
   readonly #ha = new LockHistory("priv/lock/domain-ha", SECTION_PATHS);
   readonly #datacenter = new LockHistory("priv/lock/file-datacenter_cfg", [DATACENTER_FILE]);
-  readonly #notifications = new LockHistory("priv/lock/file-priv_notifications_cfg", []);
 
   constructor(dialect: Dialect) {
     this.settings = dialect;
@@ -31,7 +30,6 @@ export class ProxmoxMerger implements FileMerger {
   observe(...news: Parameters<FileMerger["observe"]>): void {
     this.#ha.observe(...news);
     this.#datacenter.observe(...news);
-    this.#notifications.observe(...news);
   }
 
   handles(from: string, to: string): boolean {
@@ -68,10 +66,6 @@ export class ProxmoxMerger implements FileMerger {
       if (!this.#datacenter.isHeld && hiddenKeys(text, dialect).length > 0) return false;
       const bases = basesOf(this.#datacenter, read).map((base) => fileText(base(path)).text);
       mergeDatacenter(draft, { text, bases, dialect });
-    } else if (path === NOTIFICATIONS_FILE) {
-      if (!this.#notifications.isHeld) return false;
-      draft.files.set(NOTIFICATION_SECRETS, written);
-      draft.notes.push("saved the secrets of its notification targets");
     } else mergeCommands(draft, text);
     return true;
   }

@@ -3,7 +3,6 @@ import { encodeText } from "../../base/codec/bytes.ts";
 import { COMMANDS_FILE } from "../../base/tree_paths.ts";
 import { DATACENTER_FILE } from "../../ha/files/datacenter.ts";
 import { fileText, RULES_FILE, STATUS_FILE } from "../../ha/mod.ts";
-import { NOTIFICATIONS_FILE } from "../../operations/files/notification_targets.ts";
 import { printValues, visibleValues } from "./datacenter.ts";
 import type { Dialect } from "./dialect.ts";
 import type { Read } from "./draft.ts";
@@ -16,12 +15,9 @@ export interface ViewSource extends StatusSource {
   readonly dialect: Dialect;
 }
 
-/** Holds what Proxmox VE knows as `priv/notifications.cfg`, where pentad has its own targets. */
-export const NOTIFICATION_SECRETS = "priv/pve-notifications.cfg";
-
 const LRM_STATUS = /^nodes\/([^/]+)\/lrm_status$/;
 /** These change without their files: the rules also show the groups. */
-const UNCACHED: readonly string[] = [STATUS_FILE, COMMANDS_FILE, RULES_FILE, NOTIFICATIONS_FILE];
+const UNCACHED: readonly string[] = [STATUS_FILE, COMMANDS_FILE, RULES_FILE];
 
 /** True if Proxmox VE must get {@link viewOf} this path, whether or not the file exists. */
 export function isView(path: string): boolean {
@@ -49,7 +45,6 @@ export function viewOf(path: string, source: ViewSource): Uint8Array | null {
 
 /** The view of a file that users write; null if Proxmox VE knows nothing in it. */
 export function fileView(path: string, read: Read, dialect: Dialect): Uint8Array | null {
-  if (path === NOTIFICATIONS_FILE) return read(NOTIFICATION_SECRETS);
   const text = isSectionPath(path)
     ? printView(visible(read, path, dialect))
     : printValues(visibleValues(fileText(read(path)).text, dialect));

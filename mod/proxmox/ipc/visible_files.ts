@@ -5,6 +5,7 @@
  */
 import { OBSERVED } from "../../config/fuse/virtual/version_counters.ts";
 import { COROSYNC_CONF } from "../adoption/corosync_conf.ts";
+import { resolveAlias } from "../ha_files/aliases.ts";
 import { isUncachedView, isView, viewOf, type ViewSource } from "../ha_files/views.ts";
 import type { Replica } from "./replica.ts";
 
@@ -78,7 +79,9 @@ export class VisibleFiles {
       sources.set(source, content);
       return content;
     };
-    const content = isView(path) ? viewOf(path, { ...this.#context(), read }) : read(path);
+    const content = isView(path)
+      ? viewOf(path, { ...this.#context(), read })
+      : read(resolveAlias(path));
     return { content, sources, counter: this.#replica.revision };
   }
 }

@@ -3,6 +3,7 @@ import type { Mutant } from "../mutant.ts";
 
 const RACES = "tests/proxmox/ha_files/races_test.ts";
 const SECTIONS = "tests/proxmox/ha_files/sections_test.ts";
+const ALIASES = "tests/proxmox/ha_files/aliases_test.ts";
 const COMMANDS = "tests/proxmox/ha_files/commands_test.ts";
 
 export const HA_FILE_MUTANTS: readonly Mutant[] = [
@@ -58,6 +59,15 @@ export const HA_FILE_MUTANTS: readonly Mutant[] = [
     put: "",
     shape: COMMANDS,
     only: "that stop only",
+    seeds: 1,
+  },
+  {
+    name: "PVE's edit: its notification secrets replace pentad's targets",
+    file: "config/fuse/aliases.ts",
+    find: "to: this.#storedName(request.directory, request.to),",
+    put: "",
+    shape: ALIASES,
+    only: "no way of writing",
     seeds: 1,
   },
 ];

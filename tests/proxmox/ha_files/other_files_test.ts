@@ -1,4 +1,4 @@
-/** `datacenter.cfg`, the notification secrets, the dialect, and the ways in and back. */
+/** `datacenter.cfg`, the dialect, and the ways in and back. */
 import assert from "node:assert/strict";
 import { decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { readDatacenter } from "../../../mod/ha/files/datacenter.ts";
@@ -69,14 +69,6 @@ Deno.test("Proxmox VE's default scheduler is basic, although pentad's is not", (
   assert.equal(readDatacenter(host.text(DATACENTER) ?? "").scheduling, "basic");
 });
 
-Deno.test("Proxmox VE's notification secrets and pentad's targets do not meet", () => {
-  const [own, theirs] = [file("webhook hook url=http://localhost/"), file("webhook hook secret=a")];
-  const host = new Host(PVE_8, { [SECRETS]: own });
-  assert.equal(host.view(SECRETS), "");
-  assert.equal(host.locked(SECRETS, () => host.save(SECRETS, theirs)), "ok");
-  assert.deepEqual([host.text(SECRETS), host.view(SECRETS)], [own, theirs]);
-});
-
 Deno.test("the dialect follows the properties that the installed modules declare", async () => {
   const of = (text: string | null) => installedDialect(() => Promise.resolve(text));
   assert.deepEqual(await of(null), PVE_8);
@@ -124,6 +116,7 @@ Deno.test("the way back has Proxmox VE's form of each file, and names what it ca
     [GROUPS]: file("group fast nodes=a"),
     [DATACENTER]: "crs: ha=dynamic\n",
     [SECRETS]: file("script call command=call"),
+    "priv/pve-notifications.cfg": "gotify: a\n",
   });
   const lost = (rule: string) => [
     'the property "stop_timeout" of vm:100',
@@ -132,10 +125,10 @@ Deno.test("the way back has Proxmox VE's form of each file, and names what it ca
     'the setting "crs ha" in datacenter.cfg',
     'the notification target "call"',
   ];
-  const nothing = { [RULES]: null, [GROUPS]: null, [DATACENTER]: null, [SECRETS]: null };
+  const common = { [RULES]: null, [GROUPS]: null, [DATACENTER]: null, [SECRETS]: "gotify: a\n" };
   const [eight, nine] = [toProxmox(pentad, PVE_8), toProxmox(pentad, PVE_9)];
   assert.deepEqual(textsOf(eight.files), {
-    ...nothing,
+    ...common,
     [RESOURCES]: `${file("vm 100 group=fast")}\n`,
     [GROUPS]: `${file("group fast nodes=a")}\n`,
   });
@@ -145,7 +138,7 @@ Deno.test("the way back has Proxmox VE's form of each file, and names what it ca
     "node-affinity ha-group-fast resources=vm:100 nodes=a",
   );
   assert.deepEqual(textsOf(nine.files), {
-    ...nothing,
+    ...common,
     [RESOURCES]: "vm: 100\n\n",
     [RULES]: `${rules}\n`,
   });

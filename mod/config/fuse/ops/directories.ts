@@ -59,12 +59,14 @@ export class Directories {
   }
 
   #snapshot(ino: number): Entry[] {
-    const { nodes, parts } = this.#shared;
+    const { nodes, parts, aliases } = this.#shared;
     const { view: rows } = parts.tree();
     const parent = rows.row(ino)?.parent ?? ROOT_INO;
     const entries: Entry[] = [];
-    const add = (name: string, node: number, kind: Entry["kind"]) =>
-      entries.push({ name, node, kind });
+    const add = (stored: string, node: number, kind: Entry["kind"]) => {
+      const [name] = aliases.shownNames(ino, stored);
+      if (name !== undefined) entries.push({ name, node, kind });
+    };
     add(".", Nodes.nodeOfDirectory(ino), "directory");
     add("..", Nodes.nodeOfDirectory(parent), "directory");
     if (ino === ROOT_INO) { for (const { name, node, kind } of SPECIALS) add(name, node, kind); }
