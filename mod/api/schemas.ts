@@ -307,16 +307,7 @@ function troubleFields() {
     health_url_fault: z.string().optional().meta({
       description: "Why this node does not answer the health URLs; absent unless it should",
     }),
-    proxmox_ipc_fault: z.string().optional().meta({
-      description: "Why the IPC server for Proxmox VE is not listening; absent unless it should be",
-    }),
-    proxmox_host_faults: z.array(z.strictObject({ what: z.string(), fix: z.string() })).optional()
-      .meta({
-        description: "What pentad check finds wrong with this Proxmox VE host; absent if nothing",
-      }),
-    guests_outside_ha: z.array(z.string()).optional().meta({
-      description: "The running guests of Proxmox VE that are not under HA; absent if none",
-    }),
+    ...proxmoxTroubleFields(),
     narrow_paths: z.array(z.strictObject({
       node: z.string(),
       link: z.string(),
@@ -340,6 +331,26 @@ function troubleFields() {
     }),
     low_space: z.array(z.string()).optional().meta({
       description: "Other members whose state directory is low on disk space",
+    }),
+  };
+}
+
+/** The fields of the status that only an adopted Proxmox VE host has. */
+function proxmoxTroubleFields() {
+  return {
+    proxmox_ipc_fault: z.string().optional().meta({
+      description: "Why the IPC server for Proxmox VE is not listening; absent unless it should be",
+    }),
+    proxmox_host_faults: z.array(z.strictObject({ what: z.string(), fix: z.string() })).optional()
+      .meta({
+        description: "What pentad check finds wrong with this Proxmox VE host; absent if nothing",
+      }),
+    proxmox_notification_fault: z.string().optional().meta({
+      description:
+        "Why this node could not send Proxmox VE's notification about a fenced host that is still away",
+    }),
+    guests_outside_ha: z.array(z.string()).optional().meta({
+      description: "The running guests of Proxmox VE that are not under HA; absent if none",
     }),
   };
 }

@@ -16,6 +16,7 @@ export function warningsOfHost(status: StatusDocument): Warning[] {
     warningsOfOutput,
     warningsOfProxmoxIpc,
     warnOfProxmoxHost,
+    warnOfProxmoxNotification,
     warningsOfConsole,
     warnOfHealthUrl,
   ].flatMap((of) => of(status));
@@ -70,6 +71,15 @@ function warnOfProxmoxHost({ proxmox_host_faults = [] }: StatusDocument): Warnin
     code: "proxmox.host-changed",
     ...fault,
   }));
+}
+
+function warnOfProxmoxNotification(
+  { proxmox_notification_fault: what }: StatusDocument,
+): Warning[] {
+  if (what === undefined) return [];
+  const fix = "correct and test the target in Proxmox VE, under Datacenter > Notifications; " +
+    "this warning ends when the fenced host is back";
+  return [{ grade: "warn", code: "notify.not-sent", what, fix }];
 }
 
 /** A note, not a warning, because many guests are meant to run without HA. */

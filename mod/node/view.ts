@@ -97,6 +97,8 @@ export interface StatusDocument {
   readonly proxmox_ipc_fault?: string | undefined;
   /** What `pentad check` finds wrong with this Proxmox VE host; absent if nothing. */
   readonly proxmox_host_faults?: readonly ProxmoxHostFault[] | undefined;
+  /** Why this node could not send Proxmox VE's `fencing` notification; absent once the host is back. */
+  readonly proxmox_notification_fault?: string | undefined;
   /** The running guests of Proxmox VE, on any host, that are not under HA; absent if none. */
   readonly guests_outside_ha?: readonly string[] | undefined;
   /** Why this node does not serve the web console; absent unless it should. */
@@ -850,4 +852,7 @@ export interface ProxmoxHostFault {
   readonly fix: string;
 }
 
-export type ProxmoxStatus = Pick<StatusDocument, "proxmox_host_faults" | "guests_outside_ha">;
+export type ProxmoxStatus = Pick<
+  StatusDocument,
+  "proxmox_host_faults" | "proxmox_notification_fault" | "guests_outside_ha"
+>;

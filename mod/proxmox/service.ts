@@ -10,6 +10,7 @@ import type { ProxmoxStatus } from "../node/view.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Change, Fact } from "../streams.ts";
 import { DriveService } from "./drives/service.ts";
+import { FencingNotifier } from "./fencing/service.ts";
 import { DestroyedServers, type SweepParts } from "./guests/destroyed_servers.ts";
 import type { Dialect } from "./ha_files/dialect.ts";
 import { type HostParts, HostService } from "./host/service.ts";
@@ -40,6 +41,7 @@ export class ProxmoxService {
   readonly #readiness: ReadinessService;
   readonly #host: HostService;
   readonly #servers: DestroyedServers;
+  readonly #fencing: FencingNotifier;
   #unmanaged: readonly string[] = [];
 
   constructor(parts: ProxmoxParts) {
@@ -48,6 +50,7 @@ export class ProxmoxService {
     this.#readiness = new ReadinessService(runtime);
     this.#host = new HostService(parts);
     this.#servers = new DestroyedServers(parts);
+    this.#fencing = new FencingNotifier(parts);
     this.#ipc = new IpcThread({
       place: PMXCFS_PLACE,
       dialect,
@@ -80,7 +83,9 @@ export class ProxmoxService {
   /** The fields that this host adds to the status document. */
   status(): ProxmoxStatus {
     const { faults } = this.#host;
+    const { fault: unsent } = this.#fencing;
     return {
+      ...(unsent !== null && { proxmox_notification_fault: unsent }),
       ...(faults.length > 0 && { proxmox_host_faults: faults }),
       ...(this.#unmanaged.length > 0 && { guests_outside_ha: this.#unmanaged }),
     };
@@ -93,6 +98,7 @@ export class ProxmoxService {
     this.#readiness.onFact(fact);
     this.#host.onFact(fact);
     this.#servers.onFact(fact);
+    this.#fencing.onFact(fact);
   }
 
   /** Called with each frame of the HA stream. */
@@ -106,6 +112,7 @@ export class ProxmoxService {
     this.drives.close();
     this.#readiness.close();
     this.#host.close();
+    this.#fencing.close();
     return this.#ipc.close();
   }
 }

@@ -31,7 +31,7 @@ export interface PveOutcome {
 }
 
 /** The search path that Proxmox VE's own daemons give its code and its hook scripts. */
-const PVE_PATH = "/sbin:/bin:/usr/sbin:/usr/bin";
+export const PVE_PATH = "/sbin:/bin:/usr/sbin:/usr/bin";
 const ERROR_MAX = 400;
 /** Number of lines from the end of a failed task's log that are searched for the cause. */
 const LOG_LINES = 8;

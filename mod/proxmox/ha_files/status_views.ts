@@ -34,9 +34,31 @@ export interface StatusSource {
  */
 const DEAD_AGE_S = 31;
 
-export function managerStatus(source: StatusSource): object {
+/** A guest's entry in Proxmox VE's `ha/manager_status`. */
+export interface ProxmoxServiceStatus {
+  readonly node: string | undefined;
+  readonly state: string;
+  readonly target: string | undefined;
+  readonly running?: 1 | undefined;
+  readonly maintenance_node?: string | undefined;
+}
+
+/** `ha/manager_status` in Proxmox VE's format. */
+export interface ProxmoxManagerStatus {
+  readonly master_node: string | undefined;
+  readonly timestamp: number | undefined;
+  readonly node_status: Readonly<Record<string, string>>;
+  readonly node_request: Readonly<Record<string, object>>;
+  readonly service_status: Readonly<Record<string, ProxmoxServiceStatus>>;
+  readonly disarm: object | undefined;
+}
+
+/** Renders the manager's decisions: by default the present ones, and null for a damaged file. */
+export function managerStatus(
+  source: StatusSource,
+  status: ManagerStatus | null = statusIn(source.read),
+): ProxmoxManagerStatus {
   const { read, state } = source;
-  const status = statusIn(read);
   const { nodes } = status ?? EMPTY_STATUS;
   const manager = state.members.find(({ id }) => id === state.manager);
   const decides = manager !== undefined && state.isQuorate && status !== null &&
@@ -109,16 +131,20 @@ function agentMode(entry: NodeEntry | undefined): string {
 }
 
 /** As in Proxmox VE, a guest that is ignored has no entry. */
-function services(source: StatusSource, status: ManagerStatus): [string, object][] {
+function services(source: StatusSource, status: ManagerStatus): [string, ProxmoxServiceStatus][] {
   const resources = resourcesIn(source.read);
-  return [...status.services].flatMap(([id, entry]): [string, object][] => {
+  return [...status.services].flatMap(([id, entry]): [string, ProxmoxServiceStatus][] => {
     const resource = isProxmoxGuest(id) ? resources.get(id) : undefined;
     if (resource === undefined || resource.wanted === "ignored") return [];
     return [[id, service(source, resource, entry)]];
   });
 }
 
-function service(source: StatusSource, { id, wanted }: Resource, entry: ServiceEntry): object {
+function service(
+  source: StatusSource,
+  { id, wanted }: Resource,
+  entry: ServiceEntry,
+): ProxmoxServiceStatus {
   const { state } = source;
   const nameOf = (node: NodeId | null) => state.members.find((each) => each.id === node)?.name;
   const rests = entry.state === "stopped" || entry.state === "error";

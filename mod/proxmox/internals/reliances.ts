@@ -19,6 +19,8 @@ export type RelianceName = keyof typeof RELIANCES;
 
 const DEFINITION_FUNCTIONS = "lock_config load_config check_lock write_config";
 const PLUGIN = `PVE::Storage::Plugin->lookup('${STORAGE_TYPE}')`;
+/** True without the function that version 8.4 has added to `PVE::Notify`. */
+const IS_BEFORE_8_4 = "!eval { require PVE::Notify; PVE::Notify->can('common_template_data') }";
 const UNITS = ["pve-cluster", "pve-ha-crm", "pve-ha-lrm", "watchdog-mux", "pve-container@"];
 
 /** The names that Proxmox VE gives the operations, after `CFS_IPC_`. */
@@ -67,6 +69,15 @@ export const RELIANCES = {
   clusterLock: {
     consequence: "Join Cluster is no longer refused, and would damage the joining host",
     probes: [expectCode("API2::ClusterConfig", "the file pvecm.lock", /\/lock\/pvecm\.lock/)],
+  },
+  /** `fencing/`. Older versions than 8.4 no longer change, so they are not probed. */
+  fencingNotification: {
+    consequence: "its notification about a fenced host may be missing or incomplete",
+    probes: [
+      ...expectFunctions("Notify", "error"),
+      expectCode("HA::NodeStatus", "the template fencing", /["']fencing["'],\s*\$template_data/),
+      expectCode("HA::NodeStatus", "the value failed-node", /\{["']failed-node["']\}/),
+    ].map(({ expected, perl }) => ({ expected, perl: `${IS_BEFORE_8_4} || do { ${perl} }` })),
   },
   /** `guests/pve_calls.ts` */
   guestCalls: {

@@ -237,6 +237,7 @@ Deno.test("exitOf() is 0 if and only if there are no warnings, and 4 without quo
     [{ ...status, proxmox_host_faults: [{ what: "a mask is gone", fix: "run pentad install" }] }, [
       "proxmox.host-changed",
     ]],
+    [{ ...status, proxmox_notification_fault: "it was not sent" }, ["notify.not-sent"]],
     [{ ...status, state_disk_wait_ms: 12_000 }, ["node.disk-hung"]],
     [{ ...status, log_flood: { at: status.at, id: "exec:web", bytes: 1e8 } }, ["ha.log-flood"]],
     [{ ...other({ state: "unknown" }), failed: "node.disk-full" }, ["node.disk-full"]],

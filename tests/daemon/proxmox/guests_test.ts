@@ -140,6 +140,12 @@ async function takeOver(first: GuestHost, second: GuestHost): Promise<void> {
   await second.hasDone("vm:100", "boot");
   assert.deepEqual(pve.journal(100), ["pve1 boot", "pve2 boot"]);
   assert.equal(await second.must("qm config 100"), "kvm: 0\nmemory: 64\n");
+
+  await second.until("Proxmox VE has been told", () => pve.notifications().length === 2);
+  const { data } = pve.notifications()[1] ?? assert.fail();
+  assert.deepEqual(data.resources, [{ resource: "vm:100", node: "pve1", state: "fence" }]);
+  assert.deepEqual([data["is-success"], data["master-node"]], [1, "pve2"]);
+  assert.equal((await second.node.status())?.proxmox_notification_fault, undefined);
 }
 
 async function restartDaemon(host: GuestHost): Promise<void> {

@@ -1,4 +1,7 @@
-/** The standing record with real daemons and keepers, and stand-ins for Proxmox VE's programs. */
+/**
+ * The standing record and the `fencing` notification, with real daemons and keepers, and stand-ins for
+ * Proxmox VE's programs.
+ */
 import assert from "node:assert/strict";
 import { StandIns } from "../../proxmox/stand_ins/stand_ins.ts";
 import { promised } from "../../support/promised.ts";
@@ -15,6 +18,25 @@ async function untilCovered(host: GuestHost, node: number): Promise<void> {
   await host.until(`node ${node} covers the guests`, async () => {
     const { services } = JSON.parse(await host.must("cat /etc/pve/ha/manager_status"));
     return IDS.every((id) => services[id]?.covered && services[id].listedOn === node);
+  });
+}
+
+/** Waits until both notifications have failed, and checks each place that must say so. */
+async function untilFailureIsShown(host: GuestHost): Promise<void> {
+  const why = /fencing of pve1 .*could not notify via target `ops`/;
+  await host.until("both failures are events", async () => {
+    return (await host.told("notify.not-sent", "pve1")).length === 2;
+  });
+  assert.match((await host.node.status())?.proxmox_notification_fault ?? "", why);
+  await host.until("the cluster log has an error", async () => {
+    const { data } = JSON.parse(await host.must("cat /etc/pve/.clusterlog"));
+    return data.some(({ pri, msg }: { pri: number; msg: string }) => pri === 3 && why.test(msg));
+  });
+}
+
+function describeNotifications(pve: StandIns): string[] {
+  return pve.notifications().map(({ template, data, fields }) => {
+    return `${template} from ${data.hostname}: ${data["fence-prefix"]} ${fields.hostname}`;
   });
 }
 
@@ -38,6 +60,8 @@ Deno.test({
     const rollback = first.refuses("qm rollback 101 memory", /unexpected status/);
     await first.until("the rollback is under way", gate.isReached);
 
+    const mailServer = pve.hold(1, "notify");
+    pve.breakTarget(1);
     await first.node.crash();
     await untilCovered(second, 2);
     promised(pve.pidOf(0, 100) === null && pve.pidOf(0, 102) === null, "the guests are gone");
@@ -46,9 +70,15 @@ Deno.test({
     await rollback;
     await second.must("qm start 101");
     await second.hasDone("vm:101", "boot");
+    await second.until("the mail server hangs, after the takeover too", mailServer.isReached);
+    mailServer.release();
+    await untilFailureIsShown(second);
 
     await first.node.start();
     await hosts.untilServing(0);
+    await second.untilStatus("the warning has ended", (status) => {
+      return status.proxmox_notification_fault === undefined;
+    });
     await first.untilStatus("it is a standby", ({ protection }) => protection?.protected === true);
     await second.must("qm rollback 100 memory");
     await second.node.stop();
@@ -68,6 +98,12 @@ Deno.test({
     await first.is("vm:101", "started");
     await first.send("POST", "/v1/ha/disarm");
     await first.untilStatus("HA is disarmed", ({ ha }) => ha.mode === "disarmed");
+
+    // Neither the restart nor the clean stop has added a notification.
+    assert.deepEqual(describeNotifications(pve), [
+      "fencing from pve2: FENCE pve1",
+      "fencing from pve2: SUCCEED pve1",
+    ]);
   } finally {
     await pve.close();
     await hosts.close();

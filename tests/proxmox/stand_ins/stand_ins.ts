@@ -7,6 +7,7 @@
  * @module
  */
 import { fileURLToPath } from "node:url";
+import type { FencingMessage } from "../../../mod/proxmox/fencing/message.ts";
 import type { PveHosts } from "../../daemon/proxmox/pve_hosts.ts";
 
 export const FOLDER = fileURLToPath(new URL(".", import.meta.url));
@@ -65,6 +66,17 @@ export class StandIns {
     const lines = Deno.readTextFileSync(`${this.shared}/journal`).split("\n");
     return lines.filter((line) => line.startsWith(`${vmid} `))
       .map((line) => line.slice(`${vmid} `.length) as `${string} ${GuestEvent}`);
+  }
+
+  /** What all hosts have handed to `PVE::Notify`, in order. */
+  notifications(): (FencingMessage & { readonly template: string })[] {
+    const lines = textAt(`${this.shared}/notifications`).split("\n").slice(0, -1);
+    return lines.map((line) => JSON.parse(line));
+  }
+
+  /** Makes one of Proxmox VE's notification targets fail on a host. */
+  breakTarget(at: number): void {
+    Deno.writeTextFileSync(this.#hosts.path(at, "/run/pve-stand-in/broken-target"), "");
   }
 
   /** The types of the guest's tasks on a host, in order. */
