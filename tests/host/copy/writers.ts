@@ -54,10 +54,10 @@ def io_uring():
     return write
 
 write = globals()[kind]()
-for command in sys.stdin:
-    while command != "rest\n":
+for command in open(0, "rb", buffering=0):
+    while command != b"rest\n":
         data[:] = os.urandom(length); assert write() == length
-        if command == "once\n" or select.select([0], [], [], 0.01)[0]: break
+        if command == b"once\n" or select.select([0], [], [], 0.01)[0]: break
     print("done", flush=True)`;
 
 /** `aio`, `io_uring` and `mapped` keep no descriptor of the file. `faulting` is a buffered write. */
