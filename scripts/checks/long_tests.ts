@@ -45,6 +45,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("daemon/members", "members", "deploy", "ssh_cut", "ssh_rounds", "renewal_rounds"),
   ...nameTests("daemon", "members/forced"),
   ...nameTests("daemon/jobs", "sole_owner", "no_witness"),
+  ...nameTests("daemon", "stalls/upgrade"),
   ...nameTests("daemon/shadow", "adopt", "adopt_units", "proxmox_host"),
   ...nameTests("daemon/proxmox", "moves", "hand_over", "adoption"),
   ...nameTests("cli", "install_cut"),

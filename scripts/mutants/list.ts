@@ -46,6 +46,7 @@ import { PLACE_MUTANTS } from "./places.ts";
 import { PROTECTION_MUTANTS } from "./ha/protection.ts";
 import { INSTANCE_MUTANTS } from "./ha/instances.ts";
 import { NEEDS_MUTANTS } from "./ha/needs.ts";
+import { FIRST_LEASE_MUTANTS } from "./ha/first_lease.ts";
 import { PAUSE_MUTANTS } from "./ha/pause.ts";
 import { SERVER_START_MUTANTS } from "./ha/server.ts";
 import { PADDING_MUTANTS } from "./ha/padding.ts";
@@ -308,6 +309,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...AGENT_MUTANTS,
   ...PADDING_MUTANTS,
   ...PAUSE_MUTANTS,
+  ...FIRST_LEASE_MUTANTS,
   ...SERVER_START_MUTANTS,
   ...POLICY_MUTANTS,
   ...PREPARATION_MUTANTS,

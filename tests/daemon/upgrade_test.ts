@@ -10,12 +10,12 @@ import {
   THIRD_RELEASE,
 } from "../../mod/base/build/build.ts";
 import { timingOf } from "../../mod/base/timing.ts";
-import { promised } from "../support/promised.ts";
 import { executable } from "../support/pentad_command.ts";
 import { sshHostsMissing } from "../support/ssh_hosts.ts";
 import { pause } from "../support/local_cluster.ts";
 import { isSkipped } from "../support/skip.ts";
 import { build, buildNameOf, builtRelease, releaseMissing } from "./built.ts";
+import { Load } from "./load.ts";
 import { PATIENCE_MS, PENTAD, ServedMachines } from "./served_world.ts";
 
 const NAMES = ["nodeA", "nodeB", "nodeC"];
@@ -26,48 +26,6 @@ const PATIENT = `${PENTAD} --wait 60`;
 const START_SECONDS = timingOf("standard").leaseMs / 1000 + 1;
 
 const missing = await sshHostsMissing();
-
-/** Clients that write one new file after another, through any node that accepts it. */
-class Load {
-  /** The acknowledged writes. */
-  readonly done = new Map<string, string>();
-  readonly #machines: ServedMachines;
-  readonly #running: Promise<void>[];
-  #stopped = false;
-
-  constructor(machines: ServedMachines, clients: number) {
-    this.#machines = machines;
-    this.#running = Array.from({ length: clients }, (_, client) => this.#write(client));
-  }
-
-  /** Waits for `count` more acknowledged writes. */
-  async more(count: number): Promise<void> {
-    for (const wanted = this.done.size + count; this.done.size < wanted;) await pause(20);
-  }
-
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    await Promise.all(this.#running);
-  }
-
-  async #write(client: number): Promise<void> {
-    for (let at = 0; !this.#stopped; at++) {
-      const [path, body] = [`load/c${client}-${at}`, `${client} ${at}`];
-      const headers = { "If-None-Match": "*" };
-      const answer = await this.#machines.api(
-        (client + at) % NAMES.length,
-        "PUT",
-        `/v1/config/${path}`,
-        {
-          body,
-          headers,
-        },
-      );
-      if (answer?.status === 201) this.done.set(path, body);
-      else await pause(20);
-    }
-  }
-}
 
 let folder: string | null = null;
 let built: Promise<string> | null = null;
@@ -225,7 +183,7 @@ async function upgradeAll(machines: ServedMachines, release: Release, next: stri
   // A starting process is briefly a shell, and then briefly has no command line.
   while (before.length < 2 * NAMES.length) before = await whatRuns(machines);
   const runningAt = performance.now();
-  const load = new Load(machines, 3);
+  const load = new Load(machines, { nodes: NAMES.length, clients: 3 });
   try {
     await load.more(WRITES);
     const change = async (at: number, name: string, script: string) => {
@@ -264,11 +222,6 @@ async function upgradeAll(machines: ServedMachines, release: Release, next: stri
     assert.equal((await machines.api(at, "GET", "/v1/config?read=quorum"))?.status, 200);
   }
   assert.equal(new Set(await checksumsAtOneIndex(machines)).size, 1);
-  for (const at of NAMES.keys()) {
-    for (const [path, body] of load.done) {
-      const found = await machines.api(at, "GET", `/v1/config/${path}`);
-      promised(found?.text === body, `${path}, which was acknowledged, is on ${NAMES[at]}`);
-    }
-  }
+  await load.expectAllStored();
   assert.ok(load.done.size >= WRITES * (NAMES.length + 2));
 }

@@ -109,3 +109,17 @@ Deno.test("sending a line for each of many resources on connect does not look li
   assert.deepEqual(lost, []);
   assert.equal(played.connections, 1);
 });
+
+Deno.test("a daemon that stalls during its greeting does not take the keeper for hung", async () => {
+  await using played = new PlayedKeeper();
+  played.serve(({ verb }) => {
+    if (verb !== "hello") return "ok";
+    // The client shares this thread, so it stands still for longer than it waits for an answer.
+    if (played.connections === 1) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3500);
+    }
+    return new Promise((done) => setTimeout(done, 0, "ok 2 1 told"));
+  }).catch(() => {});
+  assert.equal((await played.client.connect())?.fresh, false);
+  assert.equal(played.connections, 1);
+});

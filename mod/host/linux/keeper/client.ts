@@ -7,9 +7,10 @@
  */
 import { resourceId } from "../../../base/id.ts";
 import { type Instant, instant, type Millis } from "../../../base/time.ts";
-import { SIGKILL } from "../../ffi/pidfd.ts";
+import { boottime, SIGKILL } from "../../ffi/pidfd.ts";
 import { raiseChild } from "../../ffi/priority.ts";
 import { smallText } from "../fs/files.ts";
+import { writeFirstLease } from "./first_lease.ts";
 import {
   FORMER_PROTOCOL,
   KEEPER_ARGUMENT,
@@ -44,6 +45,8 @@ const RETRY_MS: Millis = 50;
  * Grace period for reading replies that have already arrived, before the keeper is considered hung.
  */
 const READ_MS: Millis = 50;
+/** The wait for a greeting is counted in steps of this length. */
+const GREETING_STEP_MS: Millis = 250;
 /** Pause between two rounds of attempts to reach or start a keeper. */
 const ROUND_MS: Millis = 1000;
 /** A keeper that would let this resource start holds the lease, and is killing nothing. */
@@ -69,6 +72,7 @@ export class Keeper {
   onNotice: () => void = () => {};
   /** The end of the lease that the keeper had when this daemon connected; null if it named none. */
   inheritedLease: Instant | null = null;
+  #lease: Instant | null = null;
   #age: "current" | "outdated" | "replaced" = "current";
   readonly #command: readonly string[];
   readonly #replays: (() => readonly KeeperRequest[])[] = [];
@@ -163,6 +167,13 @@ export class Keeper {
     this.#link?.tell(ask);
   }
 
+  /** Passes the lease on to the keeper, also to one that is only starting. */
+  renewLease(until: Instant): void {
+    this.#lease = until;
+    if (this.#link === null) this.#writeFirstLease();
+    else this.#link.tell({ verb: "guard", until, sentAt: boottime() });
+  }
+
   /** Resolves once every message so far has been written to the keeper's socket. */
   async flushed(): Promise<void> {
     await this.#link?.writing;
@@ -195,10 +206,9 @@ export class Keeper {
 
   async #greet(connection: Deno.UnixConn): Promise<boolean> {
     const link = new Link(connection, (why) => this.#lost(link, why), () => this.onNotice());
-    const greet = (protocol: number) => link.ask({ verb: "hello", protocol }, ANSWER_MS);
-    const first = await greet(KEEPER_PROTOCOL);
+    const first = await link.greet(KEEPER_PROTOCOL);
     const isOutdated = "no" in first && first.no.endsWith(`protocol ${FORMER_PROTOCOL}`);
-    const answer = isOutdated ? await greet(FORMER_PROTOCOL) : first;
+    const answer = isOutdated ? await link.greet(FORMER_PROTOCOL) : first;
     const words = "ok" in answer
       ? /^(\d+) (\d+) (told|fresh)(?: ([\d.]+))?$/.exec(answer.ok)
       : null;
@@ -229,7 +239,8 @@ export class Keeper {
       // Restore the token that marks our processes, in case the run directory was lost. Otherwise
       // the new keeper would create a different token and find none of them.
       if (nodeToken(this.runDirectory, this.token) !== this.token) return false;
-      const child = commandOf([program, ...prefix, KEEPER_ARGUMENT, this.runDirectory], {
+      const words = [KEEPER_ARGUMENT, this.runDirectory, this.#writeFirstLease()];
+      const child = commandOf([program, ...prefix, ...words], {
         env: { [NODE_VARIABLE]: this.token },
         cwd: "/",
         stdin: "null",
@@ -250,6 +261,13 @@ export class Keeper {
       this.#why = error instanceof Error ? error.message : String(error);
     }
     return false;
+  }
+
+  /** Returns the file's path. Until this daemon has a lease, its predecessor's is still in force. */
+  #writeFirstLease(): string {
+    const path = runPaths(this.runDirectory).keeperLease;
+    writeFirstLease(path, this.#lease ?? this.inheritedLease);
+    return path;
   }
 
   #lost(link: Link, why: string): void {
@@ -273,6 +291,7 @@ export class Keeper {
 }
 
 const HUNG = "the keeper is not responding";
+const LOST = "the connection to the keeper was lost";
 
 /** One connection to the keeper: sends requests in order, and matches the replies by tag. */
 class Link {
@@ -302,13 +321,33 @@ class Link {
   }
 
   ask(ask: KeeperRequest, limitMs: Millis): Promise<Answer> {
-    if (this.#ended) return Promise.resolve({ no: "the connection to the keeper was lost" });
+    if (this.#ended) return Promise.resolve({ no: LOST });
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve({ no: HUNG }), limitMs);
       this.tell(ask, (answer) => {
         clearTimeout(timer);
         resolve(answer);
       });
+    });
+  }
+
+  /**
+   * Sends `hello`. A keeper that does not answer is killed, and its lease is lost with it. So a stall
+   * of this process, however long, counts as only one step of the wait.
+   */
+  greet(protocol: number): Promise<Answer> {
+    if (this.#ended) return Promise.resolve({ no: LOST });
+    return new Promise((resolve) => {
+      let leftMs = ANSWER_MS;
+      const timer = setInterval(() => {
+        leftMs -= GREETING_STEP_MS;
+        if (leftMs <= 0) finish({ no: HUNG });
+      }, GREETING_STEP_MS);
+      const finish = (answer: Answer) => {
+        clearInterval(timer);
+        resolve(answer);
+      };
+      this.tell({ verb: "hello", protocol }, finish);
     });
   }
 

@@ -15,6 +15,7 @@ import { CodeLock } from "../system/paging.ts";
 import { ControlGroups } from "../process/cgroup.ts";
 import { HeldList, UNDO_LIMIT_MS, UNLISTED } from "../process/cleanup_records.ts";
 import { KeeperDuty } from "./deadlines.ts";
+import { FirstLeaseReader } from "./first_lease.ts";
 import { watchForHangs } from "./hang_watch.ts";
 import { listenAlone, PRIVATE_MODE } from "./listener.ts";
 import { KEEPER_ARGUMENT, KEEPER_PROTOCOL, KEEPER_READY, type KeeperRequest } from "./protocol.ts";
@@ -58,7 +59,7 @@ const ENCODER = new TextEncoder();
 
 /** Runs the keeper for the run directory given in `args`; returns the exit code. */
 export async function keeperMain(args: readonly string[]): Promise<number> {
-  const [folder] = args[0] === KEEPER_ARGUMENT ? args.slice(1) : args;
+  const [folder, leaseFile] = args[0] === KEEPER_ARGUMENT ? args.slice(1) : args;
   if (folder === undefined) return 64;
   // Ignore signals, because one sent to the daemon's process group must not terminate the keeper.
   for (const name of ["SIGTERM", "SIGINT", "SIGHUP"] as const) Deno.addSignalListener(name, ignore);
@@ -83,7 +84,8 @@ export async function keeperMain(args: readonly string[]): Promise<number> {
   if (listener === null) return NOT_ALONE;
   Deno.stdout.writeSync(ENCODER.encode(`${KEEPER_READY}\n`));
   Deno.stdout.close();
-  const code = await new Keeper({ folder, listener, self }).run();
+  const firstLease = leaseFile === undefined ? null : new FirstLeaseReader(leaseFile);
+  const code = await new Keeper({ folder, listener, self, firstLease }).run();
   ControlGroups.removeAll(nodeToken(folder));
   // Exit explicitly: pending timers or connections must not keep the process alive.
   Deno.exit(code);
@@ -111,6 +113,8 @@ class Keeper {
   /** Callbacks for unanswered `kill-all` and `pause-all` requests. */
   #waiting: ((why: string | null) => void)[] = [];
   #connection: Deno.UnixConn | null = null;
+  /** The source of the lease until a daemon has sent one. */
+  #firstLease: FirstLeaseReader | null;
   #heardAt = boottime();
   #mount: DaemonMount | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -128,6 +132,7 @@ class Keeper {
     readonly folder: string;
     readonly listener: Deno.Listener<Deno.UnixConn>;
     readonly self: string;
+    readonly firstLease: FirstLeaseReader | null;
   }) {
     this.#token = nodeToken(options.folder);
     this.#hunt = new ProcessHunt("resource", this.#token);
@@ -135,6 +140,7 @@ class Keeper {
     this.#log = runPaths(options.folder).keeperLog;
     this.#listener = options.listener;
     this.#self = options.self;
+    this.#firstLease = options.firstLease;
     const log = (text: string) => this.#write(text);
     void watchForHangs({ run: options.folder, heardAt: () => this.#heardAt, log });
     const paths = runPaths(options.folder);
@@ -150,6 +156,7 @@ class Keeper {
   }
 
   async run(): Promise<number> {
+    this.#turn();
     this.#accept();
     this.#watchIdle();
     return await this.#ended.promise;
@@ -218,6 +225,8 @@ class Keeper {
       case "hello":
         return this.#greet(ask.protocol);
       case "guard":
+        this.#readFirstLease();
+        this.#firstLease = null;
         duty.lease(ask.until, ask.sentAt);
         return "ok";
       case "add":
@@ -253,6 +262,11 @@ class Keeper {
       default:
         return this.#answerAboutPause(ask);
     }
+  }
+
+  #readFirstLease(): void {
+    const renewal = this.#firstLease?.readRenewal() ?? null;
+    if (renewal !== null) this.#duty.lease(renewal.until, renewal.sentAt);
   }
 
   #greet(protocol: number): string {
@@ -293,6 +307,7 @@ class Keeper {
    */
   #turn(): void {
     clearTimeout(this.#timer);
+    this.#readFirstLease();
     const now = boottime();
     const breach = this.#pause.findBreach(this.#heardAt);
     if (breach !== null) {

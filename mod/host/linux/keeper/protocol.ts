@@ -45,7 +45,10 @@ export const NOTICE_TAG = 0;
  */
 export const KEEPER_LINE_MAX = 16_384;
 
-/** The argument that starts the program as a keeper; the run directory follows it. */
+/**
+ * The argument that starts the program as a keeper. The run directory follows it, and then the file
+ * with the first lease, which a keeper of an older version ignores.
+ */
 export const KEEPER_ARGUMENT = "keeper";
 /** A keeper prints this once it is listening; any other output explains why it could not start. */
 export const KEEPER_READY = "ready";

@@ -9,6 +9,7 @@ import type { FreezeTarget, PauseRecord } from "../../ports.ts";
 import { smallText } from "../fs/files.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { kernelBoot } from "../process/proc.ts";
+import { replaceRunFile } from "../process/run_directory.ts";
 
 const FORMAT = 1;
 const BYTES_MAX = 4 * 1024 * 1024;
@@ -33,22 +34,6 @@ export function readPause(path: string): StoredPause | null {
 
 /** Replaces or removes the file. Returns false if there is none now: an outdated one never stays. */
 export function writePause(path: string, pause: StoredPause | null): boolean {
-  const isWritten = pause !== null && succeeds(() =>
-    inMemory(path, () => {
-      const text = JSON.stringify({ format: FORMAT, boot: kernelBoot(), pause });
-      Deno.writeTextFileSync(`${path}.new`, text, { mode: 0o600 });
-      Deno.renameSync(`${path}.new`, path);
-    })
-  );
-  if (!isWritten) succeeds(() => inMemory(path, Deno.removeSync));
-  return isWritten;
-}
-
-function succeeds(call: () => void): boolean {
-  try {
-    call();
-    return true;
-  } catch {
-    return false;
-  }
+  const text = pause && JSON.stringify({ format: FORMAT, boot: kernelBoot(), pause });
+  return replaceRunFile(path, text);
 }

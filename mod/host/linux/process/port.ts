@@ -252,7 +252,7 @@ export class LinuxProcessPort implements ProcessPort {
 
   guardUntil(until: Instant): void {
     this.#lease = until;
-    this.#keeper.tell({ verb: "guard", until, sentAt: boottime() });
+    this.#keeper.renewLease(until);
     if (this.#killing === 0) void this.#keeper.replaceIfOutdated();
   }
 

@@ -19,6 +19,8 @@ export interface RunPaths {
   readonly keeperLock: string;
   readonly keeperPid: string;
   readonly keeperLog: string;
+  /** The lease with which a new keeper starts; see `keeper/first_lease.ts`. */
+  readonly keeperLease: string;
   /** The process that keeps the watchdog device open; see `watchdog/holder.ts`. */
   readonly holderPid: string;
   /** The daemon's plan for a pause, and the keeper's record of it; see `pause/pause_files.ts`. */
@@ -46,6 +48,7 @@ export function runPaths(folder: string): RunPaths {
     keeperLock: `${folder}/keeper.lock`,
     keeperPid: `${folder}/keeper.pid`,
     keeperLog: `${folder}/keeper.log`,
+    keeperLease: `${folder}/keeper.lease`,
     holderPid: `${folder}/holder.pid`,
     pausePlan: `${folder}/pause-plan.json`,
     pause: `${folder}/pause.json`,
@@ -55,6 +58,30 @@ export function runPaths(folder: string): RunPaths {
     held: `${folder}/held`,
     standIns: `${folder}/stand-ins`,
   };
+}
+
+/**
+ * Replaces a file in the run directory in one step, or removes it if `text` is null. Returns false
+ * if there is no file now: an outdated one never stays.
+ */
+export function replaceRunFile(path: string, text: string | null): boolean {
+  const isWritten = text !== null && succeeds(() =>
+    inMemory(path, () => {
+      Deno.writeTextFileSync(`${path}.new`, text, { mode: 0o600 });
+      Deno.renameSync(`${path}.new`, path);
+    })
+  );
+  if (!isWritten) succeeds(() => inMemory(path, Deno.removeSync));
+  return isWritten;
+}
+
+function succeeds(call: () => void): boolean {
+  try {
+    call();
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /**
