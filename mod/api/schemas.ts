@@ -404,6 +404,8 @@ function copyFields() {
         z.strictObject({ node: z.string(), flaw: z.enum(["incomplete", "rolled-back"]) }),
       ).optional(),
       volume: z.string().optional(),
+      wrong_sectors: z.array(z.strictObject({ node: z.string(), bytes: z.int(), wanted: z.int() }))
+        .optional().meta({ description: "The copies whose sector size differs from the disk's" }),
       unfit_kernels: z.array(z.strictObject({ node: z.string(), kernel: z.string() })).optional()
         .meta({ description: "The kernels without DRBD 8.4 that its nodes would boot next" }),
       public_addresses: z.array(z.string()).optional(),

@@ -69,3 +69,11 @@ export function duration(min: Millis, max: Millis): (text: string) => Millis {
     throw new InvalidArgumentError(`It must be a duration ${bounds}, such as 15m or 2h.`);
   };
 }
+
+export const WAIVE_HELP =
+  "accept that encrypted data gets a plain copy or link: encryption:copy, encryption:link";
+
+/** Collects the values of a repeated `--waive`. */
+export function addWaiver(key: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, key];
+}

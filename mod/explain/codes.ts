@@ -91,6 +91,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "storage.copy-old": "one copy of a replicated disk is missing all writes from this point on",
   "storage.resync-stalled": "the resynchronization of a replicated disk has stopped advancing",
   "storage.snapshot-missing": "a host lacks a snapshot of a volume",
+  "storage.wrong-sectors": "the two copies of a replicated disk have sectors of different sizes",
   "storage.pool-filling": "a thin pool with copies of replicated disks is filling up",
   "storage.copy-rejected": "writes on one copy of a replicated disk were abandoned",
   "storage.disk-waits":

@@ -8,6 +8,7 @@ import { formatMillis } from "../base/time.ts";
 import type { DiskStatus, ScheduledStatus, StatusDocument } from "../node/view.ts";
 import type { Warning } from "./warning.ts";
 import { showDiskName } from "../base/volumes/labels.ts";
+import { describeFitPlaces } from "../base/replication/storage_traits.ts";
 
 /** Describes a copy with each flaw. */
 export const FLAW_TEXTS: Readonly<Record<CopyFlaw, string>> = {
@@ -56,9 +57,26 @@ export function warningsOfDisks(
     ...disks.flatMap((disk) => ofStandstill(disk, node?.name ?? "")),
     ...disks.flatMap((disk) => ofOldCopy(disk, nodes)),
     ...disks.flatMap(ofFaults),
+    ...disks.flatMap(warnOfSectors),
     ...warnOfPools(disks),
     ...warnOfSnapshots(disks),
   ];
+}
+
+function warnOfSectors({ name, wrong_sectors: copies = [] }: DiskStatus): Warning[] {
+  return copies.map(({ node, bytes, wanted }) => {
+    const harm = bytes > wanted
+      ? `so that copy fails at a write of ${wanted} bytes, and ${node} may be unable to mount it`
+      : `so the other copy fails if a program on ${node} writes only ${bytes} bytes`;
+    return {
+      grade: "warn",
+      code: "storage.wrong-sectors",
+      what: `disk ${name} has sectors of ${wanted} bytes, but its copy on ${node} has sectors of ` +
+        `${bytes}, ${harm}`,
+      fix: `run pentad disk replace ${name} --on ${node}=PLACE, where PLACE is ` +
+        describeFitPlaces(wanted),
+    };
+  });
 }
 
 function warnOfPools(disks: readonly DiskStatus[]): Warning[] {

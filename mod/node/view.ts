@@ -215,6 +215,10 @@ export interface DiskStatus {
   readonly flaws?:
     | readonly { readonly node: string; readonly flaw: "incomplete" | "rolled-back" }[]
     | undefined;
+  /** The copies whose sectors have another size than the one that the disk wants. */
+  readonly wrong_sectors?:
+    | readonly { readonly node: string; readonly bytes: number; readonly wanted: number }[]
+    | undefined;
   /** The kernels without DRBD 8.4 that its nodes would boot next. */
   readonly unfit_kernels?:
     | readonly { readonly node: string; readonly kernel: string }[]

@@ -15,6 +15,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin", "booted/single_unit"),
   ...nameTests("lab", "volumes/alone", "drbd/queue", "booted/in_place/in_place"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
+  ...nameTests("lab/protect", "storage"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs", "drawn"),
   ...nameTests("twin", "remedies"),
   ...nameTests("twin/servers", "life", "node", "rollback"),

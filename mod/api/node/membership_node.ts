@@ -90,6 +90,10 @@ export interface DiskNeed {
   readonly spare: number;
   /** The address for replication, if it is not the member's own. */
   readonly address: string | null;
+  /** The place may have no larger sectors. Absent if the disk's sector size is unknown. */
+  readonly sector_bytes?: number | undefined;
+  /** Present if the place must be encrypted, because the former copy was. */
+  readonly encrypted?: true | undefined;
 }
 
 export interface DatabaseNeed {

@@ -48,6 +48,10 @@ const NEED = z.lazy(() =>
       bytes: z.int(),
       spare: z.number(),
       address: z.string().nullable(),
+      sector_bytes: z.int().optional().meta({
+        description: "The place may have no larger sectors",
+      }),
+      encrypted: z.literal(true).optional().meta({ description: "The former copy was encrypted" }),
     }),
     z.strictObject({
       kind: z.literal("database"),

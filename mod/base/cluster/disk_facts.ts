@@ -26,6 +26,10 @@ export interface CopyIdentity {
   readonly isZeroed?: true | undefined;
   /** The kernel that its host would boot next, if that has no DRBD that pentad can drive. */
   readonly unfitKernel?: string | undefined;
+  /** The sector size of its device. Version 0.4.0 keeps this field and the next, but sets neither. */
+  readonly sectorBytes?: number | undefined;
+  /** Absent if its host could not find that out. */
+  readonly isEncrypted?: boolean | undefined;
 }
 
 /** A pool that is so full gets no further volume or snapshot. */
@@ -159,8 +163,14 @@ export function isKernelRelease(value: unknown): value is string {
   return typeof value === "string" && /^[\w.+~-]{1,64}$/.test(value);
 }
 
+export function isSectorSize(value: unknown): value is number {
+  return Number.isInteger(value) && Number(value) >= 512 && Number(value) <= 2 ** 30;
+}
+
 function isIdentity(value: unknown): value is CopyIdentity {
-  const { uuid, path, pool } = Object(value);
+  const { uuid, path, pool, sectorBytes, isEncrypted = false } = Object(value);
+  if (sectorBytes !== undefined && !isSectorSize(sectorBytes)) return false;
+  if (typeof isEncrypted !== "boolean") return false;
   const isPool = pool === undefined ||
     (typeof pool?.name === "string" && Number.isInteger(pool.percent));
   return isPool && isUuid(uuid) && (path === null || isStablePath(path));

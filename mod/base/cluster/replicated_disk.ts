@@ -11,7 +11,7 @@ import { parseIp } from "../ip.ts";
 import { type FormerMount, isFormerMount } from "../replication/in_place.ts";
 import { isSoleGrant, type OwnableRecord } from "../replication/sole_owner.ts";
 import { DISKS_FOLDER } from "../tree_paths.ts";
-import { type CopyFacts, NO_FACTS, parseFacts } from "./disk_facts.ts";
+import { type CopyFacts, isSectorSize, NO_FACTS, parseFacts } from "./disk_facts.ts";
 import { isPlace } from "./disk_place.ts";
 import { type DiskTuning, isTuning } from "./disk_tuning.ts";
 import { parseJson } from "../codec/json.ts";
@@ -147,6 +147,8 @@ export interface ReplicatedDisk extends DiskCopies, CopyFacts {
   readonly tuning: DiskTuning;
   /** Present if the disk began as a volume with data, which was protected in place. */
   readonly inPlace?: FormerMount;
+  /** No new copy may have larger sectors. Version 0.4.0 ignores and drops it; see `findSectorBytes`. */
+  readonly sectorBytes?: number;
 }
 
 /** Default field values for a replicated disk in its normal state. */
@@ -253,6 +255,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
     ...(growth !== undefined && { growth }),
     ...(sole !== undefined && { sole }),
     ...(found.inPlace !== undefined && { inPlace: found.inPlace }),
+    ...(isSectorSize(found.sectorBytes) && { sectorBytes: found.sectorBytes }),
     ...(isBetween(found.replacedAt, 0) && { replacedAt: Number(found.replacedAt) }),
     ...(found.unconfirmed === true && { current: [], lastCurrent: current }),
   };

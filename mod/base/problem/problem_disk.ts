@@ -26,6 +26,12 @@ export const DISK_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "storage.unfit-place": {
+    title: "Cannot put the copy there",
+    remedy: "do what each line says, and run the command again; nothing was changed",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "storage.no-link": {
     title: "Cannot replicate over that link",
     remedy: "connect the hosts, or name another interface or network; see docs/encryption.md",

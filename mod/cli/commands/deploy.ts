@@ -10,6 +10,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 import { deploy } from "../join/deploy.ts";
 import { sshTarget } from "./join/ssh.ts";
+import { addWaiver, WAIVE_HELP } from "../options.ts";
 
 export function deployCommand(cli: Cli): CommandUnknownOpts {
   return new Command("deploy")
@@ -35,6 +36,7 @@ export function deployCommand(cli: Cli): CommandUnknownOpts {
       "with --replace: the device, volume group or directory for HOST's copy of a disk; default: " +
         "where the dead member kept it",
     )
+    .option("--waive <key>", `with --replace: ${WAIVE_HELP}`, addWaiver)
     .addOption(
       new Option(
         "--witness <place>",
@@ -68,6 +70,7 @@ export function deployCommand(cli: Cli): CommandUnknownOpts {
         address: options.address ?? null,
         replace: options.replace ?? false,
         places: placesOf(options.place ?? [], options.replace ?? false),
+        waive: options.waive ?? [],
         installOnly: options.installOnly ?? false,
         replacesServices: options.acceptRisk !== undefined,
         witness: options.witness,

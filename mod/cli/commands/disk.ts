@@ -3,7 +3,7 @@ import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { INTERVAL_MS, LOSS_MS_MAX } from "../../base/cluster/scheduled_copy.ts";
 import type { Cli } from "../cli.ts";
 import { DRY_RUN_HELP, IF_MISSING_HELP } from "../client/operation.ts";
-import { duration } from "../options.ts";
+import { addWaiver, duration, WAIVE_HELP } from "../options.ts";
 
 const NO_RESOURCE = "do not create a resource; a virtual machine's disk does not need one";
 
@@ -84,6 +84,7 @@ function changes(cli: Cli): readonly CommandUnknownOpts[] {
       "--to <node>",
       "the node to move the copy to, or NODE=PLACE (see pentad disk add)",
     )
+    .option("--waive <key>", WAIVE_HELP, addWaiver)
     .option("--dry-run", DRY_RUN_HELP)
     .action(async (name, options) => await (await load()).moveCopy(cli, name, options));
   const adopt = new Command("adopt")
@@ -110,6 +111,7 @@ function repairs(cli: Cli): readonly CommandUnknownOpts[] {
     .argument("<name>")
     .requiredOption("--on <node>", "NODE, or NODE=PLACE (see pentad disk add)")
     .option("--accept-loss", "overwrite a copy that may have data that the other one lacks")
+    .option("--waive <key>", WAIVE_HELP, addWaiver)
     .option("--dry-run", DRY_RUN_HELP)
     .action(async (name, options) => await (await load()).replaceCopy(cli, name, options));
   const verify = new Command("verify")

@@ -13,6 +13,10 @@ interface DryRun {
   readonly dryRun?: true | undefined;
 }
 
+interface Waivers {
+  readonly waive?: readonly string[] | undefined;
+}
+
 interface OnNode extends DryRun {
   readonly on: string;
   readonly acceptLoss?: true | undefined;
@@ -30,11 +34,11 @@ export async function growDisk(
 export async function moveCopy(
   cli: Cli,
   name: string,
-  { from, to, dryRun }: DryRun & { readonly from: string; readonly to: string },
+  { from, to, waive, dryRun }: DryRun & Waivers & { readonly from: string; readonly to: string },
 ): Promise<void> {
   const { node, place } = destinationOf(to);
   const path = `${addressOf(name)}/move`;
-  const input = { from, to: node, place };
+  const input = { from, to: node, place, waive };
   const begun = await runOperation(cli, { method: "POST", path, input, dryRun, printsJson: true });
   await followCopying(cli, name, begun);
 }
@@ -42,10 +46,10 @@ export async function moveCopy(
 export async function replaceCopy(
   cli: Cli,
   name: string,
-  { on, acceptLoss, dryRun }: OnNode,
+  { on, acceptLoss, waive, dryRun }: OnNode & Waivers,
 ): Promise<void> {
   const path = `${addressOf(name)}/replace`;
-  const input = { ...destinationOf(on), accept_loss: acceptLoss };
+  const input = { ...destinationOf(on), accept_loss: acceptLoss, waive };
   const begun = await runOperation(cli, { method: "POST", path, input, dryRun, printsJson: true });
   await followCopying(cli, name, begun);
 }

@@ -39,6 +39,8 @@ export interface DeployOrder extends JoinOrder, WitnessOptions {
   readonly replace: boolean;
   /** Where the new host keeps its copy of a disk, by the disk's name, if not in the former place. */
   readonly places: Readonly<Record<string, string>>;
+  /** The findings about the new host's copies that the administrator accepts. */
+  readonly waive?: readonly string[];
   /** True to only install the program, without joining. */
   readonly installOnly: boolean;
   /** True if pentad may replace the services of Proxmox VE on the new host. */

@@ -20,6 +20,8 @@ import { databaseScripts } from "./database_scripts.ts";
 import { deployFault, mustHaveFile, runThere, withCopy } from "./far_program.ts";
 import { REFUSED, script } from "./host_script.ts";
 import type { JoinWork } from "./work.ts";
+import { isExposureWaived, PLAIN_COPY } from "../../base/replication/storage_traits.ts";
+import { findEncryptedData } from "./encrypted_data.ts";
 
 const LOOK_MS = 500;
 /**
@@ -37,6 +39,7 @@ const BUSY: readonly ProblemCode[] = [
 export interface ReplaceOrder {
   readonly name: string | null;
   readonly places: Readonly<Record<string, string>>;
+  readonly waive?: readonly string[];
 }
 
 export class Replacement {
@@ -94,9 +97,24 @@ export class Replacement {
     return `the host is ready for ${this.#needs.map(titleOf).join(", ")}`;
   }
 
+  /** Returns what the new host's storage must offer. A database asks only for encryption. */
+  async #listStorageNeeds(): Promise<(HostNeed & { readonly encryptedData?: string })[]> {
+    const isWaived = isExposureWaived(PLAIN_COPY, this.#order.waive);
+    const needs = [];
+    for (const need of this.#needs) {
+      if (need.kind !== "database") {
+        needs.push(isWaived && need.kind === "disk" ? { ...need, encrypted: undefined } : need);
+        continue;
+      }
+      const encryptedData = isWaived ? null : await findEncryptedData(need);
+      if (encryptedData !== null) needs.push({ ...need, encryptedData });
+    }
+    return needs;
+  }
+
   /** Returns the refusals of this very program on the new host, where it leaves no file behind. */
   async #checkStorage(): Promise<string[]> {
-    const needs = this.#needs.filter(({ kind }) => kind !== "database");
+    const needs = await this.#listStorageNeeds();
     if (needs.length === 0) return [];
 
     const asked = needs.map((need) => ({ ...need, getsTools: isHandedOver() }));

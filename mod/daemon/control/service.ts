@@ -34,6 +34,7 @@ import { logCommand, type LogRange } from "./log_commands.ts";
 import { LogReaders } from "./log_readers.ts";
 import { MemberCalls } from "./member_calls.ts";
 import { reloadServer } from "./server_reload.ts";
+import { reportStorage } from "../copies/host/storage_report.ts";
 
 const REPEAT_MS: Millis = 1000;
 const REPEATS_MAX = 8;
@@ -127,6 +128,8 @@ export class ResourceControl {
         return await this.#compare(call);
       case "try-host":
         return { outcome: "done", text: JSON.stringify(await runTrial(call.trial)) };
+      case "inspect-storage":
+        return { ...DONE, text: JSON.stringify(await reportStorage(call.question)) };
       case "measure-pool": {
         const room = await (call.isZfs ? ZFS : LVM).measureRoom(call.pool, call.volumes);
         return { ...DONE, text: JSON.stringify(room) };

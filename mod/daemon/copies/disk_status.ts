@@ -8,6 +8,7 @@ import type { DiskStatus, ScheduledStatus } from "../../node/view.ts";
 import type { DrbdState } from "../../storage/mod.ts";
 import { isPublicAddress } from "../../base/cluster/own_network.ts";
 import { diskBytes } from "./growth/growth.ts";
+import { listWrongSectors } from "../../base/replication/storage_traits.ts";
 
 export function diskStatus(
   name: string,
@@ -32,6 +33,7 @@ export function diskStatus(
   const kernels = Object.entries(identities).flatMap(([node, { unfitKernel: kernel }]) =>
     isKernelRelease(kernel) ? [{ node, kernel }] : []
   );
+  const wrongSectors = listWrongSectors(disk);
   const missing = volume === null
     ? []
     : listMissing(volume.snapshots, nodes).map((each) => ({ volume: volume.name, ...each }));
@@ -47,6 +49,7 @@ export function diskStatus(
     ...(disk.sole && { sole_owner: disk.sole.node }),
     ...(missing.length > 0 && { missing_snapshots: missing }),
     ...(pools.length > 0 && { pools }),
+    ...(wrongSectors.length > 0 && { wrong_sectors: wrongSectors }),
     ...(kernels.length > 0 && { unfit_kernels: kernels }),
     ...(current.length === 0 && { last_current: lastCurrent }),
   };

@@ -8,6 +8,7 @@ import { type CopyMarker, readMarker, writeMarker } from "./marker.ts";
 import type { CopyPlaces } from "./places.ts";
 import { must, run } from "./programs.ts";
 import { type LocalCopy, readDeviceUuid, readSeal } from "./sealing.ts";
+import { mustTakeSectors } from "./sectors.ts";
 
 /** How often, and how many times, to look for the peer before a copy is overwritten. */
 const [LOOK_MS, LOOKS] = [250, 20];
@@ -124,6 +125,7 @@ async function createMetadata(
   const { place, device, metadata, identity, shortage } = copy;
   const marker = await readMarker(places, name);
   if (shortage !== null) throw new Error(shortage);
+  await mustTakeSectors(copy, disk);
   const mayGo = isBlank ||
     (disk.current.length > 0 && await hasWholePeer(name, parts) && await parts.giveUpCopy());
   if (!mayGo) throw new NotYetError();

@@ -24,6 +24,7 @@ import {
   prepareDevice,
 } from "./growth/growth.ts";
 import { answersPath } from "./helper.ts";
+import { measureCopy } from "./host/storage_report.ts";
 import { identityOf, locate, signatureOf } from "./identity.ts";
 import { guardVolume, releaseClaim, removeGuards, renewClaim } from "./in_place/guard.ts";
 import { deleteMetadataFile, openMetadataFile } from "./in_place/metadata_file.ts";
@@ -40,6 +41,7 @@ import {
   readCopyUuid,
 } from "./metadata.ts";
 import { deviceIn, hostsIn, pairIn, pairOf, resourceText, secretIn } from "./resource_file.ts";
+import { adaptSectors } from "./sectors.ts";
 import { limitDiscards, tuneForPool } from "./thin_pools.ts";
 import {
   cloneVolume,
@@ -187,11 +189,13 @@ export async function setUpCopy(
     device,
     await readCopyUuid({ name, device, metadata, places: parts.places }),
   );
+  const traits = identity === copy.identity ? {} : await measureCopy(device);
   return {
     place,
     identity: identity &&
       {
         ...identity,
+        ...traits,
         pool,
         isZeroed: pool && marker.goes === place && !lacksOrigin ? true : undefined,
       },
@@ -227,7 +231,10 @@ async function attach(
   if (old === text && isAttached && !isAnew && !parts.isRetry) return;
   if (isAnew) parts.backoff.forget(name);
   if (old === text) refuseDuringBackoff(name, disk, parts);
-  if (!isAttached || isAnew) await provideMetadata(name, { disk, copy, parts });
+  if (!isAttached || isAnew) {
+    await adaptSectors(copy, disk);
+    await provideMetadata(name, { disk, copy, parts });
+  }
   if (disk.inPlace) await releaseClaim(name);
   await must("drbdadm", "adjust", name);
   if (!isAttached) parts.backoff.noteAttachment(name, performance.now());

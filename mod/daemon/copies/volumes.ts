@@ -211,7 +211,7 @@ function tooFull(where: string, room: number, bytes: number): string {
  * Returns the maximum size of a new file in this directory that still leaves some space free for
  * other uses.
  */
-async function roomFor(folder: string): Promise<number> {
+export async function roomFor(folder: string): Promise<number> {
   const { availableBytes = 0, bytes = 0 } = await offThread(await findNearest(folder), capacity) ??
     {};
   return availableBytes - SPARE * bytes;

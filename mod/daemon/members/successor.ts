@@ -31,6 +31,7 @@ import { SPARE, volumeBytes } from "../copies/volumes.ts";
 import type { TreeParts } from "./edit_tree_file.ts";
 import { changeRecords } from "./records.ts";
 import { hasExternalMetadata } from "../../base/replication/in_place.ts";
+import { needsEncryptedCopy } from "../../base/replication/storage_traits.ts";
 
 /** Records that the next host with the member's name has empty copies. Throws if that is unsafe. */
 export function passCopiesOn(parts: TreeParts, request: ReplaceRequest): Promise<void> {
@@ -46,7 +47,12 @@ export function needsOfSuccessor(parts: TreeParts, request: ReplaceRequest): rea
     read: (path) => changed.get(path) ?? config.read(path),
   };
   const { name: node, places } = request;
-  const disks = disksOf(tree, node);
+  // The changed records no longer know the former copies.
+  const encrypted = recordsOf(config, DISK_KIND, node)
+    .filter(([, disk]) => needsEncryptedCopy(disk, node)).map(([name]) => name);
+  const disks = disksOf(tree, node).map((need): DiskNeed =>
+    encrypted.includes(need.name) ? { ...need, encrypted: true } : need
+  );
   const stray = Object.keys(places).find((name) => !disks.some((disk) => disk.name === name));
   if (stray !== undefined) {
     throw new ProblemError("storage.no-disk", `"${node}" has no copy of a disk "${stray}"`);
@@ -91,7 +97,7 @@ function recordsOf<R>(
 
 function disksOf(tree: RecordTree, node: string): readonly DiskNeed[] {
   return recordsOf(tree, DISK_KIND, node).map((
-    [name, { devices, size, minor, addresses, inPlace }],
+    [name, { devices, size, minor, addresses, inPlace, sectorBytes }],
   ) => ({
     kind: "disk",
     name,
@@ -104,6 +110,7 @@ function disksOf(tree: RecordTree, node: string): readonly DiskNeed[] {
       : volumeBytes(size),
     spare: SPARE,
     address: addresses[node] ?? null,
+    ...sectorBytes !== undefined && { sector_bytes: sectorBytes },
   }));
 }
 

@@ -18,6 +18,14 @@ import { ThinVolume } from "../copies/scheduled/thin_volume.ts";
 import type { ShellPrefix } from "../copies/scheduled/volume.ts";
 import { loadModule } from "../copies/setup.ts";
 import { bytesOf, planVolume, usableBytes } from "../copies/volumes.ts";
+import {
+  describeExposure,
+  describeFitPlaces,
+  type EncryptionFinding,
+  PLAIN_COPY,
+  whySectorsTooLarge,
+} from "../../base/replication/storage_traits.ts";
+import { inspectPlace } from "../copies/host/storage_report.ts";
 
 /** Reads a list of needs, and prints a refusal or null for each. */
 export async function runSuccessorCheck(): Promise<number> {
@@ -30,10 +38,10 @@ export async function runSuccessorCheck(): Promise<number> {
 
 /**
  * Throws unless the host can meet `need`, which is one of `all`. With `getsTools`, a later
- * step installs drbd-utils.
+ * step installs drbd-utils. `encryptedData` is the data directory of a database that must be encrypted.
  */
 export async function checkNeed(
-  need: HostNeed & { readonly getsTools?: boolean },
+  need: HostNeed & { readonly getsTools?: boolean; readonly encryptedData?: string },
   all: readonly HostNeed[],
   shell: ShellPrefix = ["sh", "-c"],
 ): Promise<void> {
@@ -49,6 +57,10 @@ export async function checkNeed(
     throw new Error(`"${need.path}" exists, and may hold data: delete or rename it`);
   }
 
+  if (need.encryptedData !== undefined) {
+    mustBeEncrypted(await inspectPlace(need.encryptedData), "mount an encrypted file system there");
+  }
+
   if (need.kind !== "disk") return;
   const { name, address } = need;
   if (address !== null && !Deno.networkInterfaces().some((each) => each.address === address)) {
@@ -57,11 +69,33 @@ export async function checkNeed(
   await checkPlace(need, all).catch((error) => {
     throw new Error(`${messageOf(error)}; --place ${name}=PLACE chooses another place`);
   });
+  await checkTraits(need);
   await run("drbdadm", "--version").catch((error) => {
     if (!need.getsTools) throw new Error(`${messageOf(error)}: install the package drbd-utils`);
   });
   const lack = await loadModule();
   if (lack !== null) throw new Error(`${lack.what}; ${lack.remedy}`);
+}
+
+async function checkTraits(need: DiskNeed): Promise<void> {
+  if (need.sector_bytes === undefined && !need.encrypted) return;
+  const traits = await inspectPlace(need.place);
+  const option = `--place ${need.name}=PLACE`;
+
+  const why = whySectorsTooLarge(traits, need.sector_bytes);
+  if (why !== null) {
+    throw new Error(`${why}; choose ${describeFitPlaces(need.sector_bytes)}, with ${option}`);
+  }
+  if (need.encrypted) mustBeEncrypted(traits, `name an encrypted place with ${option}`);
+}
+
+function mustBeEncrypted(finding: EncryptionFinding, remedy: string): void {
+  const exposure = describeExposure(finding);
+  if (exposure === null) return;
+  throw new Error(
+    `the data is encrypted, but ${exposure}; ${remedy} (docs/encryption.md); or accept that ` +
+      `with --waive ${PLAIN_COPY}`,
+  );
 }
 
 async function checkPlace({ name, place }: DiskNeed, all: readonly HostNeed[]): Promise<void> {

@@ -9,6 +9,17 @@ export const COPIES: Explanations = {
     "or not mounted, or root cannot log in to the other node over SSH",
     "fix the reported problem; pentad retries every 30 seconds",
   ],
+  "storage.unfit-place": [
+    "a new copy must be as good as the one that it replaces; nothing was changed",
+    "the place has larger sectors than the disk, or is not encrypted although the former copy was",
+  ],
+  "storage.wrong-sectors": [
+    "the copy with the larger sectors fails at a smaller write, as direct I/O and XFS make them, " +
+    "and its host may be unable to mount the disk",
+    "an older version of pentad set the disk up on unlike devices, or a copy has moved to another kind",
+    "move the copy that status names to a place with the disk's sector size, or to a directory, " +
+    "with pentad disk replace",
+  ],
   "storage.no-link": [
     "each host must get an answer from the others over the link; nothing was changed",
     "the interface is missing or down, a firewall drops both ping and the peer port, or a node is " +

@@ -1,10 +1,9 @@
 /** The trials of `protect`: what a new service will need of its two hosts. Pure. @module */
-import { ANYWHERE } from "../../base/cluster/disk_place.ts";
 import { ask, type Asking } from "../calls.ts";
 import { newDisk, placeOf } from "../disks/new_disk.ts";
 import { allDisks } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
-import { isGuestServer, isWaived, needsNewVolume, type Plan } from "../protect/plan.ts";
+import { findPlace, isGuestServer, isWaived, needsNewVolume, type Plan } from "../protect/plan.ts";
 import { recipeOf } from "../protect/recipes.ts";
 import { describeFileCost, fitSize } from "./places.ts";
 import { listFlows } from "./ports.ts";
@@ -26,16 +25,17 @@ export function* tryPlan(
   const flows = listPorts(plan, cluster).flatMap((port) =>
     listFlows("replication", { ...ends, port }, members)
   );
-  const volume = disk === null || isGuestServer(plan)
-    ? null
-    : { from: placeOf(request.place ?? ANYWHERE, true), size: disk.size };
+  const planVolume = (node: string) =>
+    disk === null || isGuestServer(plan) || !needsNewVolume(plan, node)
+      ? null
+      : { from: placeOf(findPlace(plan, node), true), size: disk.size };
   const fenced = (yield* ask("fenceDeviceStates")).map(({ node }) => node);
   const needs = status.nodes.filter(({ name }) => name === source || name === standby).map((
     { name, armed },
   ) =>
     [name, {
       module: disk !== null,
-      volume: needsNewVolume(plan, name) ? volume : null,
+      volume: planVolume(name),
       watchdog: !armed && !fenced.includes(name),
     }] as const
   );

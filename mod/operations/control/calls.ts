@@ -7,6 +7,7 @@ import { TRIAL } from "../../base/platform/trial.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { RESOURCES_MAX } from "../../ha/mod.ts";
 import type { NodeStatus } from "../../node/view.ts";
+import { STORAGE_QUESTION } from "../../base/replication/storage_traits.ts";
 
 /** The most lines that a reader may ask for from the end of a log. */
 export const LOG_LINES_MAX = 10_000;
@@ -60,6 +61,8 @@ export const MEMBER_CALL = union({
     17,
     struct({ pool: text(255), isZfs: bool, volumes: list(text(255), POOL_VOLUMES_MAX) }),
   ],
+  /** The answer is a `StorageReport` as JSON. Version 0.4.0 gives none. */
+  "inspect-storage": [18, struct({ question: STORAGE_QUESTION })],
   /** Has a protected service asked from another host. The answer is a `Sighting` as JSON. */
   "ask-service": [40, struct({ name: ID })],
   /** Asks a service from this host. The answer is a `Reply` as JSON. */
@@ -67,7 +70,10 @@ export const MEMBER_CALL = union({
 });
 export type MemberCall = Infer<typeof MEMBER_CALL>;
 /** The calls that change nothing. */
-export type MemberQuestion = Extract<MemberCall, { kind: "list-addresses" | "reach" }>;
+export type MemberQuestion = Extract<
+  MemberCall,
+  { kind: "list-addresses" | "reach" | "inspect-storage" }
+>;
 
 /** True for a node whose version would not answer. */
 export function isTooOld({ version }: Pick<NodeStatus, "version">): boolean {

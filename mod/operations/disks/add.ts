@@ -9,8 +9,8 @@ import { resourceIn, setResource } from "../files/definitions.ts";
 import { type Cluster, type Finish, operation, UNDONE, type Wait } from "../operation.ts";
 import { awaitSnapshots, recordCopy } from "../scheduled/add.ts";
 import { readCopy } from "../scheduled/stored.ts";
-import { definitionShape, type DiskDefinition } from "./definition.ts";
-import { recordDisk, whyNoCopy } from "./new_disk.ts";
+import { definitionShape } from "./definition.ts";
+import { type PlannedDisk, recordDisk, whyNoCopy } from "./new_disk.ts";
 import {
   defineParts,
   deviceOf,
@@ -80,7 +80,7 @@ export const DISK_ADD = operation({
  * Writes the record, and the stopped resource with its rule. Disks that are begun in one draft get
  * different ports and minors.
  */
-export function* beginDisk(definition: DiskDefinition, cluster: Cluster): Asking<NewDisk> {
+export function* beginDisk(definition: PlannedDisk, cluster: Cluster): Asking<NewDisk> {
   const { name, resource: hasResource = true } = definition;
   const isScheduled = definition.every_s !== undefined;
   mustBeFree(cluster.files, name);

@@ -15,6 +15,12 @@ export function placeText() {
   return z.string().max(2048);
 }
 
+export function waiverList() {
+  return z.array(z.string().min(1).max(400)).max(64).optional().meta({
+    description: "Accept that encrypted data is exposed: encryption:copy, encryption:link",
+  });
+}
+
 export function tuningTable() {
   return z.record(z.string(), z.string()).refine(
     isTuning,

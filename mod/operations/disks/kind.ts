@@ -18,6 +18,7 @@ import {
 import { ProblemError } from "../../base/problem/problem.ts";
 import { DISKS_FOLDER } from "../../base/tree_paths.ts";
 import type { RecordKind, Succession } from "../record_kind.ts";
+import { withSectorBytes } from "../../base/replication/storage_traits.ts";
 
 export const DISK_KIND: RecordKind<ReplicatedDisk> = {
   folder: DISKS_FOLDER,
@@ -38,7 +39,7 @@ export const DISK_KIND: RecordKind<ReplicatedDisk> = {
   },
 
   withoutNode(before, { node, now }) {
-    const disk = withoutOwner(before, node);
+    const disk = withoutOwner(withSectorBytes(before), node);
     // The generation stays, so that a machine with this name must prove that it has the data.
     const known = {
       ...disk,
@@ -52,7 +53,7 @@ export const DISK_KIND: RecordKind<ReplicatedDisk> = {
 
   withSuccessor(before, name, succession) {
     const { node, now } = succession;
-    const disk = withoutOwner(before, node);
+    const disk = withoutOwner(withSectorBytes(before), node);
     const why = whyIrreplaceable(disk, name, succession);
     if (why !== null) throw new ProblemError("config.irreplaceable", why);
     const others = (nodes: readonly string[]) => nodes.filter((each) => each !== node);

@@ -22,7 +22,7 @@ import { type Cluster, type Finish, type Ground, operation } from "../operation.
 import type { Asking } from "../calls.ts";
 import { chooseLink, describeLink, isPublic } from "../links/choice.ts";
 import { type Addresses, findLink } from "../links/search.ts";
-import { placeText } from "./definition.ts";
+import { placeText, waiverList } from "./definition.ts";
 import { isAt, placeOf } from "./new_disk.ts";
 import { isOwnerAway } from "./sole_owner.ts";
 import {
@@ -36,6 +36,8 @@ import {
   usage,
   writeDisk,
 } from "./stored.ts";
+import { withSectorBytes } from "../../base/replication/storage_traits.ts";
+import { checkReplacement } from "../storage/disks.ts";
 
 /** The copy on `from` is given up for an empty one on `node`, which may be the same node. */
 export interface CopyMove {
@@ -43,6 +45,7 @@ export interface CopyMove {
   readonly node: string;
   readonly place?: string | undefined;
   readonly acceptLoss?: boolean;
+  readonly waive?: readonly string[] | undefined;
 }
 
 interface Moved {
@@ -55,6 +58,7 @@ const PROBLEMS = [
   "storage.disk-used",
   "storage.copy-unready",
   "storage.disputed-copy",
+  "storage.unfit-place",
   "config.bad-record",
 ] as const;
 
@@ -77,7 +81,13 @@ export const DISK_MOVE = operation({
   method: "POST",
   path: "/v1/disks/{name}/move",
   summary: "Moves one of the two copies of a disk to another node",
-  input: () => ({ name: diskName(), from: nodeName(), to: nodeName(), place: placeField() }),
+  input: () => ({
+    name: diskName(),
+    from: nodeName(),
+    to: nodeName(),
+    place: placeField(),
+    waive: waiverList(),
+  }),
   result: movedResult,
   problems: [
     ...PROBLEMS,
@@ -89,7 +99,8 @@ export const DISK_MOVE = operation({
   ],
   subject: ({ name }) => name,
   locks: ({ name }) => [`disk ${name}`],
-  begin: ({ name, from, to, place }, cluster) => moveCopy(name, { from, node: to, place }, cluster),
+  begin: ({ name, from, to, place, waive }, cluster) =>
+    moveCopy(name, { from, node: to, place, waive }, cluster),
 });
 
 export const DISK_REPLACE = operation({
@@ -101,6 +112,7 @@ export const DISK_REPLACE = operation({
     name: diskName(),
     node: nodeName(),
     place: placeField(),
+    waive: waiverList(),
     accept_loss: z.boolean().default(false).meta({
       description: "Overwrite a copy that may have data that the other one lacks",
     }),
@@ -109,8 +121,8 @@ export const DISK_REPLACE = operation({
   problems: PROBLEMS,
   subject: ({ name }) => name,
   locks: ({ name }) => [`disk ${name}`],
-  begin: ({ name, node, place, accept_loss: acceptLoss }, cluster) =>
-    moveCopy(name, { from: node, node, place, acceptLoss }, cluster),
+  begin: ({ name, node, place, accept_loss: acceptLoss, waive }, cluster) =>
+    moveCopy(name, { from: node, node, place, acceptLoss, waive }, cluster),
 });
 
 function* moveCopy(name: string, move: CopyMove, cluster: Cluster): Asking<Finish<Moved>> {
@@ -134,7 +146,9 @@ function* moveCopy(name: string, move: CopyMove, cluster: Cluster): Asking<Finis
   if (shown !== undefined && node !== from) refuseWriter(shown, from);
   const next = withCopyAt(disk, { ...move, size: shown?.size_bytes ?? null, now: cluster.now });
   const addresses = from === node ? next.addresses : yield* extendLink(next, cluster);
-  writeDisk(cluster.files, name, { ...next, addresses });
+  const replacement = { name, before: disk, after: { ...next, addresses }, from, node };
+  const checked = yield* checkReplacement({ ...replacement, waivers: move.waive }, cluster);
+  writeDisk(cluster.files, name, checked);
   if (from !== node) followWithRule(cluster, name, next.nodes);
   const other = next.nodes.find((each) => each !== node);
   cluster.note(`${other} will copy the disk to ${node}; you can use the disk in the meantime`);
@@ -255,7 +269,7 @@ export function withCopyAt(
   const facts = factsWithout(disk, from);
   const at = disk.current.length > 1 ? move.now : disk.at;
   return {
-    ...disk,
+    ...withSectorBytes(disk),
     ...(!isSameDevice &&
       { ...facts, flaws: { ...facts.flaws, [node]: "incomplete" }, relocating: [node] }),
     nodes: [...Object.keys(others), node].toSorted(),

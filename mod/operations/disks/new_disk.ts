@@ -32,14 +32,18 @@ import {
   usage,
   writeDisk,
 } from "./stored.ts";
+import { planSectors } from "../storage/disks.ts";
 
 const SIZE_MIN = 1024 ** 2;
 /** PostgreSQL, Kibana, Icinga, NRPE and AMQP usually listen on these. */
 const FOREIGN_PORTS = [5432, 5433, 5434, 5601, 5665, 5666, 5671, 5672];
 
+/** `protect` has compared the sectors for its plan, and must not ask again during its pause. */
+export type PlannedDisk = DiskDefinition & { readonly sectorBytes?: number | undefined };
+
 /** Writes the record, from which the two nodes set up their copies. Returns these nodes. */
 export function* recordDisk(
-  definition: DiskDefinition,
+  definition: PlannedDisk,
   cluster: Cluster,
 ): Asking<readonly string[]> {
   const { name } = definition;
@@ -48,7 +52,8 @@ export function* recordDisk(
   const members = membersOf(cluster);
   const disk = newDisk(definition, { members, others: allDisks(files), now });
   const addresses = yield* addressesOf(definition, disk.nodes, cluster);
-  writeDisk(files, name, { ...disk, addresses });
+  const sectorBytes = definition.sectorBytes ?? (yield* planSectors(disk, cluster));
+  writeDisk(files, name, { ...disk, addresses, ...sectorBytes !== undefined && { sectorBytes } });
   for (const node of disk.nodes) {
     cluster.note(`${node} will store a copy ${yield* plannedPlace(name, { disk, node }, cluster)}`);
   }

@@ -13,6 +13,9 @@ import type { Draft } from "../draft.ts";
 import { type Ground, operation } from "../operation.ts";
 import { chooseLink, describeLink, type Link, type LinkRequest, linkText } from "./choice.ts";
 import { whyUnaskable } from "./search.ts";
+import { waiverList } from "../disks/definition.ts";
+import { mustKeepLinkEncrypted } from "../storage/disks.ts";
+import { isEncryptedData } from "../storage/encrypted_data.ts";
 
 export interface Replicated {
   readonly kind: LinkRequest["kind"];
@@ -33,6 +36,7 @@ export const STORAGE_LINK = operation({
     names: z.array(z.string().max(64)).max(256).default([]).meta({
       description: "Disks and databases; by default, all",
     }),
+    waive: waiverList(),
   }),
   result: () => z.strictObject({ changed: z.array(z.string()) }),
   problems: [
@@ -45,12 +49,12 @@ export const STORAGE_LINK = operation({
   ],
   subject: ({ link }) => link,
   locks: () => [],
-  *begin({ link, names }, cluster) {
+  *begin({ link, names, waive }, cluster) {
     const all = listReplicated(cluster.files);
     const unknown = names.find((name) => !all.some((each) => each.name === name));
     if (unknown !== undefined) throw usage(`there is no replicated disk or database "${unknown}"`);
     const chosen = all.filter(({ name }) => names.length === 0 || names.includes(name));
-    const changes = yield* planLinkChanges(chosen, link, cluster);
+    const changes = yield* planLinkChanges(chosen, { link, waive }, cluster);
     for (const change of changes) {
       writeLink(cluster.files, change);
       cluster.note(describeLinkChange(change));
@@ -63,7 +67,7 @@ export const STORAGE_LINK = operation({
 /** Leaves out what uses that link already. */
 export function* planLinkChanges(
   chosen: readonly Replicated[],
-  wanted: string,
+  { link: wanted, waive }: { readonly link: string; readonly waive: readonly string[] | undefined },
   cluster: Ground,
 ): Asking<readonly LinkChange[]> {
   const { files } = cluster;
@@ -79,6 +83,12 @@ export function* planLinkChanges(
     const obstacle = whyUnaskable(nodes, cluster);
     if (obstacle !== null) throw new ProblemError("storage.no-link", obstacle);
     if (kind === "disk") refuseMigration(files, name);
+    if (isEncryptedData(files, kind, name)) {
+      const before = { nodes, addresses: record.addresses ?? {} };
+      const after = { nodes, addresses: link.addresses };
+      const subject = `the ${kind} ${name}`;
+      yield* mustKeepLinkEncrypted({ subject, before, after, waivers: waive }, cluster);
+    }
     changes.push({ kind, name, link });
   }
   return changes;

@@ -57,7 +57,7 @@ export function* planAmendment(
     );
     return firstOf(matching, NAMED_MAX, "; ") || `${waiver}, which matches no present finding`;
   };
-  const links = yield* planRelink(plan, request.link, cluster);
+  const links = yield* planRelink(plan, { link: request.link, waive: waived }, cluster);
   const recovery = request.recover_on === readRecovery(plan, cluster)
     ? undefined
     : request.recover_on;

@@ -12,6 +12,7 @@ import { isWanted, partsOfService, rootOf, storageOf } from "./group/members.ts"
 import type { Needs } from "./needs.ts";
 import { listLivePlans, readRequirements } from "./outline.ts";
 import {
+  addEncryption,
   addNotes,
   type DiskPlan,
   isWaived,
@@ -150,7 +151,11 @@ export function* lookAgain(
     ? yield* inspectAgain(request, before, cluster)
     : { ...before.service, units: [], directories: [], notes: [] };
   mustBeApart(service, listLivePlans(cluster.files));
-  const { disk: added, owners, notes } = yield* measure(service, undefined, before.inPlace?.type);
+  const { disk: added, owners, notes, encryption } = yield* measure(
+    service,
+    undefined,
+    before.inPlace?.type,
+  );
   const disk = {
     bytes: 0,
     files: 0,
@@ -161,7 +166,19 @@ export function* lookAgain(
   yield* mustKeepCopies(service);
   const standby = diskIn(cluster.files, name).nodes.find((node) => node !== source) ?? "";
   const started = partsOfService(cluster, resource).filter((id) => isWanted(cluster, id));
-  const plan = { ...before, before, request, service, source, standby, hosts: {}, disk, started };
+  // What the first plan has found about encryption does not concern the directories that are added.
+  const { encryption: _, ...addition } = service;
+  const plan = {
+    ...before,
+    before,
+    request,
+    service: addEncryption(addition, encryption),
+    source,
+    standby,
+    hosts: {},
+    disk,
+    started,
+  };
   return yield* addNeeds(addNotes(plan, notes), owners, cluster);
 }
 

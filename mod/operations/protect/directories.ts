@@ -15,6 +15,7 @@ import { type Directory, type DiskPlan, originalOf, type Plan, type Service } fr
 import type { Direction } from "./preflight.ts";
 import { cannotProtect } from "./recipe.ts";
 import { askDataWorker, lookForLines } from "./task.ts";
+import type { EncryptionFinding } from "../../base/replication/storage_traits.ts";
 
 export const GIB = 1024 ** 3;
 /** ext4 gets an inode for so many bytes. */
@@ -128,6 +129,8 @@ interface TreeFindings {
   /** The lines of a plan about what a copy would lose. */
   readonly notes: readonly string[];
   readonly misfits: readonly Ext4Misfit[];
+  /** The trees in which fscrypt encrypts something. */
+  readonly encryption: readonly EncryptionFinding[];
 }
 
 export interface Measured extends TreeFindings {
@@ -151,6 +154,7 @@ export function* measureTrees(
     owners: [...new Set(owners)],
     notes: trees.flatMap(describeFlagged),
     misfits: trees.flatMap(({ misfits }) => misfits),
+    encryption: trees.flatMap(describeEncrypted),
   };
 }
 
@@ -158,6 +162,10 @@ export function* measureTrees(
 export function mustFitExt4(misfits: readonly Ext4Misfit[]): void {
   if (misfits.length === 0) return;
   throw cannotProtect(misfits.map(({ what, remedy }) => `${what}; ${remedy}`).join("\n"));
+}
+
+function describeEncrypted({ firstEncrypted: subject }: TreeMeasures): EncryptionFinding[] {
+  return subject === null ? [] : [{ subject, state: "encrypted", detail: "fscrypt" }];
 }
 
 function describeFlagged({ flaggedFiles, firstFlagged }: TreeMeasures): string[] {

@@ -5,7 +5,7 @@ import { usage } from "../disks/stored.ts";
 import { type LinkChange, planLinkChanges } from "../links/change.ts";
 import { chooseLink, describeLink, type LinkRequest } from "../links/choice.ts";
 import type { Ground } from "../operation.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan, ProtectRequest } from "./plan.ts";
 
 export function* addLink(plan: Plan, cluster: Ground): Asking<Plan> {
   const { source, standby, request: { link } } = plan;
@@ -21,12 +21,12 @@ export function listLinkLines({ link, disk }: Plan): readonly string[] {
 /** For a service that is protected already. */
 export function* planRelink(
   plan: Plan,
-  link: string | undefined,
+  { link, waive }: Pick<ProtectRequest, "link" | "waive">,
   cluster: Ground,
 ): Asking<readonly LinkChange[]> {
   const kind = findKind(plan, link);
   if (kind === null || link === undefined) return [];
-  return yield* planLinkChanges([{ kind, name: plan.service.name }], link, cluster);
+  return yield* planLinkChanges([{ kind, name: plan.service.name }], { link, waive }, cluster);
 }
 
 function findKind({ disk, service }: Plan, link: string | undefined): LinkRequest["kind"] | null {

@@ -4,6 +4,8 @@ import { readProtectedRecord } from "../../base/requirements/protected_record.ts
 import { matchesWaiver } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import type { Link } from "../links/choice.ts";
+import type { EncryptionFinding } from "../../base/replication/storage_traits.ts";
+import { ANYWHERE } from "../../base/cluster/disk_place.ts";
 
 /** The first version that understands a service of several units, and a change. */
 export const SEVERAL_UNITS = "0.3.0";
@@ -92,9 +94,13 @@ export interface Service<Details = unknown> {
   readonly layout?: UnitLayout;
   /** Room on the disk for what the recipe itself stores there. */
   readonly extraBytes?: number;
+  /** The directories from which the recipe copies that. */
+  readonly extraPaths?: readonly string[];
   readonly extraFiles?: number;
   readonly extraBusyBytes?: number;
   readonly extraCopyMs?: number;
+  /** Where its data is encrypted, or may be, before it is protected. Absent if it is all plain. */
+  readonly encryption?: readonly EncryptionFinding[];
   /** Lines of the plan about what the preflight has found. */
   readonly notes?: readonly string[];
   readonly details: Details;
@@ -158,6 +164,10 @@ export interface Plan<Details = unknown> {
   readonly inPlace?: OwnVolume;
   /** Where its data is replicated. Not recorded, and absent from a change. */
   readonly link?: Link;
+  /** The encrypted place that a node has chosen for encrypted data. Not recorded. */
+  readonly places?: Readonly<Record<string, string>>;
+  /** The sector size of the new disk, if its hosts have reported theirs. Not recorded. */
+  readonly sectorBytes?: number;
   readonly unmanaged?: Unmanaged | undefined;
   /** For `unprotect` and a change: the resources that were meant to run when it began. */
   readonly started?: readonly string[];
@@ -172,7 +182,9 @@ export interface Plan<Details = unknown> {
 }
 
 /** Returns the plan that is recorded in the end. */
-export function applyChange({ before, owners: _, link: _link, ...plan }: Plan): Plan {
+export function applyChange(
+  { before, owners: _, link: _link, places: _places, sectorBytes: _sectorBytes, ...plan }: Plan,
+): Plan {
   if (before === undefined) return plan;
   const { service, request, disk } = before;
   const hosts = Object.entries(plan.hosts).map(([node, { units, directories }]) => [node, {
@@ -270,6 +282,20 @@ export function listCopied({ service, inPlace }: Plan): readonly Directory[] {
 /** Returns false if the node's copy is on a device of the administrator's, which pentad never deletes. */
 export function needsNewVolume({ inPlace, source, request }: Plan, node: string): boolean {
   return inPlace === undefined || (node !== source && request.standby_device === undefined);
+}
+
+/** Returns where a node creates its volume, in the words of `--place`. */
+export function findPlace({ places, request }: Plan, node: string): string {
+  return places?.[node] ?? request.place ?? ANYWHERE;
+}
+
+/** Returns the service with further findings about the encryption of its data. */
+export function addEncryption<Details>(
+  service: Service<Details>,
+  findings: readonly EncryptionFinding[],
+): Service<Details> {
+  if (findings.length === 0) return service;
+  return { ...service, encryption: [...service.encryption ?? [], ...findings] };
 }
 
 /** Where the original of a directory with data is kept. */

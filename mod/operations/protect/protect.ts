@@ -22,6 +22,7 @@ import {
 } from "../operation.ts";
 import { linkText } from "../links/choice.ts";
 import { LINE } from "../resource_properties.ts";
+import { compareStorage, inspectSourceStorage } from "../storage/protect.ts";
 import { describeLacks, describeOutlook } from "./advice.ts";
 import { addJobs, amend, planAmendment, recordProof } from "./amendment.ts";
 import { findActiveNode, findPlan, isBare, lookAgain, wantsChange } from "./change.ts";
@@ -211,8 +212,10 @@ export const PROTECT = operation({
       throw new ProblemError("storage.disk-exists", why);
     }
     const found = yield* firstLook(request, others, cluster);
-    const tried = yield* tryPlan(found.plan, cluster);
-    const state = yield* inspect({ ...found, ...tried, isPlanOnly, agreed }, cluster);
+    const tried = yield* tryPlan(yield* inspectSourceStorage(found.plan, cluster), cluster);
+    const { plan, lacks } = yield* compareStorage(tried.plan, cluster);
+    const inspecting = { ...found, plan, lacks: [...tried.lacks, ...lacks], isPlanOnly, agreed };
+    const state = yield* inspect(inspecting, cluster);
     // A dry run ends here, and must not hide what this host lacks.
     if (cluster.isDryRun) mustLackNothing(state);
     return { state, progress: "inspecting the hosts", preview: outcome(state.plan) };
@@ -261,7 +264,8 @@ function* locate(state: Locating, cluster: Cluster): Asking<Step<State, Outcome>
     return "node" in away ? { state, progress, ...away } : waitOrFail(cluster, away.wait);
   }
   const found = yield* lookAgain(request, plan, cluster);
-  const inspecting = { ...found, lacks: [], isPlanOnly, agreed };
+  const compared = yield* compareStorage(yield* inspectSourceStorage(found.plan, cluster), cluster);
+  const inspecting = { ...found, ...compared, isPlanOnly, agreed };
   if (isRestarting(found.plan)) return { state: yield* inspect(inspecting, cluster), progress };
   return isGrowing(found.plan) ? beginTasks(inspecting, cluster) : keep(plan, cluster);
 }

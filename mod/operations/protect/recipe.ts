@@ -27,6 +27,8 @@ export interface Recipe<Details> {
   extend?(plan: Plan<Details>): readonly Task[];
   /** Runs on that host and then on the standby, and changes nothing. */
   inspectHost?(plan: Plan<Details>, cluster: Cluster): Asking<readonly Lack[]>;
+  /** The directory in which both hosts keep the data, if the service itself replicates. */
+  locateData?(plan: Plan<Details>): string;
   /** The TCP ports on which the service itself replicates. */
   listPorts?(plan: Plan<Details>): readonly number[];
   /** The recipe's own lines of the printed plan. */

@@ -1,5 +1,5 @@
 /** Looks at one host before anything changes: what it has, and what it lacks. Pure. @module */
-import { ANYWHERE, findDataset, ZVOLS } from "../../base/cluster/disk_place.ts";
+import { findDataset, ZVOLS } from "../../base/cluster/disk_place.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
 import { ask, type Asking } from "../calls.ts";
@@ -9,6 +9,7 @@ import type { Lack } from "./host_calls.ts";
 import { checkNeeds, type Needs, reportAbsent } from "./needs.ts";
 import { judgeUsers, listUsers } from "./other_users.ts";
 import {
+  findPlace,
   type HostFacts,
   isGuestServer,
   listCopied,
@@ -76,7 +77,7 @@ export function* survey(
     const request = { volume: plan.inPlace, device: plan.request.standby_device ?? null };
     lacks.push(...yield* askDataWorker("check-volume-standby", request));
   }
-  const volume = needsNewVolume(plan, node) ? yield* volumeOf(plan) : null;
+  const volume = needsNewVolume(plan, node) ? yield* volumeOf(plan, node) : null;
   if (volume !== null && typeof volume !== "string") lacks.push(volume);
   const obstacle = plan.address === null || handsAddressOver(plan)
     ? null
@@ -105,12 +106,13 @@ export function* unitsOf(names: readonly string[]): Asking<readonly UnitFacts[]>
 }
 
 /** Returns the path of the volume that this host would create, or why it cannot. */
-function* volumeOf({ disk, request, service: { name } }: Plan): Asking<string | Lack | null> {
+function* volumeOf(plan: Plan, node: string): Asking<string | Lack | null> {
+  const { disk, service: { name } } = plan;
   if (disk === null) return null;
   try {
     return yield* ask("planVolume", {
       name,
-      from: placeOf(request.place ?? ANYWHERE, true),
+      from: placeOf(findPlace(plan, node), true),
       size: disk.size,
     });
   } catch (error) {

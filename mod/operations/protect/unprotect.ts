@@ -38,6 +38,7 @@ import {
 } from "./task_list.ts";
 import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
 import { expectAnswers, LAST_CHECK } from "./units/clients.ts";
+import { describeReturnedFiles } from "../storage/protect.ts";
 
 type State = GuestState | { readonly plan: Plan; readonly position: Position };
 
@@ -77,7 +78,7 @@ export const UNPROTECT = operation({
     checkTasks(tasksOf(recorded), cluster);
     // A first step cannot travel. On another node, the look just before the stop has to do.
     const plan = cluster.status.node?.name === recorded.source
-      ? yield* inspect(recorded)
+      ? yield* inspect(recorded, cluster)
       : recorded;
     const tasks = tasksOf(plan);
     const running = describeRunningJobs(cluster.status, { service: plan.service.name });
@@ -155,13 +156,14 @@ function planRescue(plan: Plan, { files, status }: Cluster): Plan {
   return { ...plan, service: { ...plan.service, notes }, source, standby, isOrphaned: true };
 }
 
-function* inspect(plan: Plan): Asking<Plan> {
+function* inspect(plan: Plan, cluster: Cluster): Asking<Plan> {
   if (plan.isOrphaned || isGuestServer(plan)) return plan;
   yield* mustBeReturnable(plan);
   const preflight = recipeOf(plan).inspectWayBack?.(plan);
   const notes = [
     ...preflight === undefined ? [] : mustPass(yield* preflight, "unprotect"),
     ...yield* describeVolumes({ ...plan.service, directories: listCopied(plan) }, "unprotect"),
+    ...yield* describeReturnedFiles(plan, cluster),
   ];
   const copied = plan.inPlace ? listCopied(plan) : [{ path: rootOf(plan) }];
   const { sums, notes: losses } = yield* measureTrees(plan.disk === null ? [] : copied);

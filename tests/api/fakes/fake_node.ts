@@ -64,6 +64,7 @@ import { FakeStorage } from "./fake_storage.ts";
 import { healthy, type Mutable } from "./healthy.ts";
 import type { Operation, Outcome } from "../../../mod/streams.ts";
 import type { TicketState } from "../../../mod/base/cluster/ticket_state.ts";
+import { answerAboutStorage } from "./fake_storage_traits.ts";
 
 export { BINARY_DIFF, TEXT_DIFF };
 
@@ -178,7 +179,8 @@ export class FakeNode implements RunningNode, MembershipNode {
     return Promise.resolve({ id, lines: this.story, more: false, since: 0 });
   }
   readonly resourceOutput = (id: string) => Promise.resolve(id === "exec:web" ? "hello\n" : "");
-  callMember: RunningNode["callMember"] = () => Promise.resolve({ outcome: "done", text: "" });
+  callMember: RunningNode["callMember"] = (_name, call) =>
+    Promise.resolve(answerAboutStorage(call) ?? { outcome: "done", text: "" });
   prepareContainer({ properties: { image } }: NewContainer): Promise<Prepared> {
     if (image === undefined) return Promise.resolve({ image: null });
     if (image.includes("@")) return Promise.resolve({ image });

@@ -55,9 +55,9 @@ const CASES = {
     chattr +i 'my data/file'; ${LIST_OBSTACLES} | grep 'file.* has the attribute i'
     ${call("take-volume")} 2>&1 | grep 'not permitted'
     ${call("return-volume")}; ${AS_BEFORE}`,
-  "a standby's device with larger sectors is refused": `truncate -s 8M empty
-    ln -s $(losetup --find --show --sector-size 4096 empty) standby; exec 8< standby
-    losetup -d /mnt/standby; ${CHECK_STANDBY} | grep 'sectors of 512 bytes'`,
+  "a standby's device that is too small is refused": `truncate -s 1M empty
+    ln -s $(losetup --find --show empty) standby; exec 8< standby
+    losetup -d /mnt/standby; ${CHECK_STANDBY} | grep 'is smaller than the volume'`,
   "a volume is taken and given back, each of them twice": `
     ${call("take-volume")}; ${call("take-volume")}
     mount -a; test ! -e 'my data'

@@ -43,7 +43,7 @@ const EFFECTS = [
 
 const DONE = new WeakMap<FakeNode, Set<string>>();
 
-function withServers(node: FakeNode, done: readonly string[] = []): void {
+export function withServers(node: FakeNode, done: readonly string[] = []): void {
   const { hosts } = withHosts(node);
   for (const { outputs } of Object.values(hosts)) {
     Object.assign(outputs, { "must_run()": FACTS, "save_state()": "" });

@@ -6,6 +6,7 @@ import { openOperations, readOperation } from "../../../mod/operations/journal.t
 import type { Job } from "../../../mod/operations/protect/host_calls.ts";
 import { Pair, setNode } from "../interrupted/pair.ts";
 import { asScript } from "../../daemon/protect/as_script.ts";
+import { answerAboutStorage } from "../../api/fakes/fake_storage_traits.ts";
 
 const POOL = `pve;data;twi-aotz--;${100 * 1024 ** 3};10.00;4194304\n`;
 const THIN = "\tvgname pve\n\tthinpool data\n";
@@ -188,6 +189,26 @@ Deno.test("protect refuses a guest before anything changes", async () => {
       0,
     ]);
   }
+});
+
+Deno.test("a guest on an encrypted pool gets no plain copy or link, unless that is waived", async () => {
+  using world = new World(DISK);
+  const { node, path } = world;
+  setNode(node, "nodeA", { version: "0.5.0" });
+  const encryption = { "pve": "encrypted", "pve++data": "encrypted" } as const;
+  node.callMember = (name, call) =>
+    Promise.resolve(
+      answerAboutStorage(call, name === "nodeB" ? { encryption } : {}) ??
+        { outcome: "done", text: "" },
+    );
+
+  const refusal =
+    /local-lvm:vm-100-disk-0 is encrypted .* copy on nodeA .* not encrypted.*the link/;
+  assert.match((await world.call("protect")).text, refusal);
+  assert.equal(node.text(path), DISK);
+
+  assert.match((await world.call("protect", { waive: ["encryption"] })).text, /accepted: /);
+  assert.equal(node.text(path), replicate(DISK));
 });
 
 Deno.test("a guest moves from local-zfs to a replicated storage in that dataset, and back", async () => {

@@ -16,6 +16,7 @@ import { PlayedProxmox } from "./played_proxmox.ts";
 import { withHosts } from "./world.ts";
 
 export const SURVEY: SourceSurvey = {
+  encryption: [],
   hostname: "office",
   fileSystems: ["/", "/var"],
   bytes: 2e9,

@@ -7,6 +7,7 @@
  */
 import type { CopyPass } from "../../shell/data_worker.ts";
 import type { ServerBoot } from "../boot.ts";
+import type { EncryptionFinding } from "../../replication/storage_traits.ts";
 
 /** An SSH login as root. Null stands for the node on which the worker runs. */
 export type SourceLogin = { readonly host: string; readonly port: number | null } | null;
@@ -66,6 +67,8 @@ export interface SourceSurvey {
   readonly network: SourceNetwork;
   readonly workload: Workload;
   readonly obstacles: readonly Obstacle[];
+  /** The file systems that are encrypted, or may be. */
+  readonly encryption: readonly EncryptionFinding[];
   /** What else differs in a container, as sentences for the plan. */
   readonly notes: readonly string[];
 }

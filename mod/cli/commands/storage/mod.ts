@@ -7,6 +7,7 @@ import { DRY_RUN_HELP, runOperation } from "../../client/operation.ts";
 import { checkCommand } from "./check.ts";
 import { reservationsCommand } from "./reservations.ts";
 import { witnessCommand } from "./witness.ts";
+import { addWaiver, WAIVE_HELP } from "../../options.ts";
 
 export function storageCommand(cli: Cli): CommandUnknownOpts {
   const show = new Command("show").description(
@@ -41,9 +42,10 @@ export function storageCommand(cli: Cli): CommandUnknownOpts {
     .description("move the replication of disks and databases to another link")
     .argument("<link>", "an interface or a network, such as wg0 or 10.1.0.0/24")
     .argument("[names...]", "disks and databases; default: all")
+    .option("--waive <key>", WAIVE_HELP, addWaiver)
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (link, names, { dryRun }) => {
-      const input = { link, names };
+    .action(async (link, names, { waive, dryRun }) => {
+      const input = { link, names, waive };
       await runOperation(cli, { method: "POST", path: "/v1/storage/link", input, dryRun });
     });
   return new Command("storage").description(

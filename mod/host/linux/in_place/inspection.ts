@@ -133,7 +133,7 @@ async function findStablePath(name: string): Promise<string> {
 
 /** Returns what keeps this host from mounting a copy of the volume, or from keeping one on `device`. */
 export async function checkVolumeStandby(
-  { volume: { type, bytes, sectorBytes, uuid }, device }: DataRequest<"check-volume-standby">,
+  { volume: { type, bytes, uuid }, device }: DataRequest<"check-volume-standby">,
 ): Promise<DataResult<"check-volume-standby">> {
   const lack = (what: string, remedy: string) => [{ what, remedy }];
   const isKnown = readableText("/proc/filesystems")?.includes(`\t${type}\n`) ||
@@ -148,9 +148,6 @@ export async function checkVolumeStandby(
     return lack(`${device} is not empty`, `run wipefs -a ${device}, if its data is not needed`);
   }
   const offered = await measureDevice(device);
-  if (offered.sectorBytes > sectorBytes) {
-    return lack(`${device} cannot store the volume's sectors of ${sectorBytes} bytes`, another);
-  }
   if (offered.bytes < bytes) {
     return lack(`${device} is smaller than the volume's ${formatBytes(bytes)}`, another);
   }

@@ -13,7 +13,7 @@ import { addressOf, type Member } from "../group/members.ts";
 import { protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
 import type { Lack } from "../host_calls.ts";
-import { listFiles, type Plan, type ProtectRequest, type Service } from "../plan.ts";
+import { addEncryption, listFiles, type Plan, type ProtectRequest, type Service } from "../plan.ts";
 import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { lookAtDistribution, lookForLines } from "../task.ts";
@@ -84,7 +84,7 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
   const sources = layout.volumes.flatMap(({ source }) => source ?? []);
   const copied = survey.facts.volumes.filter(({ name }) => sources.includes(name));
   const volumes = copied.map(({ mountpoint: path }) => ({ path }));
-  const { sums, notes, misfits } = yield* measureTrees(volumes);
+  const { sums, notes, misfits, encryption } = yield* measureTrees(volumes);
   mustFitExt4(misfits);
   const imageBytes = new Map(layout.images.map(({ id, bytes }) => [id, bytes])).values();
   const remote = survey.plan.mounts.flatMap(({ place, path }) =>
@@ -99,6 +99,7 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
     files: filesOutside(location, survey),
     directories: layout.directories.map((path) => ({ path, role: "data", hasForeignOwners: true })),
     extraBytes: sum([sums.bytes, ...imageBytes]),
+    extraPaths: volumes.map(({ path }) => path),
     extraFiles: sums.files,
     extraBusyBytes: sums.busyBytes,
     extraCopyMs: sums.copyMs,
@@ -113,7 +114,8 @@ function* inspect(request: ProtectRequest, { now }: Cluster): Asking<Service<Det
     },
   };
   const preflight = yield* preflightProject({ service, address: wishes.address }, "protect");
-  return { ...service, notes: [...mustPass(preflight, "protect"), ...notes] };
+  const passed = { ...service, notes: [...mustPass(preflight, "protect"), ...notes] };
+  return addEncryption(passed, encryption);
 }
 
 function sum(numbers: readonly number[]): number {

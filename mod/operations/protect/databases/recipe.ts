@@ -32,6 +32,7 @@ export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB
       recognizes: (service) => engine.names.test(unitName(service)),
       inspect: (request, cluster) => inspect(engine, request, cluster),
       inspectHost: (plan, cluster) => inspectHost(engine, plan, cluster),
+      locateData: ({ service }) => service.details.data,
       listPorts: ({ service }) => [Number(service.details.port)],
       describe: (plan) => describe(engine, plan),
       protect: (plan) => protect(engine, plan),

@@ -1,6 +1,6 @@
 /** The tasks that give a service a replicated disk with a file system, and take it away. Pure. @module */
 import { formatWork } from "../../../explain/mod.ts";
-import { ANYWHERE, isToBeMade } from "../../../base/cluster/disk_place.ts";
+import { isToBeMade } from "../../../base/cluster/disk_place.ts";
 import { isFilePath } from "../../../base/cluster/disk_place.ts";
 import { diskPath, type ReplicatedDisk } from "../../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
@@ -37,7 +37,7 @@ import {
 } from "../../files/definitions.ts";
 import { type Cluster, waitOrFail } from "../../operation.ts";
 import { countInodes } from "../directories.ts";
-import type { DiskPlan, Plan } from "../plan.ts";
+import { type DiskPlan, findPlace, type Plan } from "../plan.ts";
 import { deleteCommand } from "../survey.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
 import {
@@ -161,6 +161,7 @@ function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<T
       size: String(size),
       addresses: plan.link?.addresses,
       resource: false,
+      sectorBytes: plan.sectorBytes,
     };
     yield* beginDisk(definition, { ...cluster, note: () => {} });
     // Only the copy that the other one is filled from can be used at once.
@@ -176,9 +177,14 @@ function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<T
   return waitOrFail(cluster, `${waiting}; they must reach each other on TCP port ${disk.port}`);
 }
 
-function choosePlaces({ source, standby, inPlace, request }: Plan): Partial<DiskDefinition> {
-  if (inPlace === undefined) return { nodes: [source, standby], from: request.place };
-  return { places: { [source]: inPlace.device, [standby]: request.standby_device ?? ANYWHERE } };
+function choosePlaces(plan: Plan): Partial<DiskDefinition> {
+  const { source, standby, inPlace, request } = plan;
+  return {
+    places: {
+      [source]: inPlace?.device ?? findPlace(plan, source),
+      [standby]: request.standby_device ?? findPlace(plan, standby),
+    },
+  };
 }
 
 /** A copy with a flaw is never the source of a synchronization, whatever DRBD thinks of it. */

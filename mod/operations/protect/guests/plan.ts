@@ -48,6 +48,8 @@ export interface GuestPlan {
   readonly standby: string | null;
   readonly link?: Link;
   readonly moves: readonly VolumeMove[];
+  /** Lines of the plan about the encryption of its volumes. */
+  readonly notes?: readonly string[];
   /** The replication jobs to remove. The plan of an older node has none. */
   readonly jobs?: readonly string[];
   /** A template never runs, so it is not added to HA. */

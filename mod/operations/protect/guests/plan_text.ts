@@ -20,7 +20,13 @@ export function describePlan(plan: GuestPlan): Outcome {
     : `${guest.id} is shut down for about ${pauseS} s and started again, because Proxmox VE cannot ` +
       `move ${offline.map(({ key }) => key).join(", ")} while it runs`;
   const link = plan.link === undefined ? [] : describeLink(plan.link, "disk");
-  const lines = [...describeMoves(plan), ...link, ...describeJobs(plan), ...describeHa(plan)];
+  const lines = [
+    ...describeMoves(plan),
+    ...link,
+    ...plan.notes ?? [],
+    ...describeJobs(plan),
+    ...describeHa(plan),
+  ];
   const essence = moves.map(({ source, target, isOffline }) => [source, target.id, isOffline]);
   return {
     name: guest.id,

@@ -28,6 +28,7 @@ import {
   undoTasks,
 } from "../task_list.ts";
 import { chooseLink } from "../../links/choice.ts";
+import { compareGuestStorage } from "../../storage/guests.ts";
 import {
   buildRefusal,
   type Direction,
@@ -47,12 +48,13 @@ import { isMoving, listTasks } from "./tasks.ts";
 /** The first version with the storage. Proxmox VE drops a storage whose plugin it lacks. */
 const FIRST_VERSION = "0.3.0";
 const ONLY_FOR_SERVICES =
-  "with disk waive revoke proof name data config address interface provider check recover_on size"
+  "with disk revoke proof name data config address interface provider check recover_on size"
     .split(" ");
 
 interface GuestRequest extends Wish {
   readonly service: string;
   readonly link?: string | undefined;
+  readonly waive?: readonly string[] | undefined;
   readonly plan_only?: boolean | undefined;
   readonly plan_id?: string | undefined;
 }
@@ -60,6 +62,7 @@ interface GuestRequest extends Wish {
 interface Inspecting extends Survey {
   readonly isPlanOnly: boolean;
   readonly agreed: string | null;
+  readonly waive?: readonly string[] | undefined;
 }
 
 export type GuestState = Inspecting | GuestPlan & { readonly position: Position };
@@ -90,7 +93,14 @@ export function beginGuest(
     throw new ProblemError("cli.usage", `"${place}" is not a thin pool, such as pve/data`);
   }
   const guest = findGuest(service, direction, cluster);
-  const state = { guest, wish: { place, standby }, hosts: {}, isPlanOnly, agreed };
+  const state = {
+    guest,
+    wish: { place, standby },
+    hosts: {},
+    isPlanOnly,
+    agreed,
+    waive: request.waive,
+  };
   if (direction === "protect" || readHaState(guest, cluster) !== null) mustBeArmed(cluster);
   mustTakePart(guest, listHosts(state, cluster), cluster);
   return { state, progress: "inspecting the hosts" };
@@ -200,7 +210,8 @@ function* beginTasks(state: Inspecting, cluster: Cluster): Asking<FirstStep<Gues
   const link = moves.standby === null
     ? null
     : yield* chooseLink({ kind: "disk", nodes: [guest.node, moves.standby] }, cluster);
-  const plan = { ...moves, ...link && { link } };
+  const linked = { ...moves, ...link && { link } };
+  const plan = { ...linked, notes: yield* compareGuestStorage(linked, state.waive, cluster) };
   const [tasks, result] = [listTasks(plan), describePlan(plan)];
   if (result.plan.length === 0) {
     const how = guest.direction === "protect"

@@ -16,7 +16,7 @@ import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
 import { GIB, measure, measureTrees, mustFitExt4 } from "../directories.ts";
 import { listUsers } from "../other_users.ts";
-import { addNotes, listCopied, type Plan } from "../plan.ts";
+import { addEncryption, addNotes, listCopied, type Plan } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
 import { askDataWorker } from "../task.ts";
 
@@ -46,8 +46,9 @@ export function* planDisk(plan: Plan, cluster: Cluster): Asking<MeasuredPlan> {
     const why = notes[0] ?? "none of its directories has a volume of its own";
     throw cannotProtect(`${why}; to copy the files instead, leave out --standby-device`);
   }
-  const { disk, owners, notes: losses } = yield* measure(service, request.size);
-  return { plan: addNotes({ ...plan, disk }, [...notes, ...losses]), owners };
+  const { disk, owners, notes: losses, encryption } = yield* measure(service, request.size);
+  const measured = { ...plan, disk, service: addEncryption(service, encryption) };
+  return { plan: addNotes(measured, [...notes, ...losses]), owners };
 }
 
 /** Returns that note, which may explain why a host lacks room. */
@@ -68,7 +69,9 @@ function* tryVolume(
     (yield* findLackOfRoom(plan, volume, cluster));
   if (obstacle !== null) return obstacle;
 
-  const { sums: { bytes, files }, owners, notes, misfits } = yield* measureTrees(listCopied(plan));
+  const { sums: { bytes, files }, owners, notes, misfits, encryption } = yield* measureTrees(
+    listCopied(plan),
+  );
   if (volume.type === "ext4") mustFitExt4(misfits);
   if (bytes > COPIED_BYTES_MAX) {
     return `the ${formatBytes(bytes)} of the other directories would be copied during the pause`;
@@ -78,9 +81,14 @@ function* tryVolume(
 
   const isForeign = plan.service.directories
     .some(({ path, hasForeignOwners }) => path === volume.path && hasForeignOwners);
-  const more = isForeign ? [] : (yield* measureTrees([volume])).owners;
+  const own = isForeign ? null : yield* measureTrees([volume]);
+  const more = own?.owners ?? [];
+  const service = addEncryption(plan.service, [...encryption, ...own?.encryption ?? []]);
   const disk = { size: volume.bytes, bytes, files: files + topEntries, busyBytes: bytes };
-  return { plan: addNotes({ ...plan, disk }, notes), owners: [...new Set([...owners, ...more])] };
+  return {
+    plan: addNotes({ ...plan, disk, service }, notes),
+    owners: [...new Set([...owners, ...more])],
+  };
 }
 
 function findObstacle(plan: Plan, volume: OwnVolume, { status }: Cluster): string | null {

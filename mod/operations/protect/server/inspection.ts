@@ -60,6 +60,7 @@ export function* inspectSource(
     extraBytes: survey.bytes,
     extraFiles: survey.files,
     extraBusyBytes: survey.busyBytes ?? 0,
+    ...survey.encryption.length > 0 && { encryption: survey.encryption },
     notes: listObstacles(survey, request).slice(0, OBSTACLES_MAX).map(({ what }) =>
       `accepted: ${what}`
     ).concat(survey.notes),

@@ -14,6 +14,7 @@ import {
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { safeText } from "../../../../base/text/safe_text.ts";
 import { measureBusyBytes } from "./busy_files.ts";
+import { surveyEncryption } from "./encryption.ts";
 import { surveyFiles } from "./file_survey.ts";
 import { findConfiguredPorts, readKernelFacts } from "./kernel_facts.ts";
 import { Machine, UnreachableError } from "./machine.ts";
@@ -71,6 +72,7 @@ export async function surveySource(
     busyBytes: await measureBusyBytes(machine, layout),
     memoryBytes: await measureMemory(machine),
     optionalDevices: ["/dev/net/tun", "/dev/fuse"].filter((path) => devices.has(path)),
+    encryption: await surveyEncryption(machine, layout),
     network,
     workload: { ...workload, hasFirewall: filtersInput(await machine.run(LIST_RULES)) },
     notes: [...kernel.notes, ...kept, ...files.notes].map(safeText),
