@@ -114,6 +114,11 @@ export class Cli {
     return this.#globals.wait !== undefined;
   }
 
+  /** Makes the rest of the command behave as if `--wait` had been given, unless it was. */
+  waitByDefault(seconds: number): void {
+    this.#globals = { ...this.#globals, wait: this.#globals.wait ?? seconds };
+  }
+
   /** True if commands go to the local daemon, rather than over TCP to an arbitrary node. */
   get isHere(): boolean {
     return this.#target().kind === "socket";

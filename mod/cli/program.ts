@@ -10,6 +10,7 @@ import { nearest } from "../base/text/nearest.ts";
 import { EXIT, ProblemError } from "../base/problem/problem.ts";
 import type { Cli } from "./cli.ts";
 import { loadCommands } from "./commands/all.ts";
+import { resolveNames } from "./everyday/name_arguments.ts";
 import { shellWord } from "../base/text/shell_word.ts";
 import { PROGRAMS } from "./proxmox/programs.ts";
 import { OVERVIEW } from "./man/overview.ts";
@@ -78,7 +79,9 @@ export async function parse(cli: Cli, argv: readonly string[]): Promise<void> {
     const words = argv[0] === "--version" || argv[0] === "-V"
       ? ["version", ...argv.slice(1)]
       : await ofProxmox(cli, argv);
-    await (await buildProgram(cli, words)).parseAsync(words, { from: "user" });
+    const program = await buildProgram(cli, words);
+    program.hook("preAction", (_, chosen) => resolveNames(cli, chosen, wordsOf(chosen).join(" ")));
+    await program.parseAsync(words, { from: "user" });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) return;

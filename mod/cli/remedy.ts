@@ -32,6 +32,9 @@ export function withRetryRemedy(error: unknown, request: string): unknown {
 /** The remedy for a transaction number that is missing or malformed. */
 export const FIND_TRANSACTION = "run pentad config history to find the transaction's number";
 
+/** The remedy for a service's name that is missing or unknown. */
+export const FIND_SERVICE = "run pentad list to find the service's name";
+
 /** The remedy for a missing node name. */
 export const FIND_NODE = "run pentad node list to find the node's name";
 
@@ -44,6 +47,7 @@ const LOOKUPS: readonly (readonly [RegExp, string])[] = [
   [/^config (get|rm) path$/, "run pentad config ls to find the path"],
   [/ node$/, FIND_NODE],
   [/^node fence-device \S+ device$/, "run pentad node fence-device show to find the device's name"],
+  [/^(start|stop|restart|logs|shell|move) name$/, FIND_SERVICE],
   [/^ha (?!add )\S+ id$/, "run pentad ha list to find the resource's ID"],
   [/^ha rules (set|remove) name$/, "run pentad ha rules list to find the rule's name"],
   [/^disk (?!add |adopt )\S+ name$/, "run pentad disk list to find the disk's name"],

@@ -3,7 +3,9 @@
  * itself.
  */
 import assert from "node:assert/strict";
-import { cli } from "./world.ts";
+import { shellWord } from "../../mod/base/text/shell_word.ts";
+import { pentad } from "../support/pentad_command.ts";
+import { cli, withDaemon } from "./world.ts";
 
 interface Shell {
   readonly name: string;
@@ -48,9 +50,9 @@ _pentad; rm -r "$folder"`,
   },
 ];
 
-async function said(shell: Shell, text: string): Promise<string | null> {
+async function said(shell: Shell, text: string, env = {}): Promise<string | null> {
   try {
-    const command = new Deno.Command(shell.name, { args: [...shell.options, "-c", text] });
+    const command = new Deno.Command(shell.name, { args: [...shell.options, "-c", text], env });
     const { success, stdout, stderr } = await command.output();
     const decoder = new TextDecoder();
     assert.ok(success, decoder.decode(stderr));
@@ -74,10 +76,34 @@ for (const shell of SHELLS) {
         const list = await said(shell, shell.asks(script, words));
         return (list ?? "").trim().split("\n").sort();
       };
-      assert.deepEqual(await offers("sta"), ["status"]);
+      assert.deepEqual(await offers("sta"), ["start", "status"]);
       assert.deepEqual(await offers("ha", "mi"), ["migrate"]);
       assert.deepEqual(await offers("--json", "config", "h"), ["history"]);
       assert.deepEqual(await offers("ha", "add", "--comm"), ["--command", "--comment"]);
+    },
+  );
+
+  Deno.test(
+    `${shell.name} offers the names of services only where one is expected`,
+    { ignore },
+    async () => {
+      await withDaemon(async ({ socket, directory }) => {
+        const program = pentad().map(shellWord).join(" ");
+        const wrapper =
+          `#!/bin/sh\necho >>${directory}/calls\nexec ${program} --socket ${socket} "$@"\n`;
+        Deno.writeTextFileSync(`${directory}/pentad`, wrapper, { mode: 0o755 });
+        const { out: script } = await cli(["completion", shell.name]);
+        const offers = async (...words: string[]) => {
+          const env = { PATH: `${directory}:${Deno.env.get("PATH")}` };
+          return (await said(shell, shell.asks(script, words), env))?.trim();
+        };
+
+        assert.equal(await offers("restart", "we"), "web");
+        assert.equal(await offers("ha", "show", "we"), "web");
+        assert.equal(await offers("move", "web", "we"), "");
+        assert.equal(await offers("node", "we"), "");
+        assert.equal(Deno.readTextFileSync(`${directory}/calls`), "\n\n");
+      });
     },
   );
 }

@@ -43,6 +43,12 @@ export const CONTROL_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.ambiguous-name": {
+    title: "Cannot tell which service is meant",
+    remedy: "repeat the command with one of these IDs in place of the name",
+    status: 400,
+    exit: EXIT.usage,
+  },
   "ha.no-shell": {
     title: "Cannot open a shell in the server",
     remedy: "run this as root on the node where the server runs, which pentad status shows",

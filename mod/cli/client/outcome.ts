@@ -68,17 +68,20 @@ export async function untilSettled(
   runs?: boolean,
   limitMs?: number,
 ): Promise<void> {
-  await untilDone(cli, async () => {
-    const now = await cli.client.get<ResourceStatus>(path);
-    if (now.wanted === "ignored") {
-      return { done: `"${now.id}" is ignored: pentad does not manage it` };
-    }
-    const look = lookAtCount(now) ?? lookAt(now, { runs: runs ?? now.wanted === "started" });
-    if (!("now" in look)) return look;
-    const { ha } = await cli.client.get<StatusDocument>("/v1/status");
-    if (ha.mode !== "disarmed") return look;
-    return { failed: disarmed(look.now) };
-  }, limitMs);
+  await untilDone(cli, () => lookAtState(cli, path, runs), limitMs);
+}
+
+/** Checks once for what {@link untilSettled} waits for. */
+export async function lookAtState(cli: Cli, path: string, runs?: boolean): Promise<Look> {
+  const now = await cli.client.get<ResourceStatus>(path);
+  if (now.wanted === "ignored") {
+    return { done: `"${now.id}" is ignored: pentad does not manage it` };
+  }
+  const look = lookAtCount(now) ?? lookAt(now, { runs: runs ?? now.wanted === "started" });
+  if (!("now" in look)) return look;
+  const { ha } = await cli.client.get<StatusDocument>("/v1/status");
+  if (ha.mode !== "disarmed") return look;
+  return { failed: disarmed(look.now) };
 }
 
 /** The status lags behind a change of `instances`; returns null once it has caught up. */

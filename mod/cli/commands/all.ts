@@ -29,6 +29,10 @@ const PARTS: readonly Part[] = [
     names: ["protect", "unprotect"],
     load: async (cli) => (await import("./protect/mod.ts")).protectCommands(cli),
   },
+  {
+    names: ["list", "start", "stop", "restart", "logs", "move"],
+    load: async (cli) => (await import("../everyday/mod.ts")).everydayCommands(cli),
+  },
   part("job", async (cli) => (await import("./protect/job.ts")).jobCommand(cli)),
   part("update", async (cli) => (await import("./node/update.ts")).updateCommand(cli)),
   part("service", async (cli) => (await import("./protect/service.ts")).serviceCommand(cli)),

@@ -19,6 +19,7 @@ import {
 } from "../../explain/reports.ts";
 import type { PastEvent, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
+import { findId } from "../everyday/name_arguments.ts";
 import { addressOf, groupNameIn } from "./ha/orders.ts";
 import { printCode } from "../output/code.ts";
 import { printIncident, printNow } from "../output/incident.ts";
@@ -33,21 +34,22 @@ export function explainCommand(cli: Cli): CommandUnknownOpts {
     .description("explain what happened most recently, why, and what to do now")
     .argument(
       "[subject]",
-      `a node, a resource, a code such as ha.fence-wait, an incident number, or "${REBOOT}" ` +
+      `a service, a node, a resource, a code such as ha.fence-wait, an incident number, or "${REBOOT}" ` +
         "to see why this node went down",
     )
     .option("--list", "list all incidents that this node has on record")
     .option("--not-on <node>", "with a resource: explain why it is not running on the given node")
-    .action(async (subject, { list = false, notOn }) => {
+    .action(async (word, { list = false, notOn }) => {
+      if (notOn === undefined && word !== undefined && await explainCode(cli, word)) return;
+      const subject = word && await resolveSubject(cli, word);
       if (notOn !== undefined) return await explainPlace(cli, subject ?? "", notOn);
-      if (subject !== undefined && await explainCode(cli, subject)) return;
       const report = await incidentsOf(cli, { subject, list });
       if (cli.print.format === "json") return cli.print.json(report);
       if (list) return printList(cli, report.incidents);
       const newest = report.incidents.at(-1);
       const status = await cli.client.get<StatusDocument>("/v1/status").catch(() => null);
       if (newest !== undefined) {
-        const isFolded = status !== null && cli.print.format === "table" && !subject?.includes(":");
+        const isFolded = status !== null && cli.print.format === "table" && !word?.includes(":");
         return printIncident(cli.print, isFolded ? foldIncident(newest, status) : newest, status);
       }
       if (groupNameIn(subject ?? "") === null) mustBeKnown(subject, status);
@@ -59,6 +61,14 @@ export function explainCommand(cli: Cli): CommandUnknownOpts {
       cli.print.line(`this node has recorded no incidents${about}`);
       printNow(cli.print, status);
     });
+}
+
+/** Returns the ID for the name of a service. A node or an incident with that name comes first. */
+async function resolveSubject(cli: Cli, word: string): Promise<string> {
+  if (word === REBOOT || /^\d+$|:/.test(word)) return word;
+  const status = await cli.client.get<StatusDocument>("/v1/status").catch(() => null);
+  if (status === null || status.nodes.some(({ name }) => name === word)) return word;
+  return await findId(cli, word) ?? word;
 }
 
 /**

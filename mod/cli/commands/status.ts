@@ -18,13 +18,16 @@ const CLEAR = "\x1b[H\x1b[J";
 export function statusCommand(cli: Cli): CommandUnknownOpts {
   return new Command("status")
     .description(
-      "show the whole cluster; exit code 0: healthy, 3: degraded, 4: no quorum, 5: no daemon",
+      "show the whole cluster, or one service; exit code 0: healthy, 3: degraded, 4: no quorum, 5: no daemon",
     )
+    .argument("[name]", "a service, as pentad list names it")
     .option("-w, --watch", "refresh every second, until Ctrl-C")
     .option("--full", "show every resource and all details, as a pipe gets them")
-    .action(async ({ watch, full: isFull = false }) => {
+    .action(async (name, { watch, full: isFull = false }) => {
+      const clear = watch && cli.io.terminal ? CLEAR : "";
       do {
-        await showStatus(cli, { clear: watch && cli.io.terminal ? CLEAR : "", isFull });
+        if (name === undefined) await showStatus(cli, { clear, isFull });
+        else await (await import("../everyday/show.ts")).printServiceStatus(cli, name, clear);
       } while (watch && await sleep(WATCH_MS, cli.unwanted));
     });
 }

@@ -4,6 +4,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
 import { rootFolder } from "./install.ts";
 import { MINUTES_DEFAULT, withMinutes } from "./join/ticket.ts";
+import { setWitnessCommand } from "./storage/witness.ts";
 
 const SETTINGS = "/etc/pentad/witness.json";
 const STATE_HELP =
@@ -47,8 +48,9 @@ export function witnessServerCommand(cli: Cli): CommandUnknownOpts {
       removeVolume(cli, state, id);
     });
   return new Command("witness").description(
-    "use this host as the witness (third vote) of other clusters",
+    "set this cluster's witness (third vote), or be the witness of other clusters",
   )
+    .addCommand(setWitnessCommand(cli))
     .addCommand(serve).addCommand(ticket).addCommand(list).addCommand(remove)
     .addCommand(installCommand(cli));
 }

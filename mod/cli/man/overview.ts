@@ -6,23 +6,22 @@ export const OVERVIEW =
   `Usage: pentad COMMAND [options]        keeps services running when a host fails
 
 Set up    pentad init prod                  on the first host
-          pentad join nodeA                 on the second
-          pentad witness install --ticket   on a third machine, which only votes
-          pentad storage witness set -      on a host: paste that ticket
-Protect   pentad protect nginx --address 192.0.2.10/24
-          pentad protect --help             databases, compose, guests
-          pentad unprotect nginx            the way back
-          pentad drill kill nodeA           prove it: resets that host
+          pentad deploy nodeB --witness root@witness
+Protect   pentad protect server:office --source root@office
+          pentad protect --help             units, databases, compose, guests
+          pentad unprotect office           the way back
+Every day pentad list                       all services, and where they run
+          pentad status                     what is the case, and what to do
+          pentad status office              the same for one service
+          pentad restart office             also: start, stop
+          pentad logs office -f             its output, from either host
+          pentad move office                to the other host
 Maintain  pentad update                     all hosts' packages, one at a time
-          pentad job list                   the jobs that follow a service
-          pentad service unmanage nginx     take it in hand, as for a restore
+          pentad drill kill nodeA           prove a failover: resets that host
           pentad deploy nodeB --replace     replace a dead host
-Diagnose  pentad status                     does each service survive a failure?
-          pentad check                      test this host and its cluster
-          pentad explain                    what went wrong, and what to do
-          pentad ha logs group:nginx        a service's output, from any host
+Diagnose  pentad check                      test this host and its cluster
+          pentad explain                    what went wrong, and why
           pentad page                       the cluster in a browser
-
 More      pentad help --all                 all commands, and the global options
           pentad help protect               one command; also: pentad man
 `;
@@ -30,9 +29,10 @@ More      pentad help --all                 all commands, and the global options
 /** A command that no group names is listed under {@link OTHER}. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Set up a cluster": ["init", "join", "deploy", "leave", "witness", "storage", "heartbeat"],
+  "Every day": ["list", "status", "start", "stop", "restart", "logs", "shell", "move"],
   "Protect services": ["protect", "unprotect", "service", "job", "database", "disk", "ha"],
   "Maintain": ["update", "node", "operation", "config", "export", "apply", "ups"],
-  "Watch": ["status", "events", "page", "console", "notify", "metrics"],
+  "Watch": ["events", "page", "console", "notify", "metrics"],
   "Diagnose": ["check", "explain", "bundle", "capture", "replay"],
   "Try a failure": ["drill", "simulate", "demo"],
   "Come from another cluster manager": ["import", "shadow", "adopt", "ha-manager", "pvecm"],

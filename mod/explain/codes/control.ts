@@ -41,6 +41,10 @@ export const CONTROL: Explanations = {
     "an error in the configuration, or a resource that is not running",
   ],
   "ha.no-logs": ["nothing was read", "an address or a replicated disk, which runs no program"],
+  "ha.ambiguous-name": [
+    "nothing was changed",
+    "several services or resources have this name, such as exec:web and ip:web",
+  ],
   "ha.no-shell": [
     "nothing was run",
     "the server runs on another node or is powered off, or the resource is no whole server",

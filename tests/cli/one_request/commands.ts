@@ -202,6 +202,7 @@ export const CHANGES: readonly Change[] = [
   use("ha reload", "group:app", like("ha restart")),
   operation("ha switchover", "ocf:shop"),
   operation("ha update", "shop"),
+  use("move", "web nodeA", WEB),
   use("ha disarm"),
   use("ha arm", "", { prepare: (node) => setMode(node, "disarmed") }),
   use("ha rules add", RULE.replace("ha rules add ", ""), WEB),
@@ -255,6 +256,7 @@ export const CHANGES: readonly Change[] = [
   operation("disk remove", "data"),
   use("storage format", "/dev/sdb --commit"),
   use("storage witness set", "/dev/sdb"),
+  use("witness set", "/dev/sdb"),
   use("storage witness remove"),
   use("import", "--apply", { prepare: withProxmoxFiles }),
   use("apply", "", { prepare: withClusterFile, react: settingUp(), needsProcess: true }),
@@ -276,6 +278,7 @@ export const CHANGES: readonly Change[] = [
 
 /** The commands that may send several changing requests, or none, by the reason. */
 export const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
+  "a database and its address each get their wanted state": ["start", "stop", "restart"],
   "it works on a host or over SSH, which a daemon cannot do for it": [
     "deploy",
     "install",
@@ -333,6 +336,8 @@ export const UNCHANGING: readonly string[] = [
   "help",
   "join describe",
   "join ticket list",
+  "list",
+  "logs",
   "man",
   "metrics",
   "metrics dashboard",

@@ -6,7 +6,12 @@ import type { Reloaded } from "../../../api/control/reload.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Cli } from "../../cli.ts";
 import { followEvents } from "../../client/follow.ts";
-import { DRY_RUN_HELP, mustBeOffered, runOperation } from "../../client/operation.ts";
+import {
+  DRY_RUN_HELP,
+  mustBeOffered,
+  type OperationCall,
+  runOperation,
+} from "../../client/operation.ts";
 import type { SseEvent } from "../../client/sse.ts";
 import { wholeNumber } from "../../options.ts";
 import { safeText } from "../../output/print.ts";
@@ -28,14 +33,26 @@ export function restartCommand(cli: Cli): CommandUnknownOpts {
     .option(NODE, "restart only the instance on this node")
     .option("--dry-run", DRY_RUN_HELP)
     .action(async (id, { node, dryRun }) => {
-      const { result } = await runOperation<{ readonly nodes: readonly string[] }>(cli, {
-        method: "POST",
-        path: pathOf(id, "restart"),
-        input: { node },
-        dryRun,
-      });
-      if (dryRun !== true) cli.print.note(`"${id}" was restarted on ${result?.nodes.join(", ")}`);
+      const nodes = await restartResource(cli, id, { node, dryRun });
+      if (dryRun !== true) cli.print.note(`"${id}" was restarted on ${nodes.join(", ")}`);
     });
+}
+
+/** Restarts a resource or a group, and returns the nodes on which it did. */
+export async function restartResource(
+  cli: Cli,
+  id: string,
+  { node, ...call }: Pick<OperationCall, "dryRun" | "printsJson"> & {
+    readonly node?: string | undefined;
+  },
+): Promise<readonly string[]> {
+  const { result } = await runOperation<{ readonly nodes: readonly string[] }>(cli, {
+    method: "POST",
+    path: pathOf(id, "restart"),
+    input: { node },
+    ...call,
+  });
+  return result?.nodes ?? [];
 }
 
 export function reloadCommand(cli: Cli): CommandUnknownOpts {
@@ -61,28 +78,41 @@ export function reloadCommand(cli: Cli): CommandUnknownOpts {
 }
 
 export function logsCommand(cli: Cli): CommandUnknownOpts {
-  return new Command("logs")
-    .description("print what a resource or a group has logged; for its history, see ha log")
-    .argument("<id>")
+  const description = "print what a resource or a group has logged; for its history, see ha log";
+  return withLogOptions(new Command("logs").description(description).argument("<id>"))
+    .action((id, options) => printLogs(cli, id, options));
+}
+
+export function withLogOptions(command: Command<[string]>) {
+  return command
     .option("-f, --follow", "keep printing new lines, also after a move, until Ctrl-C")
     .option("-n, --lines <n>", "number of lines to begin with; default: 100", lineCount)
-    .option(NODE, "print the log on this node, such as that of a database's follower")
-    .action(async (id, { follow = false, lines, node }) => {
-      const query = new URLSearchParams({ follow: String(follow) });
-      if (lines !== undefined) query.set("lines", String(lines));
-      if (node !== undefined) query.set("node", node);
-      const printer = new LogPrinter(cli);
-      await followEvents(cli, {
-        address: `${pathOf(id, "logs")}?${query}`,
-        follow,
-        last: null,
-        print: (event) => printer.print(event),
-        why: () => "the daemon closed the stream",
-      }).catch(mustBeOffered);
-      if (follow) return;
-      if (printer.gap !== null) throw new ProblemError("ha.node-silent", printer.gap);
-      if (printer.isEmpty && lines !== 0) cli.print.note(`"${id}" has logged nothing`);
-    });
+    .option(NODE, "print the log on this node, such as that of a database's follower");
+}
+
+export async function printLogs(
+  cli: Cli,
+  id: string,
+  { follow = false, lines, node }: {
+    readonly follow?: boolean;
+    readonly lines?: number;
+    readonly node?: string;
+  },
+): Promise<void> {
+  const query = new URLSearchParams({ follow: String(follow) });
+  if (lines !== undefined) query.set("lines", String(lines));
+  if (node !== undefined) query.set("node", node);
+  const printer = new LogPrinter(cli);
+  await followEvents(cli, {
+    address: `${pathOf(id, "logs")}?${query}`,
+    follow,
+    last: null,
+    print: (event) => printer.print(event),
+    why: () => "the daemon closed the stream",
+  }).catch(mustBeOffered);
+  if (follow) return;
+  if (printer.gap !== null) throw new ProblemError("ha.node-silent", printer.gap);
+  if (printer.isEmpty && lines !== 0) cli.print.note(`"${id}" has logged nothing`);
 }
 
 const lineCount = wholeNumber(0, LINES_MAX);

@@ -43,28 +43,48 @@ export function wantCommand(cli: Cli, state: "started" | "stopped"): CommandUnkn
     .argument("<id>")
     .option("--dry-run", DRY_RUN)
     .action(async (id, { dryRun: dry }) => {
-      const now = await cli.client.get<ResourceOrGroup>(addressOf(id));
-      const all = resourcesIn(now);
-      if (!runs) await tellDependents(cli, all.map((each) => each.id), "stops");
-      if (dry === true) {
-        const want = (each: ResourceStatus, to: "disabled" | typeof state) =>
-          ({ event: "service", id: checkedId(each.id), state: to }) as const;
-        // Disable each failed resource briefly in the dry run, so that it is then started again.
-        const failed = runs ? all.filter((each) => each.state === "error") : [];
-        const reset = failed.length === 0 ? [] : [
-          ...failed.map((each) => want(each, "disabled")),
-          { event: "delay", seconds: 5 } as const,
-        ];
-        return await dryRun(cli, [...reset, ...all.map((each) => want(each, state))]);
-      }
-      await send(cli, "PATCH", { path: addressOf(id), json: { state } });
+      const now = await requestState(cli, id, { state, isDry: dry === true });
+      if (now === null) return;
       cli.print.note(
         `wanted state of "${id}" is now ${state}; check the result with pentad ha log ${id}`,
       );
       if (!cli.waits) return await noteDisarmed(cli);
-      if (runs && now.state === "error") await untilTried(cli, id, all.map((each) => each.id));
+      const ids = resourcesIn(now).map((each) => each.id);
+      if (runs && now.state === "error") await untilTried(cli, id, ids);
       await untilSettled(cli, addressOf(id), runs);
     });
+}
+
+interface OrderOptions {
+  readonly isDry: boolean;
+  /** True if the command prints JSON of its own, instead of the daemon's answer. */
+  readonly printsJson?: boolean;
+}
+
+/** Sets the wanted state. Returns the status from before, or null after a dry run. */
+export async function requestState(
+  cli: Cli,
+  id: string,
+  { state, isDry, printsJson = false }: OrderOptions & { readonly state: "started" | "stopped" },
+): Promise<ResourceOrGroup | null> {
+  const runs = state === "started";
+  const now = await cli.client.get<ResourceOrGroup>(addressOf(id));
+  const all = resourcesIn(now);
+  if (!runs) await tellDependents(cli, all.map((each) => each.id), "stops");
+  if (isDry) {
+    const want = (each: ResourceStatus, to: "disabled" | typeof state) =>
+      ({ event: "service", id: checkedId(each.id), state: to }) as const;
+    // Disable each failed resource briefly in the dry run, so that it is then started again.
+    const failed = runs ? all.filter((each) => each.state === "error") : [];
+    const reset = failed.length === 0 ? [] : [
+      ...failed.map((each) => want(each, "disabled")),
+      { event: "delay", seconds: 5 } as const,
+    ];
+    await dryRun(cli, [...reset, ...all.map((each) => want(each, state))]);
+    return null;
+  }
+  await send(cli, "PATCH", { path: addressOf(id), json: { state }, printsJson });
+  return now;
 }
 
 /**
@@ -95,12 +115,27 @@ export function moveCommand(cli: Cli, verb: "relocate" | "migrate"): CommandUnkn
     .action((id, node, { dryRun = false }) => moveResource(cli, verb, { id, node, isDry: dryRun }));
 }
 
+/** A move that the manager has been asked for. */
+export type RequestedMove = Parameters<typeof lookAtMove>[1] & { readonly isThere: boolean };
+
+type MoveOptions = OrderOptions & { readonly id: string; readonly node: string };
+
 /** Moves a resource, or all members of a group. */
 export async function moveResource(
   cli: Cli,
   verb: "relocate" | "migrate",
-  { id, node, isDry }: { readonly id: string; readonly node: string; readonly isDry: boolean },
+  options: MoveOptions,
 ): Promise<void> {
+  const move = await requestMove(cli, verb, options);
+  if (move !== null) await reportMove(cli, move);
+}
+
+/** Asks for a move, without waiting for it. Returns null after a dry run. */
+export async function requestMove(
+  cli: Cli,
+  verb: "relocate" | "migrate",
+  { id, node, isDry, printsJson = false }: MoveOptions,
+): Promise<RequestedMove | null> {
   const path = `${addressOf(id)}/migrate`;
   const json = { node, ...(verb === "relocate" && { cold: true }) };
   const now = await cli.client.get<ResourceOrGroup>(addressOf(id));
@@ -115,12 +150,13 @@ export async function moveResource(
     await cli.client.change("POST", path, dry);
     for (const line of lines) cli.print.note(line);
     if (!there) await tellRunningJobs(cli, { resources: ids });
-    return await dryRun(cli, ids.slice(0, 1).map((each) => ({ event: "migrate", id: each, node })));
+    await dryRun(cli, ids.slice(0, 1).map((each) => ({ event: "migrate", id: each, node })));
+    return null;
   }
   const since = await indexBeforeMove(cli);
-  await send(cli, "POST", { path, json: { ...json, ...await extendJobWait(cli) } });
+  await send(cli, "POST", { path, json: { ...json, ...await extendJobWait(cli) }, printsJson });
   for (const line of lines) cli.print.note(line);
-  await reportMove(cli, { id, ids, node, since, runs }, there);
+  return { id, ids, node, since, runs, isThere: there };
 }
 
 /**
@@ -132,12 +168,8 @@ export async function indexBeforeMove(cli: Cli): Promise<number> {
 }
 
 /** Says that a move was requested; with `--wait`, waits for it. */
-export async function reportMove(
-  cli: Cli,
-  move: Parameters<typeof lookAtMove>[1],
-  there: boolean,
-): Promise<void> {
-  const { id, node, runs } = move;
+export async function reportMove(cli: Cli, move: RequestedMove): Promise<void> {
+  const { id, node, runs, isThere: there } = move;
   cli.print.note(
     there ? `"${id}" is already on "${node}": nothing moves` : `requested: "${id}" will move to ` +
       `"${node}"${runs ? "" : ", and stay stopped"}; check the result with pentad ha log ${id}`,
@@ -276,7 +308,11 @@ export async function noteDisarmed(cli: Cli): Promise<void> {
 export async function send(
   cli: Cli,
   method: string,
-  { path, json }: { readonly path: string; readonly json?: unknown },
+  { path, json, printsJson = false }: {
+    readonly path: string;
+    readonly json?: unknown;
+    readonly printsJson?: boolean;
+  },
 ): Promise<boolean> {
   const ask = json === undefined ? {} : { json };
   const answer = await cli.client.change<Warned & MoveAnswer & { readonly changed?: boolean }>(
@@ -287,7 +323,7 @@ export async function send(
       limitMs: cli.waitMs,
     },
   );
-  if (cli.print.format === "json") cli.print.json(answer);
+  if (cli.print.format === "json" && !printsJson) cli.print.json(answer);
   tellWarnings(cli, answer);
   await followDeferredMove(cli, answer);
   return answer.changed !== false;

@@ -5,7 +5,7 @@ import { ProblemError } from "../../../base/problem/problem.ts";
 import { tellDependents } from "../../ahead/ordering.ts";
 import type { Cli } from "../../cli.ts";
 import { printDone, runOperation } from "../../client/operation.ts";
-import { checkedId, indexBeforeMove, reportMove } from "./orders.ts";
+import { checkedId, indexBeforeMove, reportMove, type RequestedMove } from "./orders.ts";
 
 export function switchoverCommand(cli: Cli): CommandUnknownOpts {
   return new Command("switchover")
@@ -20,19 +20,26 @@ export function switchoverCommand(cli: Cli): CommandUnknownOpts {
           `"${id}" is not a database, such as ${prefix}shop`,
         );
       }
-      const since = await indexBeforeMove(cli);
-      const { result, changed } = await runOperation<{ readonly node: string }>(cli, {
-        method: "POST",
-        path: `/v1/databases/${id.slice(prefix.length)}/switchover`,
-        input: { node: wanted },
-        printsJson: true,
-      });
-      printDone(cli, changed);
-      if (changed) await tellDependents(cli, [id], "moves");
-      await reportMove(
-        cli,
-        { id, ids: [id], node: result?.node ?? "", since, runs: true },
-        !changed,
-      );
+      const move = await requestSwitchover(cli, id, wanted);
+      printDone(cli, !move.isThere);
+      await reportMove(cli, move);
     });
+}
+
+/** Asks for a switchover of the database with this resource, without waiting for it. */
+export async function requestSwitchover(
+  cli: Cli,
+  id: string,
+  node: string | undefined,
+): Promise<RequestedMove> {
+  const ids = [checkedId(id)];
+  const since = await indexBeforeMove(cli);
+  const { result, changed } = await runOperation<{ readonly node: string }>(cli, {
+    method: "POST",
+    path: `/v1/databases/${id.slice(databaseResource("").length)}/switchover`,
+    input: { node },
+    printsJson: true,
+  });
+  if (changed) await tellDependents(cli, ids, "moves");
+  return { id, ids, node: result?.node ?? "", since, runs: true, isThere: !changed };
 }

@@ -1,6 +1,10 @@
 /** `pentad completion SHELL`: prints a script generated from the command tree. @module */
 import { Argument, Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import type { Cli } from "../../cli.ts";
+import { takesServiceName } from "../../everyday/name_arguments.ts";
+
+/** Prints the names of the services. It runs only where a command expects one. */
+const LIST_NAMES = "pentad list --quiet --output plain 2>/dev/null | cut -f 1";
 
 /** The subcommands and options that the shell offers as completions for a given command. */
 export interface Words {
@@ -14,7 +18,7 @@ export function completionCommand(
   whole: () => Promise<CommandUnknownOpts>,
 ): CommandUnknownOpts {
   return new Command("completion")
-    .description("print a shell script that completes commands and options")
+    .description("print a shell script that completes commands, options and the names of services")
     .addArgument(new Argument("<shell>").choices(SHELLS))
     .action(async (shell) => cli.io.out(completionFor(shell, await whole())));
 }
@@ -38,6 +42,10 @@ export function wordsOf(command: CommandUnknownOpts, chain = ""): Words[] {
   ];
 }
 
+function listNameChains(all: readonly Words[]): string[] {
+  return all.map(({ chain }) => chain).filter(takesServiceName);
+}
+
 function cases(all: readonly Words[]): string {
   return all.map(({ chain, words }) => `    "${chain}") words="${words.join(" ")}";;`).join("\n");
 }
@@ -48,16 +56,19 @@ function cases(all: readonly Words[]): string {
  */
 function shellFunction(all: readonly Words[]): string {
   return `_pentad_words() {
-  local chain="" words="" word next
+  local chain="" words="" word next operand=""
   for word in "$@"; do
     case "$word" in -*) continue;; esac
     next="\${chain:+$chain }$word"
     case "$next" in ${
     all.filter(({ chain }) => chain).map(({ chain }) => `"${chain}"`).join("|")
-  }) chain="$next";; esac
+  }) chain="$next" operand="";; *) operand=1;; esac
   done
   case "$chain" in
 ${cases(all)}
+  esac
+  case "$operand$chain" in ${listNameChains(all).map((chain) => `"${chain}"`).join("|")})
+    words="$words $(${LIST_NAMES})";;
   esac
   printf '%s' "$words"
 }
@@ -90,18 +101,24 @@ function fish(all: readonly Words[]): string {
     `    case '${chain}'\n      set found ${words.join(" ")}`
   );
   const chains = all.filter(({ chain }) => chain).map(({ chain }) => `'${chain}'`).join(" ");
+  const named = listNameChains(all).map((chain) => `'${chain}'`).join(" ");
   return `function __pentad_words
   set -l chain ''
   set -l found
+  set -l operand ''
   for word in (commandline -opc)[2..-1]
     string match -q -- '-*' $word; and continue
     set -l next (string trim -- "$chain $word")
-    contains -- "$next" ${chains}; and set chain "$next"
+    set operand 1
+    contains -- "$next" ${chains}; and set chain "$next"; and set operand ''
   end
   switch "$chain"
 ${lines.join("\n")}
   end
   printf '%s\\n' $found
+  if contains -- "$operand$chain" ${named}; and command -q pentad
+    ${LIST_NAMES}
+  end
 end
 complete -c pentad -f -a '(__pentad_words)'
 `;

@@ -49,7 +49,18 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
       }
       cli.print.note(answer.verdict);
     });
-  const set = new Command("set")
+  const remove = new Command("remove").description("remove the witness")
+    .option("--dry-run", DRY_RUN)
+    .action(({ dryRun = false }) => change(cli, { disks: [], commit: !dryRun }));
+  return new Command("witness").description(
+    "manage the witness: the third vote of a two-node cluster",
+  )
+    .addCommand(show).addCommand(setWitnessCommand(cli)).addCommand(remove);
+}
+
+/** Both `pentad witness set` and `pentad storage witness set`. */
+export function setWitnessCommand(cli: Cli): CommandUnknownOpts {
+  return new Command("set")
     .description("set the witness: another host, a directory, a bucket or shared disks")
     .argument(
       "<place...>",
@@ -70,13 +81,6 @@ export function witnessCommand(cli: Cli): CommandUnknownOpts {
       if (place === null) await change(cli, { disks: words, commit: !dryRun });
       else await settle(cli, { place, commit: !dryRun });
     });
-  const remove = new Command("remove").description("remove the witness")
-    .option("--dry-run", DRY_RUN)
-    .action(({ dryRun = false }) => change(cli, { disks: [], commit: !dryRun }));
-  return new Command("witness").description(
-    "manage the witness: the third vote of a two-node cluster",
-  )
-    .addCommand(show).addCommand(set).addCommand(remove);
 }
 
 async function installAndSettle(cli: Cli, remote: RemoteWitness, dryRun: boolean): Promise<void> {

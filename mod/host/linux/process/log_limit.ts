@@ -56,6 +56,21 @@ export function boundLog(path: string): void {
 }
 
 /**
+ * Keeps the output of a resource's last run in the second file, where `logs` finds it. The new run
+ * gets a file of its own, because its last line is quoted as the cause of its exit.
+ */
+export function rotateLog(path: string): void {
+  boundLog(path);
+  try {
+    inMemory(path, () => {
+      if (Deno.statSync(path).size > 0) Deno.renameSync(path, `${path}.1`);
+    });
+  } catch {
+    // Before the first run, there is no log.
+  }
+}
+
+/**
  * Truncates logs between the checks of their resources, which may be far apart. While nothing is
  * written, a look costs one system call, however many resources there are.
  */

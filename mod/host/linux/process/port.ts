@@ -33,7 +33,7 @@ import { LinuxPause } from "../pause/port.ts";
 import { LinuxMounts } from "./mounts.ts";
 import { lastLine } from "./output.ts";
 import { runPaths } from "./run_directory.ts";
-import { boundLog, readRecords, runMonitor } from "./session.ts";
+import { boundLog, readRecords, rotateLog, runMonitor } from "./session.ts";
 import { startFault, startSession, writeRecords } from "./session.ts";
 import { readAges } from "./resource_ages.ts";
 import { readStages, writeStage } from "./stage_records.ts";
@@ -390,6 +390,7 @@ export class LinuxProcessPort implements ProcessPort {
     const log = this.#logOf(id);
     let child: Deno.ChildProcess;
     try {
+      rotateLog(log);
       inMemory(log, () => Deno.writeTextFileSync(log, "", { mode: 0o600 }));
       const { groups } = this.#hunt;
       child = startSession(spec, { token: this.#keeper.token, kind: "resource", log, groups });

@@ -16,7 +16,7 @@ import { inMemory } from "../fs/lease_thread.ts";
 import { offThread } from "../fs/off_thread.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
 
-export { boundLog } from "./log_limit.ts";
+export { boundLog, rotateLog } from "./log_limit.ts";
 
 /** Exit statuses that shells and env(1) use to report that they could not run a command. */
 const NOT_RUN: readonly number[] = [126, 127];

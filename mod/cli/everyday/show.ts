@@ -1,0 +1,100 @@
+/** `pentad list` and `pentad status NAME`. They ask only this node. @module */
+import { EXIT } from "../../base/problem/problem.ts";
+import { protectionText, type Warning, warningsOf } from "../../explain/mod.ts";
+import type { Protection, StatusDocument } from "../../node/view.ts";
+import type { Cli } from "../cli.ts";
+import { safeText } from "../output/print.ts";
+import { findService, readCatalog } from "./catalog.ts";
+import { describeKind, listMembers, type NamedService, summarizeService } from "./names.ts";
+import { describeResult, gradeState, viewService } from "./wording.ts";
+
+/** The verdicts that need an administrator's attention. */
+const EXPOSED: readonly string[] = ["ha.unprotected", "ha.not-running"];
+const PROTECTED_WORDS: Readonly<Record<string, string>> = {
+  "ha.protected": "yes",
+  "ha.protection-unknown": "unknown",
+};
+
+export async function printServiceList(cli: Cli): Promise<void> {
+  const { print } = cli;
+  const { status, services } = await readCatalog(cli);
+  const rows = services.map((service) => documentService(service, status));
+  if (print.format === "json") return print.json({ schema: "pentad.services/1", services: rows });
+
+  print.table(
+    ["NAME", "KIND", "STATE", "HOST", "ADDRESS", "PROTECTED"],
+    rows.map(({ name, kind, state, node, address, protection }) => [
+      name,
+      kind,
+      print.state(state, gradeState(state)),
+      node ?? "–",
+      safeText(address ?? "–"),
+      protection === null || state === "stopped" ? "–" : PROTECTED_WORDS[protection.code] ?? "no",
+    ]),
+  );
+  if (status.cluster === null) {
+    print.note("This host is in no cluster yet: see pentad init --help.");
+  } else if (!status.quorate) {
+    print.note("This host has no quorum, so the list may be out of date.");
+  } else if (rows.length === 0) print.note("There are no services yet: see pentad protect --help.");
+}
+
+/** Prints one service. The exit code is that of `pentad status`, for this service alone. */
+export async function printServiceStatus(cli: Cli, word: string, clear = ""): Promise<void> {
+  const { print } = cli;
+  const { status, service } = await findService(cli, word);
+  const shown = documentService(service, status);
+  const warnings = selectWarnings(service, status);
+  cli.exit = warnings.length === 0 ? EXIT.ok : EXIT.degraded;
+  if (!status.quorate) cli.exit = EXIT.noQuorum;
+  if (print.format === "json") {
+    return print.json({ schema: "pentad.service/1", ...shown, warnings });
+  }
+
+  const { reason, detail } = summarizeService(service, status);
+  const isCalm = shown.state === "running" || shown.state === "stopped";
+  const facts = {
+    kind: `${shown.kind} (${service.id})`,
+    host: shown.node,
+    address: shown.address,
+    reason: isCalm ? null : reason,
+    detail,
+    protection: shown.state === "running" && shown.protection && protectionText(shown.protection),
+  };
+  cli.io.out(clear);
+  print.line(print.paint(safeText(describeResult(shown)), gradeState(shown.state)));
+  for (const [label, text] of Object.entries(facts)) {
+    if (text) print.line(`  ${label.padEnd(12)}${safeText(text)}`);
+  }
+  for (const { grade, what, fix } of warnings) {
+    print.line(print.paint(`! ${safeText(what)}`, grade));
+    if (fix !== "") print.hintLine(`  fix: ${safeText(fix)}`);
+  }
+}
+
+/** Returns what `--json` says about a service. */
+export function documentService(service: NamedService, status: StatusDocument) {
+  const protection: Protection | null = summarizeService(service, status).protection ?? null;
+  const kind = describeKind(service, status);
+  return { ...viewService(service, status), kind, members: service.members, protection };
+}
+
+/**
+ * Returns the warnings that name the service or one of its parts. If the cause of its exposure lies
+ * elsewhere, such as in a silent node, its verdict stands in for that warning.
+ */
+export function selectWarnings(service: NamedService, status: StatusDocument): Warning[] {
+  const disks = listMembers(service, status).flatMap(({ disks = [] }) => disks);
+  const names = new Set([service.id, ...service.words, ...service.members, ...disks]);
+  // A guest's number also occurs in durations and sizes.
+  const isName = (word: string) => names.has(word) && !/^\d+$/.test(word);
+  const own = warningsOf(status).filter(({ what }) =>
+    what.match(/\w(?:[\w.:@-]*\w)?/g)?.some(isName)
+  );
+  const { protection } = summarizeService(service, status);
+  if (own.length > 0 || protection === undefined || !EXPOSED.includes(protection.code)) return own;
+
+  const { code, cause, remedy: fix } = protection;
+  const what = `${service.name} is ${protectionText(protection)}`;
+  return [{ grade: "warn", code, cause, what, fix }];
+}

@@ -1,0 +1,82 @@
+/** The state of a service in a user's words. Pure. @module */
+import { findHold } from "../../base/problem/running_faults.ts";
+import type { ResourceStatus, StatusDocument } from "../../node/view.ts";
+import { type Grade, gradeOf } from "../output/print.ts";
+import { nodesOf } from "../output/resources.ts";
+import { isGuest, listMembers, type NamedService, summarizeService } from "./names.ts";
+
+/** What the everyday commands show of a service; also their JSON. */
+export interface ServiceSummary {
+  readonly name: string;
+  readonly resource: string;
+  /** Such as `running` or `stopped`. */
+  readonly state: string;
+  readonly node: string | null;
+  readonly address: string | null;
+}
+
+/** The words for the manager's states. Any other state keeps its name. */
+const STATE_WORDS: Readonly<Record<string, string>> = {
+  started: "running",
+  request_start: "starting",
+  request_stop: "stopping",
+  relocate: "moving",
+  migrate: "moving",
+  fence: "failing over",
+  recovery: "waiting",
+  freeze: "waiting",
+  error: "failing",
+};
+/** In these states, a service is on its way from its node. */
+const LEAVING: readonly string[] = ["moving", "failing over"];
+
+export function viewService(service: NamedService, status: StatusDocument): ServiceSummary {
+  const whole = summarizeService(service, status);
+  const members = listMembers(service, status);
+  const state = isHeld(service, status) ? "held" : nameState(whole);
+  // A group has no node of its own until one of its members runs.
+  const node = nodesOf(whole) ?? members.find((each) => each.node !== null)?.node ?? null;
+  const endpoint = members.find(({ id }) => /^(ip|server):/.test(id))?.endpoint;
+  return {
+    name: service.name,
+    resource: service.id,
+    state,
+    node: state === "stopped" && !isGuest(service.id) ? null : node,
+    address: endpoint ?? null,
+  };
+}
+
+/** True if the service was stopped or powered off from inside, which pentad leaves as it is. */
+export function isHeld(service: NamedService, status: StatusDocument): boolean {
+  return listMembers(service, status).some(({ detail }) => findHold(detail) !== undefined);
+}
+
+/** Returns a clause such as `office is running on nodeB`. */
+export function describeState({ name, state, node }: ServiceSummary): string {
+  if (state === "unknown") return `the state of ${name} is unknown`;
+  if (node === null) return `${name} is ${state}`;
+  return `${name} is ${state} ${LEAVING.includes(state) ? "from" : "on"} ${node}`;
+}
+
+/** Returns the sentence with which a command ends. */
+export function describeResult(summary: ServiceSummary): string {
+  const { name, state, address } = summary;
+  if (state === "stopped") return `${name} is stopped, until you run pentad start ${name}.`;
+  const place = state === "running" && address !== null ? `, at ${address}` : "";
+  return `${describeState(summary)}${place}.`;
+}
+
+export function gradeState(state: string): Grade {
+  if (state === "held") return "warn";
+  return gradeOf(Object.keys(STATE_WORDS).find((key) => STATE_WORDS[key] === state) ?? state);
+}
+
+function nameState({ state, wanted, node, standstill }: ResourceStatus): string {
+  if (standstill !== undefined) return standstill;
+  if (wanted === "ignored") return "unmanaged";
+  // The manager has not seen the resource yet, or has not yet acted on the wanted state.
+  const isIdle = state === "stopped" || (state === "unknown" && node === null);
+  if (isIdle) return wanted === "started" ? "starting" : "stopped";
+  if (state === "started" && wanted !== "started") return "stopping";
+  return STATE_WORDS[state] ?? state;
+}
