@@ -475,15 +475,7 @@ function haFields() {
         progress: z.string(),
       }),
     ).optional().meta({ description: "Those that are running or being undone" }),
-    advice: z.array(
-      z.strictObject({
-        grade: z.enum(["bad", "warn", "note"]),
-        code: z.string(),
-        cause: z.string().optional(),
-        what: z.string(),
-        fix: z.string(),
-      }).meta({ id: "Advice" }),
-    ).optional().meta({ description: "What needs attention; only with advice=true" }),
+    ...adviceFields(),
     notification_faults: z.array(z.strictObject({ target: z.string().nullable(), why: z.string() }))
       .optional().meta({
         description:
@@ -763,4 +755,29 @@ function servicesSchema() {
       free_inodes: z.int(),
     }).optional().meta({ description: "Only on the node that runs the service" }),
   })).meta({ description: "The other services that pentad protect has set up" });
+}
+
+function adviceFields() {
+  return {
+    advice: z.array(
+      z.strictObject({
+        grade: z.enum(["bad", "warn", "note"]),
+        code: z.string(),
+        cause: z.string().optional(),
+        what: z.string(),
+        fix: z.string(),
+      }).meta({ id: "Advice" }),
+    ).optional().meta({ description: "What needs attention; only with advice=true" }),
+    situations: z.array(
+      z.strictObject({
+        grade: z.enum(["bad", "warn", "note", "good"]),
+        cause: z.string(),
+        facts: z.array(z.string()),
+        activity: z.string(),
+        steps: z.array(z.string()),
+      }).meta({ id: "Situation" }),
+    ).optional().meta({
+      description: "The first lines of pentad status, by cause; only with advice=true",
+    }),
+  };
 }

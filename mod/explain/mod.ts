@@ -1,4 +1,15 @@
 /** Explains the state of a cluster, and what happened to it. Pure. @module */
+export {
+  type Briefing,
+  briefingOf,
+  type ExplainedWarning,
+  explainWarnings,
+  listSituations,
+  NOTHING_TO_DO,
+  sentencesOf,
+} from "./briefing/briefing.ts";
+export { findHost, listNamedServices, type NamedService } from "./briefing/named_services.ts";
+export { createTranslation } from "./briefing/wording.ts";
 export { isForOthers, isTelling, isTrouble } from "./causes.ts";
 export { allCodes, meaningOf } from "./codes.ts";
 export { deathText } from "./database_warnings.ts";

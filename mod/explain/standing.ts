@@ -7,7 +7,7 @@ import { isThere } from "../node/votes.ts";
  * How many missing heartbeats can be attributed to occasional packet loss. A node that has missed
  * more is probably down.
  */
-const LOST_BEATS = 3;
+export const LOST_BEATS = 3;
 
 /**
  * Returns the online nodes that do not exchange heartbeats with the node `name` in both directions.

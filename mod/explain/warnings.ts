@@ -58,12 +58,11 @@ import { warnOfFileSystem } from "./services/file_system_warnings.ts";
 import { noteWaitingJobs } from "./services/job_warnings.ts";
 import { warnOfElectable } from "./services/removed_node.ts";
 import { awaitsProtect } from "./services/under_way.ts";
-import { describeTakeover } from "./services/waiting.ts";
+import { describeTakeover, replaceCommand } from "./services/waiting.ts";
 import type { Warning } from "./warning.ts";
-import { FORMER, wordOf } from "./outlook.ts";
+import { FORMER, needsConfirmation, wordOf } from "./outlook.ts";
 import {
   ADOPT_HINT,
-  deployCommand,
   PROXMOX_GUEST,
   PROXMOX_MOUNT,
   PROXMOX_MOUNT_FIX,
@@ -670,8 +669,7 @@ function ofDown(
     ? log
     : state === "recovery"
     ? `make a node available for the resource; the warning explains why none can run it now; ${log}`
-    : ofDeathOf(nodes.find(({ name }) => name === node), status) +
-      `if you know that ${node} is off, run pentad node confirm-dead ${node}`;
+    : adviseOnFence(nodes.find(({ name }) => name === node) ?? node, status);
   const grade = state === "error" ? "bad" : "warn";
   return [{ grade, code: `ha.${state}`, what: `${id} is in state ${state}${why}`, fix }];
 }
@@ -719,15 +717,21 @@ function ofProxmoxGuests({ resources, drive_faults: faults = [] }: StatusDocumen
 }
 
 /**
- * Describes when other nodes will take over the resources of a node; empty for a node that is not a
- * member, because nothing is known about it.
+ * Says when the resources of a silent node are taken over, and asks for a confirmation only if
+ * waiting does not help. Of a node that is not a member, only the name is known.
  */
-function ofDeathOf(node: NodeStatus | undefined, status: StatusDocument): string {
-  const takeover = node === undefined ? "" : describeTakeover(node, status);
-  return takeover && `${takeover}; `;
+function adviseOnFence(node: NodeStatus | string | null, status: StatusDocument): string {
+  const confirm = (name: string | null) =>
+    `if you know that ${name} is off, run pentad node confirm-dead ${name}`;
+  if (node === null || typeof node === "string") return confirm(node);
+
+  const isBlocked = needsConfirmation(node) || status.ha.unwitnessed === true;
+  const advice = isBlocked ? confirm(node.name) : "you do not need to do anything";
+  const takeover = describeTakeover(node, status);
+  return takeover === "" ? advice : `${takeover}; ${advice}`;
 }
 
-/** The same as a clause that ends a warning about the node. */
+/** Says when the resources of a node are taken over, as a clause that ends a warning about it. */
 function formatOutlook(node: NodeStatus, status: StatusDocument): string {
   const takeover = status.ha.mode === "armed" ? describeTakeover(node, status) : "";
   return takeover && `; ${takeover}`;
@@ -773,9 +777,9 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
     // Do not suggest `confirm-dead`: without a quorum, the cluster cannot even record that the node
     // is dead.
     if (!quorate) return warn("heartbeat.silent", "is down", "start it, or run pentad check there");
-    const isDead = ha.dead?.includes(name) === true;
-    const word = isDead
-      ? commandForDead(name, status)
+    const isProvable = ha.mode !== "disarmed" && !needsConfirmation(node);
+    const word = ha.dead?.includes(name) === true || isProvable
+      ? `${replaceCommand(name, status)} after reinstalling it`
       : `${ha.mode === "disarmed" ? "pentad ha arm, then " : ""}pentad node confirm-dead ${name}`;
     return warn(
       "heartbeat.silent",
@@ -788,13 +792,6 @@ function ofNode(node: NodeStatus, status: StatusDocument): Warning[] {
     `is ${state}`,
     "start its daemon, or wait for its first heartbeat",
   );
-}
-
-/** What to run about a member that will not return. */
-function commandForDead(name: string, { serves_proxmox }: StatusDocument): string {
-  const remove = `pentad config member remove ${name}`;
-  if (!serves_proxmox) return remove;
-  return `${deployCommand(name)} --replace after reinstalling it, or else ${remove}`;
 }
 
 /** True for another node that is missing, and has reported why it stopped. */

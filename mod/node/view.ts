@@ -56,6 +56,8 @@ export interface StatusDocument {
   readonly protection?: ProtectionSummary | undefined;
   /** What needs attention; the API adds it on request. */
   readonly advice?: readonly Advice[] | undefined;
+  /** The same in a user's words, by cause, the most urgent first; the API adds it with `advice`. */
+  readonly situations?: readonly Situation[] | undefined;
   readonly streams: readonly StreamStatus[];
   readonly resources: readonly ResourceStatus[];
   /** Resource groups, sorted by name; absent if there are none. */
@@ -170,6 +172,19 @@ export interface Advice {
   readonly cause?: string | undefined;
   readonly what: string;
   readonly fix: string;
+}
+
+/** One cause, in complete sentences: what is the case, what pentad does, and what a user must do. */
+export interface Situation {
+  readonly grade: "bad" | "warn" | "note" | "good";
+  /** A stable word, such as `failover`, or the code of the one warning that it stands for. */
+  readonly cause: string;
+  /** What is the case. The first sentence can serve as a headline. */
+  readonly facts: readonly string[];
+  /** What pentad is doing about it, and for how long; may be empty. */
+  readonly activity: string;
+  /** What a user must do, in order; empty if nothing. */
+  readonly steps: readonly string[];
 }
 
 /** A disk that is mirrored on two nodes. */

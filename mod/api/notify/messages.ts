@@ -1,6 +1,14 @@
 /** Composes the notifications that administrators receive. Has no side effects. @module */
 import { oneLine } from "../../base/text/one_line.ts";
-import { type Incident, summaryOf, type Warning } from "../../explain/mod.ts";
+import {
+  type ExplainedWarning,
+  type Incident,
+  listSituations,
+  NOTHING_TO_DO,
+  sentencesOf,
+  summaryOf,
+} from "../../explain/mod.ts";
+import type { Situation } from "../../node/view.ts";
 import type { Occasion } from "./notices.ts";
 
 /** Maximum length of a subject, in characters. */
@@ -17,8 +25,8 @@ export interface News {
   /** When the message was written: RFC 3339, UTC. */
   readonly at: string;
   /** The new warnings, which are listed before all others. */
-  readonly fresh: readonly Warning[];
-  readonly others: readonly Warning[];
+  readonly fresh: readonly ExplainedWarning[];
+  readonly others: readonly ExplainedWarning[];
   /** The newest incident on record; null if there is none. */
   readonly incident: Incident | null;
   /** The node that is currently undergoing a drill; null if none is. */
@@ -39,28 +47,17 @@ export interface Letter extends Message {
 }
 
 export function messageOf(news: News): Message {
-  const { occasion, cluster, node, at, fresh, others, incident, drill } = news;
-  const [first] = [...fresh, ...others];
-  const headline = occasion === "over"
-    ? "all is well again"
-    : first === undefined
-    ? "all is well"
-    : `${occasion === "daily" ? "still: " : ""}${first.what}`;
-  const summary = occasion === "new" && incident !== null ? summaryOf(incident) : null;
-  const lines = [
-    ...(first === undefined ? [headline] : []),
-    ...fresh.flatMap(told),
-    ...(summary === null ? [] : [
-      `why      ${summary.because}`,
-      ...(summary.moved === "" ? [] : [`moved    ${summary.moved}`]),
-      ...(summary.phases === "" ? [] : [`phases   ${summary.phases}`]),
-      "",
-    ]),
-    ...(fresh.length > 0 && others.length > 0 ? ["also:", ""] : []),
-    ...others.flatMap(told),
-    "more: pentad explain",
-    `sent by ${node} in cluster ${cluster} at ${at}`,
-  ];
+  const { occasion, cluster, node, at, fresh, incident, drill } = news;
+  const [first, ...others] = listSituations([...fresh, ...news.others]);
+  const still = occasion === "daily" ? "still: " : "";
+  const calm = occasion === "over" ? "all is well again" : "all is well";
+  const headline = first === undefined ? calm : `${still}${first.facts[0]?.replace(/\.$/, "")}`;
+
+  const lines = first === undefined ? [headline] : told(first);
+  if (occasion === "new" && incident !== null) lines.push(...describeIncident(incident));
+  if (others.length > 0) lines.push("also:", "", ...others.flatMap(told));
+  lines.push("more: pentad explain", `sent by ${node} in cluster ${cluster} at ${at}`);
+
   // A failure during a drill may be unrelated to the drill, so the drill is mentioned in the
   // subject, but no warning is suppressed.
   const during = drill === null ? "" : ` (during a drill on ${drill})`;
@@ -69,6 +66,15 @@ export function messageOf(news: News): Message {
   return { subject, text: `${lines.join("\n")}\n` };
 }
 
-function told({ what, fix }: Warning): string[] {
-  return [what, `fix      ${fix}`, ""];
+function told(situation: Situation): string[] {
+  const rest = situation.steps.length === 0 ? [NOTHING_TO_DO] : [];
+  return [...sentencesOf(situation), ...rest, ""];
+}
+
+function describeIncident(incident: Incident): string[] {
+  const { because, moved, phases } = summaryOf(incident);
+  const lines = [`why      ${because}`];
+  if (moved !== "") lines.push(`moved    ${moved}`);
+  if (phases !== "") lines.push(`phases   ${phases}`);
+  return [...lines, ""];
 }

@@ -5,11 +5,11 @@
  *
  * @module
  */
-import type { Incident, Warning } from "../../explain/mod.ts";
+import type { ExplainedWarning, Incident, Warning } from "../../explain/mod.ts";
 import type { ResourceStatus } from "../../node/view.ts";
 
 /** A problem that needs attention, and when it began. */
-export interface Condition extends Warning {
+export interface Condition extends ExplainedWarning {
   /** Identifies the condition on every node, for as long as it lasts. */
   readonly key: string;
   /** Milliseconds since 1970. */
@@ -98,7 +98,7 @@ export class Conditions {
    * Takes the current warnings, and returns the conditions that are active or have only just
    * cleared.
    */
-  look(warnings: readonly Warning[], now: number): readonly Condition[] {
+  look(warnings: readonly ExplainedWarning[], now: number): readonly Condition[] {
     const known = new Map(
       [...this.#known].filter(([, { seen }]) => now - seen < LINGERS_MS),
     );

@@ -13,6 +13,7 @@ import { sha256 } from "../../base/codec/seal.ts";
 import { DRILL_FILE, isUnderWay, parseDrill } from "../../base/cluster/drill.ts";
 import {
   doubtsOfProtection,
+  explainWarnings,
   focusedOn,
   foldIncident,
   foldWarnings,
@@ -133,7 +134,7 @@ export class Notifier {
     const now = Date.now();
     const judged = { ...status, resources: resources.map(failedWhileRetried) };
     const warnings = [...foldWarnings(warningsOf(judged), judged), ...doubtsOfProtection(judged)];
-    const conditions = this.#conditions.look(warnings, now);
+    const conditions = this.#conditions.look(explainWarnings(warnings, judged), now);
     const known = toldIn(told?.data ?? null);
     const version = told?.entry?.version ?? 0;
     const drill = drillIn(drilled?.data ?? null, now);

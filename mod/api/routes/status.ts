@@ -3,6 +3,7 @@ import * as z from "zod";
 import manifest from "../../../deno.json" with { type: "json" };
 import { ProblemError } from "../../base/problem/problem.ts";
 import {
+  briefingOf,
   findNodeWait,
   markProtecting,
   notesOf,
@@ -40,7 +41,7 @@ export const statusRoutes: readonly Route[] = [
     async handle({ shared, query }) {
       const status = await wholeStatus(shared);
       const { resources, ...document } = query.advice
-        ? { ...status, advice: adviceOf(status) }
+        ? { ...status, advice: adviceOf(status), situations: briefingOf(status).situations }
         : status;
       return await jsonWithList(withPlaceFor(document), "resources", resources);
     },

@@ -4,9 +4,10 @@
  * @module
  */
 import { type Incident, sentenceOf, summaryOf, timelineOf } from "../../explain/mod.ts";
-import { type TimedEvent, warningsOf } from "../../explain/mod.ts";
+import { briefingOf, type TimedEvent, warningsOf } from "../../explain/mod.ts";
 import { formatMillis } from "../../base/time.ts";
 import type { StatusDocument } from "../../node/view.ts";
+import { printSituations } from "./briefing.ts";
 import { type Printer, safeText } from "./print.ts";
 import { localDate, localTime } from "./status.ts";
 
@@ -42,9 +43,11 @@ export function printIncident(
   printNow(print, status);
 }
 
-/** Prints what needs attention now, with its remedy. */
+/** Prints what needs attention now, with its remedy. A terminal gets the first lines of `status`. */
 export function printNow(print: Printer, status: StatusDocument | null): void {
   if (status === null) return print.line("now       no daemon is responding on this node");
+  if (print.format === "table") return printSituations(print, briefingOf(status).situations);
+
   const warnings = warningsOf(status);
   if (warnings.length === 0) print.line("now       all is well");
   for (const { what, fix } of warnings.slice(0, WARNINGS_MAX)) {

@@ -11,18 +11,20 @@ import type {
   ScheduledStatus,
   StatusDocument,
 } from "../../node/view.ts";
+import { printBriefing } from "./briefing.ts";
 import { type Printer, safeText } from "./print.ts";
 import { answerLine, WITNESS_HEAD, witnessRows } from "./protection.ts";
 import { RESOURCE_HEAD, resourceRows } from "./resources.ts";
-import { type Folded, foldServices, SERVICE_HEAD, tabulateEvidence } from "./services.ts";
+import { tabulateEvidence } from "./services.ts";
 import { type Table, withVersions } from "./versions.ts";
 import { formatBytes } from "../../base/size.ts";
 import { formatMillis } from "../../base/time.ts";
 import {
+  createTranslation,
   currentText,
   deathText,
   foldMoves,
-  foldWarnings,
+  listNamedServices,
   notesOf,
   warningsOf,
   workText,
@@ -42,67 +44,48 @@ export const DATABASE_HEAD: readonly string[] = [
   ...["DATABASE", "WRITER", "FOLLOWERS", "CURRENT", "SINCE", "IF THE WRITER DIES"],
 ];
 
-/** Matches the counters and test results that follow the gist of a stream's line. */
-const STREAM_DETAILS = /(?:; |, (?:view|term)=).*/;
-/** The verdicts whose reasons are in a warning or a note. */
-const EXPLAINED = ["ha.unprotected", "ha.protection-unknown"];
-
 /** The exit code for a status. */
 export function exitOf(status: StatusDocument): number {
   if (status.cluster !== null && !status.quorate) return EXIT.noQuorum;
   return warningsOf(status).length === 0 ? EXIT.ok : EXIT.degraded;
 }
 
-/** Prints the status. A terminal gets the brief form, unless `isFull` is true. */
+/** Prints the status. A terminal gets the briefing, unless `isFull` is true. */
 export function printStatus(print: Printer, status: StatusDocument, isFull = false): void {
   const isBrief = print.format === "table" && !isFull;
-  if (status.protection !== undefined) print.line(answerLine(print, status.protection));
-  const isClusterFirst = !isBrief || status.protection === undefined;
-  if (isClusterFirst) print.line(firstLine(print, status));
+  if (isBrief) printBriefing(print, status);
+  else printDetails(print, status);
 
-  const shown = isBrief ? abridge(status) : status;
-  const folded = foldServices(print, shown, isBrief);
-  const services = listServiceTables(print, shown, folded);
-  const evidence = tabulateEvidence(status, isBrief);
-  const hosts: Table[] = [nodeTable(print, folded.nodes), [
-    WITNESS_HEAD,
-    witnessRows(print, status),
-  ], [
-    ["STREAM", "STATE", "NOW"],
-    shown.streams.map(({ name, state, now }) => [name, print.state(state), safeText(now)]),
-  ]];
-  const tables = isBrief ? [...services, evidence, ...hosts] : [...hosts, ...services, evidence];
-  for (const [head, rows] of tables.filter(([, rows]) => rows.length > 0)) {
-    print.line("");
-    print.table(head, rows);
-  }
-  if (!isClusterFirst) print.line(`\n${firstLine(print, status)}`);
-
-  printAdvice(print, status, isBrief);
   const last = lastIncident(status, isBrief);
   if (last !== null) print.line(`\n${last}${print.hint("   see pentad explain")}`);
 }
 
-/** Leaves out the details of what is healthy, and the reasons that the warnings give anyway. */
-function abridge(status: StatusDocument): StatusDocument {
-  return {
-    ...status,
-    streams: status.streams.map((stream) =>
-      stream.state === "ok" ? { ...stream, now: stream.now.replace(STREAM_DETAILS, "") } : stream
-    ),
-    resources: status.resources.map((resource) =>
-      resource.protection !== undefined && EXPLAINED.includes(resource.protection.code)
-        ? { ...resource, protection: { ...resource.protection, reason: "" } }
-        : resource
-    ),
-  };
+function printDetails(print: Printer, status: StatusDocument): void {
+  if (status.protection !== undefined) print.line(answerLine(print, status.protection));
+  print.line(firstLine(print, status));
+
+  const streams = status.streams.map(({ name, state, now }) => {
+    return [name, print.state(state), safeText(now)];
+  });
+  const tables: Table[] = [
+    nodeTable(print, status.nodes),
+    [WITNESS_HEAD, witnessRows(print, status)],
+    [["STREAM", "STATE", "NOW"], streams],
+    ...listServiceTables(print, status),
+    tabulateEvidence(status, false),
+  ];
+  for (const [head, rows] of tables.filter(([, rows]) => rows.length > 0)) {
+    print.line("");
+    print.table(head, rows);
+  }
+
+  printAdvice(print, status);
 }
 
-function listServiceTables(print: Printer, status: StatusDocument, folded: Folded): Table[] {
-  const { rows, resources, groups, disks = [], databases = [] } = folded;
+function listServiceTables(print: Printer, status: StatusDocument): Table[] {
+  const { resources, groups, disks = [], databases = [] } = status;
   const { scheduled_copies: scheduled = [], operations = [] } = status;
   return [
-    [SERVICE_HEAD, rows],
     [RESOURCE_HEAD, resourceRows(print, resources, groups)],
     [DISK_HEAD, [...disks.map(diskRow), ...scheduled.map((each) => copyRow(each, status.at))]],
     [DATABASE_HEAD, databases.map((each) => databaseRow(each, status))],
@@ -115,14 +98,12 @@ function listServiceTables(print: Printer, status: StatusDocument, folded: Folde
   ];
 }
 
-/** Prints the warnings and the notes. The brief form does not repeat its first line. */
-function printAdvice(print: Printer, status: StatusDocument, isBrief: boolean): void {
-  const all = warningsOf(status);
-  const warnings = isBrief ? foldWarnings(all, status) : all;
+/** Prints the warnings and the notes. */
+function printAdvice(print: Printer, status: StatusDocument): void {
   const advice = [
-    ...warnings.map((warning) => ({ ...warning, mark: "!" })),
+    ...warningsOf(status).map((warning) => ({ ...warning, mark: "!" })),
     ...notesOf(status).map((note) => ({ ...note, grade: "warn" as const, mark: "-" })),
-  ].filter(({ what }) => !isBrief || !status.protection?.summary.startsWith(what));
+  ];
 
   if (advice.length > 0) print.line("");
   for (const { mark, grade, code, what, fix } of advice) {
@@ -149,8 +130,9 @@ function lastIncident(status: StatusDocument, isFolded: boolean): string | null 
     ...(moved === "" ? [] : [`taken over: ${isFolded ? foldMoves(moved, status) : moved}`]),
     ...(firstMs - lastMs < LONG_MS ? [] : [`latest event ${formatMillis(lastMs)} ago`]),
   ].join("; ");
+  const told = isFolded ? createTranslation(listNamedServices(status))(what) : what;
   // The cause belongs to the beginning, and may be long gone when the last event happens.
-  return `last incident: ${formatMillis(firstMs)} ago, ${safeText(what)}`;
+  return `last incident: ${formatMillis(firstMs)} ago, ${safeText(told)}`;
 }
 
 /**

@@ -6,6 +6,7 @@
  * @module
  */
 import { perNode } from "../../base/instances.ts";
+import { deployCommand } from "../../base/problem/proxmox_host.ts";
 import type { NodeStatus, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { isThere } from "../../node/votes.ts";
 import { hasMoved } from "../address_warnings.ts";
@@ -16,6 +17,8 @@ export interface NodeWait {
   readonly resources: readonly ResourceStatus[];
   /** Follows "waiting for". */
   readonly awaited: string;
+  /** Follows "pentad cannot start it by itself, because". */
+  readonly obstacle: string;
   readonly remedy: string;
 }
 
@@ -48,13 +51,15 @@ export function findNodeWait(status: StatusDocument): NodeWait | null {
   const [removed] = ha.out;
   if (removed !== undefined) {
     const awaited = `${removed} to be confirmed dead`;
-    return { resources: down, awaited, remedy: adviseConfirmation(status, removed) };
+    const obstacle = `${removed} was removed by force, and may still be running`;
+    return { resources: down, awaited, obstacle, remedy: adviseConfirmation(status, removed) };
   }
 
   for (const node of nodes.filter(({ state }) => state === "down")) {
     if (ha.unwitnessed) {
       const awaited = `${node.name}, which may have gone on alone while the witness was away`;
-      return { ...waitForDeath(status, node.name, down), awaited };
+      const obstacle = `${node.name} may have gone on alone while the witness was away`;
+      return { ...waitForDeath(status, node.name, down), awaited, obstacle };
     }
 
     const isUnproven = needsConfirmation(node) && !ha.dead.includes(node.name);
@@ -92,6 +97,11 @@ export function describeTakeover(node: NodeStatus, status: StatusDocument): stri
   return `takeover ${whenStarted(node, status)}${exception ? `, except where ${exception}` : ""}`;
 }
 
+/** The command that puts a new host in the place of a lost one. */
+export function replaceCommand(host: string, { serves_proxmox }: StatusDocument): string {
+  return `${serves_proxmox ? deployCommand(host) : `pentad deploy ${host}`} --replace`;
+}
+
 /** Says when a takeover begins. A proof of death is not enough while this node starts nothing. */
 function whenStarted(node: NodeStatus, { ha }: StatusDocument): string {
   const awaited = ha.out[0] ?? (ha.unwitnessed ? node.name : undefined);
@@ -119,14 +129,20 @@ function waitForQuorum(status: StatusDocument, down: readonly ResourceStatus[]):
     down.every(({ node }) => node === names && ha.sole_owners?.includes(node));
   const whom = lacksWitness && !needsPeer ? `${names} or the witness` : names;
   const awaited = `${whom}: without a quorum, this node cannot know what runs elsewhere`;
+  const obstacle = needsPeer
+    ? `${names} had the right to go on alone, and may still be running`
+    : "this host has no quorum, and cannot know what runs elsewhere";
+  const wait = { resources: down, awaited, obstacle };
   const isSilent = missing.every(({ state }) => state === "down" || state === "unknown");
-  if (!isSilent) return { resources: down, awaited, remedy: `repair the network to ${names}` };
+  if (!isSilent) return { ...wait, remedy: `repair the network to ${names}` };
 
-  const lost = voters.length === 2
+  const lost = voters.length > 2
+    ? "all others are lost for good, switch them off"
+    : whom === names
     ? `${names} is lost for good, switch it off`
-    : "all others are lost for good, switch them off";
+    : `both are lost for good, switch ${names} off`;
   const force = `; if ${lost}, and run pentad config force-single --accept-risk=data-loss`;
-  return { resources: down, awaited, remedy: `start ${whom}${startingMs === null ? force : ""}` };
+  return { ...wait, remedy: `start ${whom}${startingMs === null ? force : ""}` };
 }
 
 function waitForDeath(
@@ -140,6 +156,9 @@ function waitForDeath(
     awaited: `${name}, ${
       isFrozen ? "which was shut down" : "whose silence does not prove its death"
     }`,
+    obstacle: isFrozen
+      ? `${name} was shut down, and its services are set to wait for it`
+      : `the silence of ${name} does not prove that it has stopped`,
     remedy: `start ${name}, or ${adviseConfirmation(status, name)}`,
   };
 }
@@ -167,7 +186,8 @@ function waitForData(status: StatusDocument, data: AbsentData): NodeWait {
 
   const choices = [...isMember ? [`start ${holder}`] : [], adviseLoss(data)];
   const awaited = `${holder}, which may have newer data`;
-  return { resources, awaited, remedy: choices.join("; or, ") };
+  const obstacle = `${holder} may have newer data than this host`;
+  return { resources, awaited, obstacle, remedy: choices.join("; or, ") };
 }
 
 function listAbsentData(status: StatusDocument): AbsentData[] {

@@ -17,5 +17,5 @@ Deno.test("messageOf(): every subject during a drill mentions the drill", () => 
   assert.equal(messageOf(news).subject, "[pentad prod] nodeC is down");
   const { subject, text } = messageOf({ ...news, drill: "nodeB" });
   assert.equal(subject, "[pentad prod] nodeC is down (during a drill on nodeB)");
-  assert.match(text, /^nodeC is down\nfix +look/);
+  assert.match(text, /^nodeC is down\nlook\n/);
 });

@@ -1,4 +1,4 @@
-/** The page of `pentad status`, its warnings and its exit code, without a daemon. */
+/** The page of `pentad status --full`, its warnings and its exit code, without a daemon. */
 import assert from "node:assert/strict";
 import { formatReason, reason } from "../../../mod/base/reason.ts";
 import { ENDED_HERE, type NodeStatus, type StatusDocument } from "../../../mod/node/view.ts";
@@ -32,7 +32,7 @@ function page(status: StatusDocument, look: Look = {}): string {
     signal: new AbortController().signal,
     outputClosed: new AbortController().signal,
   };
-  printStatus(new Printer(io, look.format ?? null, look.quiet), status);
+  printStatus(new Printer(io, look.format ?? null, look.quiet), status, true);
   return out;
 }
 
@@ -60,9 +60,6 @@ Deno.test("printStatus() shows the nodes, votes, streams, and where each resourc
     "prod-a   quorate 3 of 3 votes, needs 2   armed: softdog   config v412   leader nodeA   " +
     `dc nodeA   on nodeA, ${at}`,
     "",
-    "RESOURCE  STATE      NODE   WANTED   REASON",
-    "exec:web  started ✓  nodeA  started  placed",
-    "",
     "NODE     STATE     ROLE   VOTE  LINKS  RTT     DISK PULSE  WATCHDOG  RESOURCES",
     "nodeA *  online ✓  voter  yes   self   –       1 s ago     armed     exec:web",
     "nodeB    online ✓  voter  yes   1/1    0.4 ms  1 s ago     armed     –",
@@ -70,6 +67,9 @@ Deno.test("printStatus() shows the nodes, votes, streams, and where each resourc
     "STREAM     STATE  NOW",
     "heartbeat  ok ✓   view 88: nodeA nodeB",
     "storage    ok ✓   1/1 disks ready",
+    "",
+    "RESOURCE  STATE      NODE   WANTED   REASON",
+    "exec:web  started ✓  nodeA  started  placed",
     "",
   ];
   assert.equal(page(healthy()), expected.join("\n"));
@@ -338,7 +338,7 @@ Deno.test("warningsOf() suggests no remedy that would be refused or was already 
   const fixes = (status: StatusDocument) => warningsOf(status).map(({ fix }) => fix);
   assert.match(fixes(down)[0] ?? "", /pentad node confirm-dead nodeB$/);
   const dead = { ...down, ha: { ...down.ha, dead: ["nodeB"] } };
-  assert.match(fixes(dead)[0] ?? "", /pentad config member remove nodeB$/);
+  assert.match(fixes(dead)[0] ?? "", /pentad deploy nodeB --replace after reinstalling it$/);
   assert.match(
     fixes({ ...dead, serves_proxmox: true })[0] ?? "",
     /run pentad deploy nodeB --accept-risk replace-services --replace after reinstalling it/,

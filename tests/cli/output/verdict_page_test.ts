@@ -41,14 +41,12 @@ Deno.test("a terminal gets the services first; a pipe and --full get every detai
 
     const brief = done(await cli(["status"], TERMINAL)).out;
     assert.deepEqual(listParts(brief), [
-      "exec:web",
+      "web",
       "SERVICE",
+      "HOST",
       "SERVICE",
-      "NODE",
-      "STREAM",
-      "prod-a",
     ]);
-    assert.match(brief, /\nconfig +ok ✓ +leader\n/);
+    assert.doesNotMatch(brief, /leader|quorate|exec:web/);
     for (const { out } of [await cli(["status"]), await cli(["status", "--full"], TERMINAL)]) {
       assert.deepEqual(listParts(out), ["exec:web", "NODE", "STREAM", "RESOURCE", "SERVICE"]);
       assert.ok(out.includes(now), out);
@@ -63,7 +61,7 @@ Deno.test("a finding appears once, and a doubt reaches the exit code", async () 
       node.document = withService(verdict, { findings: [DOUBT] });
       const { code, out } = await cli(["status"], TERMINAL);
       assert.equal(code, EXIT.degraded);
-      assert.ok(out.split("\n")[0]?.includes(verdict.reason), out);
+      assert.ok(out.split("\n\nSERVICE")[0]?.includes(verdict.reason), out);
       for (const text of [verdict.reason, DOUBT.what]) {
         assert.equal(out.replace(/\s+/g, " ").split(text).length, 2, out);
       }

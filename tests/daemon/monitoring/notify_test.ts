@@ -78,8 +78,11 @@ Deno.test("each target is notified of a failed resource once, even if the manage
       });
     const [post] = await until("the webhook", () => failed().length > 0 && failed());
     assert.notEqual(post?.node, manager.name);
-    await until("the mail", () => text(files.mail).includes("exec:bad is in state error"));
-    await until("the script", () => text(files.script).includes("exec:bad is in state error"));
+    await until("the mail", () => text(files.mail).includes("bad is not running, because it has"));
+    await until(
+      "the script",
+      () => text(files.script).includes("bad is not running, because it has"),
+    );
     const alive = cluster.nodes.find((node) => node !== manager) ?? a;
     for (let told = ""; !/"box".*"chat".*"pager"/.test(told);) {
       // deno-lint-ignore no-await-in-loop -- recorded notifications are not sent again
