@@ -10,6 +10,7 @@
 import { EXIT } from "../base/problem/problem.ts";
 import { shellWord } from "../base/text/shell_word.ts";
 import { type ProfileName, type Timing, timingOf } from "../base/timing.ts";
+import { briefingOf, NOTHING_TO_DO, sentencesOf } from "../explain/mod.ts";
 import { pause } from "../host/linux/process/process_tracker.ts";
 import type { EventLine, StatusDocument } from "../node/view.ts";
 import { LocalCluster } from "./local_cluster.ts";
@@ -20,13 +21,24 @@ const WEB = "exec:web";
 /** Environment variables that send requests through a proxy. */
 const PROXIES = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"];
 const TITLE_COLUMNS = 92;
-const WORD_COLUMNS = 60;
+const WORD_COLUMNS = 40;
+const SAMPLE_COLUMNS = 76;
+/** For each stream, the kind of event that stands for it. */
+const SAMPLES: Readonly<Record<Exclude<EventLine["stream"], "node">, RegExp>> = {
+  heartbeat: /seq=/,
+  config: /txn_id=/,
+  ha: /^ha_state:/,
+  storage: /^scsi_res:|pulse/,
+  join: /./,
+};
 
 /** Options of the demo. */
 export interface DemoOptions {
   /** The command that starts pentad. */
   readonly command: PentadCommand;
   readonly profile: ProfileName;
+  /** Prints every event of both nodes, instead of one sample of each stream. */
+  readonly isTraced: boolean;
   /** Prints a line. */
   readonly say: (line: string) => void;
 }
@@ -52,6 +64,8 @@ export class Demo {
   readonly #cables: (() => void)[] = [];
   readonly #quiet = new AbortController();
   readonly #takeovers: EventLine[] = [];
+  /** The latest event of each kind in {@link SAMPLES}. */
+  readonly #samples = new Map<string, string>();
   /** The directory shared by the demo's web server instances on the two nodes. */
   readonly #shared: string;
   readonly #address: string;
@@ -122,12 +136,15 @@ export class Demo {
     this.checks.push({ text, ok });
   }
 
-  /** Prints the events of a node as they happen. */
+  /** Follows the events of a node, and prints them if the demo is traced. */
   #listen(node: LocalNode): void {
     node.follow(
       (line) => {
         if (line.text.startsWith("takeover:")) this.#takeovers.push(line);
-        if (line.routine && !this.#routine) return;
+        if (line.stream !== "node" && SAMPLES[line.stream].test(line.text)) {
+          this.#samples.set(line.stream, line.text);
+        }
+        if (!this.#options.isTraced || (line.routine && !this.#routine)) return;
         const time = line.at.slice(11, 23);
         this.#options.say(`   ${time} ${line.node} │ ${line.stream.padEnd(9)} ${line.text}`);
       },
@@ -137,9 +154,7 @@ export class Demo {
   }
 
   async #command(node: LocalNode, ...args: string[]): Promise<string> {
-    const short = args.map(shellWord).map((word) =>
-      word.length > WORD_COLUMNS ? `${word.slice(0, WORD_COLUMNS - 3)}…` : word
-    );
+    const short = args.map((word) => shorten(shellWord(word), WORD_COLUMNS));
     this.#options.say(`   ${node.name}# pentad ${short.join(" ")}`);
     return await node.run(...args);
   }
@@ -185,7 +200,7 @@ export class Demo {
   }
 
   async #serve(): Promise<void> {
-    this.#title("a web server becomes a resource, and the five cores exchange messages");
+    this.#title("the cluster keeps a web server running");
     Deno.mkdirSync(this.#shared);
     const words = [...this.#options.command, WEB_SERVER, this.#address, this.#shared];
     const text = words.map(shellWord).join(" ");
@@ -195,13 +210,31 @@ export class Demo {
     this.#routine = true;
     await pause(4 * this.#timing.beatMs);
     this.#routine = false;
+
+    this.#title("five streams run between the hosts; this is one message of each");
+    for (const stream of Object.keys(SAMPLES)) {
+      const text = shorten(this.#samples.get(stream) ?? "none yet", SAMPLE_COLUMNS);
+      this.#options.say(`   ${stream.padEnd(10)} ${text}`);
+    }
+  }
+
+  /** Prints what `pentad status` begins with. */
+  #showBriefing(node: LocalNode, status: StatusDocument): void {
+    this.#options.say(`   ${node.name}# pentad status`);
+    const [situation] = briefingOf(status).situations;
+    if (situation === undefined) return;
+
+    const rest = situation.steps.length === 0 ? [NOTHING_TO_DO] : [];
+    for (const line of [...sentencesOf(situation), ...rest]) this.#options.say(`   ${line}`);
   }
 
   async #kill(): Promise<void> {
     const before = await this.#visitUntil(() => true);
     const dead = this.#nodeNamed(before.node);
     const survivor = this.#otherThan(dead);
-    this.#title(`sending SIGKILL to every process on ${dead.name}, which runs the web server`);
+    this.#title(
+      `${dead.name}, which runs the web server, loses power: all its processes are killed`,
+    );
     const cut = performance.now();
     await dead.powerCut();
     const frozen = await survivor.until(
@@ -211,12 +244,13 @@ export class Demo {
     )
       .then(() => true, () => false);
     this.#check(`${survivor.name} freezes: no quorum, config read-only`, frozen);
-    await survivor.until(
+    const during = await survivor.until(
       "it wins the tie-break",
       (s) => s.quorate && s.config.writable,
       this.#patienceMs,
     );
     this.#check(`${survivor.name} holds the disk's witness vote and continues alone`, true);
+    this.#showBriefing(survivor, during);
     const after = await this.#visitUntil((answer) => answer.node === survivor.name);
     const seconds = ((performance.now() - cut) / 1000).toFixed(1);
     this.#check(
@@ -326,4 +360,8 @@ export class Demo {
   #otherThan(node: LocalNode): LocalNode {
     return this.#cluster.node(node === this.#cluster.node(0) ? 1 : 0);
   }
+}
+
+function shorten(text: string, columns: number): string {
+  return text.length > columns ? `${text.slice(0, columns - 1)}…` : text;
 }

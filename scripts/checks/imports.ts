@@ -95,7 +95,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...["heartbeat", "config", "ha", "storage", "join"],
   ],
   "daemon_main.ts": ["base", "cli", "daemon", "host"],
-  demo: ["base", "node", "host"],
+  demo: ["explain", "base", "node", "host"],
   console: ["base", "console/browser/deno.json"],
   // A client of the API: it has the types of its documents, and words some of them as the command line does.
   "console/browser": [

@@ -34,6 +34,22 @@ Deno.test("pentad demo shows what it promises, and leaves nothing behind", async
   }
 });
 
+Deno.test("pentad demo tells its story in at most 70 lines, with a sample of each stream", async () => {
+  const place = new DemoPlace();
+  try {
+    const { code, stdout, stderr } = await place.start(commandIn(place)).output();
+    const decoder = new TextDecoder();
+    assert.equal(code, 0, decoder.decode(stderr));
+    const text = decoder.decode(stdout);
+    assert.ok(text.trimEnd().split("\n").length <= 70, text);
+    for (const stream of ["heartbeat", "config", "ha", "storage", "join"]) {
+      assert.match(text, new RegExp(`^ {3}${stream} +(?!none yet)\\S`, "m"));
+    }
+  } finally {
+    place.remove();
+  }
+});
+
 for (const how of ["SIGINT", "output"] as const) {
   Deno.test(`pentad demo leaves nothing behind when it is interrupted: ${how}`, async () => {
     const place = new DemoPlace();

@@ -32,7 +32,8 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
       "--keep",
       "leave the cluster running until Ctrl-C, and print commands for inspecting it",
     )
-    .action(async ({ profile, keep = false }) => {
+    .option("--trace", "also print every event of both nodes")
+    .action(async ({ profile, keep = false, trace = false }) => {
       const { file, command: [program = "", ...words] } = cli.wiring;
       const { Demo } = await import("../../demo/demo.ts");
       const silent = cli.print.format === "json";
@@ -41,6 +42,7 @@ export function demoCommand(cli: Cli): CommandUnknownOpts {
         demo = new Demo({
           command: file === null ? [program, ...words] : [file],
           profile,
+          isTraced: trace,
           say: (line) => silent || cli.print.line(line),
         });
       } catch (error) {
