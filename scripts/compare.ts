@@ -2,7 +2,7 @@
  * `deno task compare --hosts pve1,pve2 [OPTIONS]`
  *
  * Gives the same commands of Proxmox VE to twin guests on its own storage, the reference, and on
- * pentad's, the candidate. It fails if they differ in a way that docs/proxmox-storage.md does not list.
+ * pentad's, the candidate. It fails if they differ in a way that docs/reference/proxmox-storage.md does not list.
  *
  *     --ssh COMMAND        reaches a host as root; `ssh -o BatchMode=yes root@%h`, where %h is its name
  *     --reference ID       local-lvm, or another storage of the type lvmthin or zfspool

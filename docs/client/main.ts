@@ -1,6 +1,6 @@
 /**
  * Builds a disk, a Redis database and a group through the API, moves them, and removes them. The
- * types come from the node's own OpenAPI document; docs/api.md shows how to generate them.
+ * types come from the node's own OpenAPI document; docs/reference/api.md shows how to generate them.
  *
  * `deno run -A main.ts SOCKET build NODE NODE [REDIS_PARAMS] | move NODE | remove`
  */

@@ -1,4 +1,9 @@
-/** The accepted differences from Proxmox VE's own storages. Each has a row in docs/proxmox-storage.md. @module */
+/**
+ * The accepted differences from Proxmox VE's own storages. Each has a row in
+ * docs/reference/proxmox-storage.md.
+ *
+ * @module
+ */
 
 export interface AcceptedDifference {
   /** The first cell of its row. */

@@ -13,7 +13,12 @@ if (missing !== null) console.log(`skipped  the manual's commands: ${missing}`);
 
 const DOCS = new URL("../../docs/", import.meta.url).pathname;
 /** In this order, because the commands of one page change what the next one finds. */
-const PAGES = ["operations", "simulate", "services", "configuration", "failures", "members"];
+const PAGES = [
+  ...["operations", "simulate", "services", "configuration", "failures"].map((name) =>
+    `reference/${name}`
+  ),
+  "members",
+];
 /** Commands that run until they are interrupted; here, after one second. */
 const ENDLESS = /^pentad (?:events -f|config watch)/;
 
@@ -58,7 +63,7 @@ function commandsIn(page: string): string[] {
 
 /** The file that the page about rehearsing shows. */
 function exampleFile(): string {
-  const page = Deno.readTextFileSync(`${DOCS}simulate.md`);
+  const page = Deno.readTextFileSync(`${DOCS}reference/simulate.md`);
   return /```json\n(.*?)```/s.exec(page)?.[1] ?? "";
 }
 

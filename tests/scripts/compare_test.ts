@@ -130,7 +130,9 @@ Deno.test("what pentad has made without a record is left over, and other devices
 });
 
 Deno.test("each accepted difference has its row in the manual, which quotes its refusal", () => {
-  const manual = Deno.readTextFileSync(new URL("../../docs/proxmox-storage.md", import.meta.url));
+  const manual = Deno.readTextFileSync(
+    new URL("../../docs/reference/proxmox-storage.md", import.meta.url),
+  );
   for (const { topic, refusal } of ACCEPTED_DIFFERENCES) {
     const row = manual.split("\n").find((line) => line.startsWith(`| ${topic} |`));
     assert.ok(row?.includes(refusal?.text ?? ""), topic);

@@ -39,7 +39,7 @@ const UNROUTED = [
 ].join(" ").split(" ").flatMap((text) => parseNetwork(text) ?? []);
 
 export const LINK_REMEDY = "connect the hosts by a private network or WireGuard " +
-  "(docs/encryption.md), and run pentad storage link INTERFACE";
+  "(docs/reference/encryption.md), and run pentad storage link INTERFACE";
 
 /** False for a host name, which says nothing about its network. */
 export function isPublicAddress(text: string): boolean {

@@ -114,7 +114,8 @@ export const PROBLEMS = {
   },
   "cli.no-counterpart": {
     title: "Cannot run this Proxmox VE command",
-    remedy: "use the suggested command instead; docs/coming-from.md lists all equivalents",
+    remedy:
+      "use the suggested command instead; docs/reference/coming-from.md lists all equivalents",
     status: 400,
     exit: EXIT.usage,
   },

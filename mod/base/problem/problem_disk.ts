@@ -34,7 +34,8 @@ export const DISK_PROBLEMS = {
   },
   "storage.no-link": {
     title: "Cannot replicate over that link",
-    remedy: "connect the hosts, or name another interface or network; see docs/encryption.md",
+    remedy:
+      "connect the hosts, or name another interface or network; see docs/reference/encryption.md",
     status: 409,
     exit: EXIT.failed,
   },

@@ -9,7 +9,7 @@ import { EXIT, type ProblemKind } from "./exit.ts";
 export const NOTIFY_PROBLEMS = {
   "notify.bad-target": {
     title: "Cannot accept that notification target",
-    remedy: "see pentad help notify set, and docs/monitoring.md",
+    remedy: "see pentad help notify set, and docs/reference/monitoring.md",
     status: 422,
     exit: EXIT.usage,
   },

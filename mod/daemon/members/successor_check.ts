@@ -93,7 +93,7 @@ function mustBeEncrypted(finding: EncryptionFinding, remedy: string): void {
   const exposure = describeExposure(finding);
   if (exposure === null) return;
   throw new Error(
-    `the data is encrypted, but ${exposure}; ${remedy} (docs/encryption.md); or accept that ` +
+    `the data is encrypted, but ${exposure}; ${remedy} (docs/reference/encryption.md); or accept that ` +
       `with --waive ${PLAIN_COPY}`,
   );
 }

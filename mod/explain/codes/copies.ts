@@ -29,7 +29,7 @@ export const COPIES: Explanations = {
     "a disk or database is replicated between addresses that the internet routes; without " +
     "encryption, anyone on the way can read and change the data",
     "the hosts shared no private network when it was set up, or an older version set it up",
-    "connect the hosts by a private network or WireGuard (docs/encryption.md), and run pentad " +
+    "connect the hosts by a private network or WireGuard (docs/reference/encryption.md), and run pentad " +
     "storage link INTERFACE",
   ],
   "config.bad-record": [
@@ -59,7 +59,7 @@ export const COPIES: Explanations = {
     "the resource will not start on this node, because using its copy would exceed the " +
     "permitted data loss",
     "the node with the current data is down, and the last snapshot received from it is too old",
-    "bring that node back to avoid losing data, or accept the loss as described in docs/disks.md",
+    "bring that node back to avoid losing data, or accept the loss as described in docs/reference/disks.md",
   ],
   "storage.copy-taken-over": [
     "the resource continues with this node's copy, and this node now sends snapshots to the others",

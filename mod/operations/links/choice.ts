@@ -78,7 +78,7 @@ export function describeLink({ hosts, addresses }: Link, kind: LinkRequest["kind
   const unless = kind === "database" ? " unless the servers use TLS" : "";
   return [
     `the data crosses a public network between ${ends}, UNENCRYPTED${unless}; to avoid that, ` +
-    "first connect the hosts by a private network or WireGuard (docs/encryption.md)",
+    "first connect the hosts by a private network or WireGuard (docs/reference/encryption.md)",
   ];
 }
 

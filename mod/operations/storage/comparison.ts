@@ -65,7 +65,9 @@ export function* compareEncryption(
     if (exposure === null) continue;
     const what = `${fact}, but ${exposure}`;
     if (isExposureWaived(key, waivers)) notes.push(`accepted: ${what}`);
-    else lacks.push(`${what}; ${remedy} (docs/encryption.md); or accept that with --waive ${key}`);
+    else {lacks.push(
+        `${what}; ${remedy} (docs/reference/encryption.md); or accept that with --waive ${key}`,
+      );}
   }
 
   if (lacks.length + notes.length === 0) {
@@ -81,7 +83,7 @@ function describeDoubts(sources: readonly EncryptionFinding[]): string[] {
   const subjects = firstOf(doubtful.map(({ subject }) => subject), NAMED_MAX);
   return [
     `pentad could not find out whether the data in ${subjects} is encrypted (${first.detail}); ` +
-    "if it is, see to it that both copies and the link are too (docs/encryption.md)",
+    "if it is, see to it that both copies and the link are too (docs/reference/encryption.md)",
   ];
 }
 

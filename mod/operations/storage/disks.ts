@@ -90,7 +90,7 @@ export function* mustKeepLinkEncrypted(
   throw new ProblemError(
     "storage.no-link",
     `${subject} is encrypted, but ${exposure}; connect the hosts with WireGuard ` +
-      `(docs/encryption.md); or accept that with --waive ${PLAIN_LINK}`,
+      `(docs/reference/encryption.md); or accept that with --waive ${PLAIN_LINK}`,
   );
 }
 

@@ -1,4 +1,4 @@
-/** Says what has become of a pair's services, in the words of the table in `docs/failures.md`. @module */
+/** Says what has become of a pair's services, in the words of the table in `docs/reference/failures.md`. @module */
 import type { PairOracle } from "./oracle.ts";
 import type { ServiceKind } from "./plan.ts";
 import { type PairStage, SERVICE_IDS } from "./stage.ts";

@@ -1,6 +1,6 @@
 /**
  * `deno task bench outage`: the outage that a client sees, under pentad, keepalived, Patroni and
- * Pacemaker. docs/performance.md describes the method.
+ * Pacemaker. docs/reference/performance.md describes the method.
  *
  * @module
  */

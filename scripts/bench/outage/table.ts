@@ -1,4 +1,4 @@
-/** Turns the results into the Markdown tables of docs/performance.md. @module */
+/** Turns the results into the Markdown tables of docs/reference/performance.md. @module */
 import { SECOND_RELEASE } from "../../../mod/base/build/build.ts";
 import {
   type Cell,

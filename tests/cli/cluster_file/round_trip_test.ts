@@ -6,7 +6,9 @@ import { createApp } from "../../../mod/api/mod.ts";
 import { cli, done } from "../world.ts";
 import { type Site, withSite } from "./world.ts";
 
-const MANUAL = Deno.readTextFileSync(new URL("../../../docs/cluster-file.md", import.meta.url));
+const MANUAL = Deno.readTextFileSync(
+  new URL("../../../docs/reference/cluster-file.md", import.meta.url),
+);
 const EXAMPLE = /```yaml\n([^]*?)```/.exec(MANUAL)?.[1] ?? "";
 const SECRET = "s3cr3t 'x";
 

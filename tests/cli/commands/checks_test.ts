@@ -77,7 +77,7 @@ Deno.test("ha check refuses what would not work, and writes nothing", async () =
 });
 
 Deno.test("the commands of the manual's page work", async () => {
-  const page = Deno.readTextFileSync(new URL("../../../docs/checks.md", import.meta.url));
+  const page = Deno.readTextFileSync(new URL("../../../docs/reference/checks.md", import.meta.url));
   await withWeb(async (run, { node, cli }) => {
     done(await run("ha add ip:10.0.0.5"));
     for (const [, line = ""] of page.matchAll(/^pentad ([^#\n]*)/gm)) {

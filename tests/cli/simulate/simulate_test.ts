@@ -469,8 +469,10 @@ Deno.test("live cluster: dead nodes stay dead in a simulation, and a learner has
   });
 });
 
-Deno.test("docs/simulate.md: the example runs as described, and contains every kind of event", async () => {
-  const text = Deno.readTextFileSync(new URL("../../../docs/simulate.md", import.meta.url));
+Deno.test("docs/reference/simulate.md: the example runs as described, and contains every kind of event", async () => {
+  const text = Deno.readTextFileSync(
+    new URL("../../../docs/reference/simulate.md", import.meta.url),
+  );
   const blockOf = (kind: string) => text.split(`\`\`\`${kind}\n`)[1]?.split("\n```")[0] ?? "";
   const { out } = done(await cli(["simulate", "-"], { input: blockOf("json") }));
   assert.equal(out.trimEnd(), blockOf("text"));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { allRoutes } from "../../../mod/api/mod.ts";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
 
-const PAGE = Deno.readTextFileSync(new URL("../../../docs/api.md", import.meta.url));
+const PAGE = Deno.readTextFileSync(new URL("../../../docs/reference/api.md", import.meta.url));
 
 /** Runs the first example of the manual, as written but for the path of the socket. */
 async function runExample(node: LocalNode): Promise<void> {

@@ -6,7 +6,10 @@ import { type Application, whileWriting } from "./application.ts";
 import { LIMIT_S, type Pair } from "./debian_pair.ts";
 
 export const [A, B] = [0, 1];
-export const [PROTECT = "", UNPROTECT = ""] = shellBlocks("databases.md", "Protect a database");
+export const [PROTECT = "", UNPROTECT = ""] = shellBlocks(
+  "reference/databases.md",
+  "Protect a database",
+);
 
 export function untilProtectedOn(pair: Pair, at: number): Promise<void> {
   const name = pair.names[at];

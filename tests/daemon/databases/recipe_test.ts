@@ -13,7 +13,9 @@ const VERSION = BIN?.split("/").at(-2) ?? "";
 
 /** Returns the shell blocks of a section, with this host's version of PostgreSQL. */
 function blocksOf(heading: string): readonly string[] {
-  return shellBlocks("databases.md", heading).map((block) => block.replace(/\b15\b/g, VERSION));
+  return shellBlocks("reference/databases.md", heading).map((block) =>
+    block.replace(/\b15\b/g, VERSION)
+  );
 }
 
 function isProtectedOn(node: string) {

@@ -68,7 +68,10 @@ function answers(world: World, host: string, status: number, token = ""): Promis
 
 /** Runs a section of the manual on the first node, and returns what it printed. */
 async function follow({ cluster, network, floating }: World, heading: string): Promise<string> {
-  const script = shellBlocks("console.md", heading).join("").replaceAll("10.0.0.5", floating);
+  const script = shellBlocks("reference/console.md", heading).join("").replaceAll(
+    "10.0.0.5",
+    floating,
+  );
   assert.notEqual(script, "");
   const prelude = 'set -eo pipefail; program=("$@"); pentad() { "${program[@]}" "$@"; }\n';
   const words = [...pentad(), "--socket", cluster.node(0).socket, "--wait", "120"];

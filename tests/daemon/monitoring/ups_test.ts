@@ -25,7 +25,9 @@ async function appears(path: string): Promise<void> {
 }
 
 function recipe(): string {
-  const manual = Deno.readTextFileSync(new URL("../../../docs/operations.md", import.meta.url));
+  const manual = Deno.readTextFileSync(
+    new URL("../../../docs/reference/operations.md", import.meta.url),
+  );
   const [lines = ""] = /^RUN_AS_USER root\n[^`]+/m.exec(manual) ?? [];
   // Only a program that is found through PATH can be replaced, and the real one stops this host.
   assert.match(lines, /^SHUTDOWNCMD [^/]+$/m);

@@ -49,7 +49,7 @@ async function addLarge(site: Site): Promise<void> {
     /may hold the data of a removed disk/,
   );
   await site.run(first, "lvremove -y pve/pentad-old");
-  await site.run(first, shellBlocks("disks.md", "Thin pools").join());
+  await site.run(first, shellBlocks("reference/disks.md", "Thin pools").join());
   await site.untilProtected(first);
   for (const node of site.nodes) assert.ok(await measureMiB(site, node) < 5);
   await site.run(

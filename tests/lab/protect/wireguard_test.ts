@@ -1,4 +1,4 @@
-/** The recipe of docs/encryption.md, word for word, with real DRBD and with Redis, which has no TLS. */
+/** The recipe of docs/reference/encryption.md, word for word, with real DRBD and with Redis, which has no TLS. */
 import assert from "node:assert/strict";
 import { labMissing } from "../../../scripts/lab/missing.ts";
 import { until } from "../../../scripts/lab/shell.ts";
@@ -58,7 +58,7 @@ pentad protect redis --link ${PUBLIC_NET}.0/24 --yes`,
 }
 
 async function followRecipe(site: Site): Promise<void> {
-  const [onA, onB, keys, tunnel, move = ""] = shellBlocks("encryption.md", "WireGuard");
+  const [onA, onB, keys, tunnel, move = ""] = shellBlocks("reference/encryption.md", "WireGuard");
   for (const block of [keys, tunnel]) {
     await Promise.all(site.nodes.map((node, at) => site.run(node, `${[onA, onB][at]}${block}`)));
   }

@@ -63,7 +63,10 @@ export class Shop {
 
   async open(): Promise<void> {
     const { machines } = this;
-    const [both = "", first = "", second = "", add = ""] = shellBlocks("databases.md", "PostgreSQL")
+    const [both = "", first = "", second = "", add = ""] = shellBlocks(
+      "reference/databases.md",
+      "PostgreSQL",
+    )
       .map((block) =>
         block.replace(/\b15\b/g, VERSION).replace("10.0.0.5", ADDRESS)
           .replace("-h nodeA", `-h ${machines.address(0)}`).replace("nodeA,nodeB", "h1,h2")

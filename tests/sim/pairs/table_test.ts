@@ -1,4 +1,4 @@
-/** Plays each row of "What survives what" in `docs/failures.md`, and compares the outcome with it. */
+/** Plays each row of "What survives what" in `docs/reference/failures.md`, and compares the outcome with it. */
 import assert from "node:assert/strict";
 import { coverOrders, historyOf, listOrders } from "../../../mod/sim/pairs/orders.ts";
 import { drawLayout } from "../../../mod/sim/pairs/plan.ts";
@@ -15,7 +15,7 @@ const NAMES: Readonly<Record<string, PairToggle>> = {
 };
 const NO_WITNESS = "without a witness: ";
 
-const page = Deno.readTextFileSync(new URL("../../../docs/failures.md", import.meta.url));
+const page = Deno.readTextFileSync(new URL("../../../docs/reference/failures.md", import.meta.url));
 const section = page.split("\n## ").find((each) => each.startsWith("What survives what")) ?? "";
 const rows = section.split("\n").filter((line) => line.startsWith("|")).slice(2)
   .map((line) => line.split("|").slice(1, -1).map((cell) => cell.trim()));

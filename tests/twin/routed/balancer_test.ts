@@ -75,10 +75,10 @@ async function setUp(bed: Bed): Promise<void> {
     pentad protect postgresql --yes || [ $? = 3 ]; pentad ha set ocf:postgresql --failback 0`,
   );
   assert.equal(await ask(bed, "nodeA"), "000");
-  await rack.must("nodeA", shellBlocks("networks.md", "A health URL").join(""));
+  await rack.must("nodeA", shellBlocks("reference/networks.md", "A health URL").join(""));
   await expect("the standby says 503", async () => await ask(bed, "nodeB") === "503");
   await expect("the writer says 200", async () => await ask(bed, "nodeA") === "200");
-  const recipe = shellBlocks("networks.md", "HAProxy").join("")
+  const recipe = shellBlocks("reference/networks.md", "HAProxy").join("")
     .replaceAll("192.0.2.1", rack.address("nodeA")).replaceAll("192.0.2.2", rack.address("nodeB"));
   await Deno.copyFile(new URL("prober.py", import.meta.url), `${rack.given}/prober.py`);
   await rack.must(

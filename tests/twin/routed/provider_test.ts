@@ -43,7 +43,7 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async ()
 
 async function protect(bed: Bed): Promise<void> {
   const { rack } = bed;
-  const [script = "", line = ""] = shellBlocks("networks.md", "Hetzner Cloud");
+  const [script = "", line = ""] = shellBlocks("reference/networks.md", "Hetzner Cloud");
   for (const [at, node] of NODES.entries()) {
     await rack.must(
       node,

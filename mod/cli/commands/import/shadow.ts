@@ -58,7 +58,7 @@ function reportCommand(cli: Cli): CommandUnknownOpts {
       if (report.nodes.length === 2 && setup.witness) {
         cli.print.note(
           "the results for pentad assume a third vote, which a two-node cluster needs " +
-            "(docs/witness.md)",
+            "(docs/reference/witness.md)",
         );
       }
     });

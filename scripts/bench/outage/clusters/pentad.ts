@@ -198,7 +198,7 @@ function isReady(status: StatusDocument): boolean {
     databases.every(({ current }) => current.length === nodes.length);
 }
 
-/** The recipe of docs/databases.md, after what the installation of the package does. */
+/** The recipe of docs/reference/databases.md, after what the installation of the package does. */
 async function installPostgresql([first, ...others]: Site["nodes"]): Promise<void> {
   const { VERSION, CONFIGURATION, DATA, PASSWORD, CLIENT_ACCESS, CLIENT_SCHEMA } = postgresql;
   const prepare = `
