@@ -14,6 +14,7 @@ import { findLastSuccess, type JobEntry, type JobGrant, type JobRecord } from ".
 export const RESERVED_UNTIL = 2 ** 46;
 /** The next host waits this long for the holder's runs. The two clocks may differ by as much. */
 export const GRANT_WAIT_MS = 60_000;
+const REVOKED_ID = "revoked";
 
 /** Returns the form in which the tree stores a record while a host holds the grant. */
 export function reserveDueTimes(record: JobRecord, grant: JobGrant): JobRecord {
@@ -21,7 +22,17 @@ export function reserveDueTimes(record: JobRecord, grant: JobGrant): JobRecord {
   return { ...record, entries, grant };
 }
 
-/** Ends a grant that its holder has not given back. Each due time that has passed counts as run. */
+/**
+ * Returns the record with a grant that no host holds any more; null if it has no other. The due times
+ * stay reserved, so it does no harm if this change lands after the service has returned to the holder.
+ */
+export function revokeGrant(record: JobRecord): JobRecord | null {
+  const { grant } = record;
+  if (grant === undefined || grant.id === REVOKED_ID) return null;
+  return { ...record, grant: { ...grant, id: REVOKED_ID } };
+}
+
+/** Ends a grant that has been revoked. Each due time that has passed counts as run. */
 export function writeOffGrant({ grant, ...record }: JobRecord, now: number): JobRecord {
   if (grant === undefined) return record;
 

@@ -68,7 +68,11 @@ export class JobRecordStore {
     const note = this.#findNote(this.#parts.readStored());
     if (!note?.isHeld) {
       const stored = next.grant ? reserveDueTimes(next, next.grant) : next;
-      return await this.#parts.commit(() => isCurrent() ? stored : null, reason);
+      // A grant whose commit went unanswered may appear meanwhile, and `next` would give it back.
+      return await this.#parts.commit(
+        () => isCurrent() && !this.holdsGrant ? stored : null,
+        reason,
+      );
     }
     if (!isCurrent()) return false;
     if (JSON.stringify(next) === JSON.stringify(before)) return true;

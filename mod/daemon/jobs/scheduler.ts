@@ -1,6 +1,6 @@
 /** Claims and starts the runs of one job while its service is here, and records how they end. @module */
 import type { ResourceId } from "../../base/id.ts";
-import { GRANT_WAIT_MS, writeOffGrant } from "../../base/jobs/grant.ts";
+import { GRANT_WAIT_MS, revokeGrant, writeOffGrant } from "../../base/jobs/grant.ts";
 import {
   claimRun,
   endRun,
@@ -80,6 +80,14 @@ export class Scheduler {
     while (isActive()) {
       const before = read();
       if (this.#awaitsGrant(before)) return;
+      const revoked = revokeGrant(before);
+      if (revoked !== null) {
+        if (await replace(before, revoked, `job ${nameJob(source)}: ${node} revokes a grant`)) {
+          continue;
+        }
+        return;
+      }
+
       const job = await this.#readJob(before);
       const view = {
         ...job,

@@ -82,6 +82,19 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   },
   {
     ...GRANTS,
+    name: "jobs: an ordinary commit drops a grant that has arrived late",
+    find: "isCurrent() && !this.holdsGrant",
+    put: "isCurrent()",
+  },
+  {
+    ...GRANTS,
+    name: "jobs: a grant is written off without being revoked first",
+    file: "daemon/jobs/scheduler.ts",
+    find: "revoked !== null",
+    put: "false",
+  },
+  {
+    ...GRANTS,
     name: "jobs: an outdated note counts",
     find: "note.serial >= grant.serial",
     put: "true",

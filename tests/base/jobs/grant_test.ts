@@ -112,7 +112,8 @@ class Host {
     const land = () => {
       if (world.versions.length - 1 === applied) world.versions.push(JSON.stringify(next));
     };
-    if (contact === "late") world.late.push(land);
+    // An older version ends a grant in one step, so it must not be overtaken by the service's return.
+    if (contact === "late" && !this.isOld) world.late.push(land);
     else land();
     if (contact !== "majority") throw new ProblemError("config.unknown-outcome", "");
     this.#catchUp();
@@ -213,7 +214,7 @@ Deno.test("no due time and no request runs twice, with or without a majority", a
       assert.equal(world.stored.entries[0]?.last?.outcome, "succeeded");
     },
   );
-  await fc.assert(property, { seed: testSeed(), numRuns: 200 });
+  await fc.assert(property, { seed: testSeed(), numRuns: 300, endOnFailure: true });
 });
 
 Deno.test("the holder of the grant runs each due time alone, and no other host does", async () => {
@@ -294,6 +295,35 @@ Deno.test("a host that has proposed to give the grant back runs nothing alone", 
   world.move("b");
   await world.pass(0, ["b"]);
   assert.equal(world.starts.length, 1);
+});
+
+Deno.test("a grant that arrives late is not dropped by the commit that discovers it", async () => {
+  const world = Object.assign(new World(), { needsGrant: false });
+  const { a } = world.hosts;
+  await world.pass(0);
+  world.needsGrant = true;
+  a.contact = "unanswered";
+  await world.pass(0);
+  await world.pass(MINUTE);
+
+  a.contact = "none";
+  assert.equal(await world.pass(MINUTE), 1);
+  a.contact = "majority";
+  assert.equal(await world.pass(0), 0);
+});
+
+Deno.test("a write-off that lands after the service has returned repeats nothing", async () => {
+  const world = await isolateHolder();
+  world.hosts.b.contact = "late";
+  world.move("b");
+  await world.pass(0);
+  await world.pass(GRANT_WAIT_MS);
+  world.move("a");
+  world.late.shift()?.();
+
+  assert.equal(await world.pass(MINUTE), 1);
+  world.hosts.a.contact = "majority";
+  assert.equal(await world.pass(0), 0);
 });
 
 Deno.test("a note from a restored disk gives no right", async () => {
