@@ -34,6 +34,7 @@ exec unshare --mount sh -ec '
   mount -t overlay none -o "lowerdir=/etc,upperdir=$host/etc/upper,workdir=$host/etc/work" /etc
   rm -rf /etc/crontab /etc/cron.* /etc/pam.d/cron; mkdir /etc/cron.d
   mount --bind "$host/cron.d" /etc/cron.d
+  if [ -e "$host/pentad" ]; then while [ "$1" != daemon ]; do shift; done; set -- "$host/pentad" "$@"; fi
   PATH=/usr/local/sbin:$PATH exec "$@"' "$0" "$@"`;
 
 const PLAN = {
@@ -90,6 +91,20 @@ export class JobPair {
     );
   }
 
+  /** Has nodeB's daemon run another executable. Must precede {@link form}. */
+  setStandbyExecutable(file: string): void {
+    Deno.mkdirSync(`${this.folder}/nodeB`);
+    Deno.symlinkSync(file, `${this.folder}/nodeB/pentad`);
+  }
+
+  /** Gives the job other times than every minute, on both hosts. */
+  reschedule(times: string): void {
+    for (const { name } of this.cluster.nodes) {
+      const text = Deno.readTextFileSync(`${this.folder}/${name}/cron.d/backup`);
+      this.#write(`${name}/cron.d/backup`, text.replace("* * * * *", times));
+    }
+  }
+
   async store(path: string, text: string): Promise<void> {
     await this.a.run("config", "set", path, "--file", this.#write("upload", text));
   }
@@ -112,6 +127,14 @@ export class JobPair {
       const last = jobs?.[0]?.entries[0]?.last;
       return this.listRuns().length > length && !!last && last.started_at > since;
     }, PATIENCE_MS);
+  }
+
+  /** Has all notifications appended to a file, and returns a function that reads it. */
+  async collectNotifications(): Promise<() => string> {
+    const file = this.#write("notifications", "");
+    const command = this.#write("notify", `#!/bin/sh\ncat >> ${file}\n`, 0o755);
+    await this.a.run("notify", "set", "pager", "script", `command=${command}`);
+    return () => Deno.readTextFileSync(file);
   }
 
   /** Makes the job's runs fail, or succeed again. */

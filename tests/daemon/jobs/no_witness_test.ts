@@ -11,6 +11,7 @@ Deno.test("a job runs while the standby is off, also under a new daemon, and nev
   await using pair = new JobPair();
   const { a, b } = pair;
   await pair.form();
+  const readNotifications = await pair.collectNotifications();
   await pair.awaitRun(a);
   assert.doesNotMatch((await a.cli("status", "--full")).stdout, /the job/);
 
@@ -24,6 +25,11 @@ Deno.test("a job runs while the standby is off, also under a new daemon, and nev
   await pair.awaitRun(a);
   assert.match((await a.cli("status")).stdout, /the job backup of shop has failed on nodeA/);
   assert.match(await a.run("job", "list"), /failed on nodeA: exit status 7/);
+  await a.until(
+    "it is notified",
+    () => /backup of shop has failed/.test(readNotifications()),
+    PATIENCE_MS,
+  );
 
   await b.start();
   await b.until(
@@ -43,6 +49,7 @@ Deno.test("a job that waits says so, and one that is overdue is a warning and a 
   await using pair = new JobPair();
   const { a, b } = pair;
   await pair.form();
+  const readNotifications = await pair.collectNotifications();
   await pair.awaitRun(a);
   const readMetrics = async () => await (await b.api("GET", "/metrics")).text();
   assert.match(await readMetrics(), /^pentad_job_overdue\{name="backup",service="shop"\} 0$/m);
@@ -67,6 +74,11 @@ Deno.test("a job that waits says so, and one that is overdue is a warning and a 
   assert.match(stdout, /the job backup of shop is overdue since .*: HA is disarmed/);
   assert.match(await b.run("job", "list"), /overdue since .*; last run: succeeded/);
   assert.match(await readMetrics(), /^pentad_job_overdue\{.*\} 1$/m);
+  await a.until(
+    "it is notified",
+    () => /backup of shop is overdue/.test(readNotifications()),
+    PATIENCE_MS,
+  );
 
   await a.run("ha", "arm");
   await pair.awaitRun(a);
