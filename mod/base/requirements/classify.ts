@@ -10,6 +10,7 @@ import type { MovingDirectory, Outline } from "./inspector_calls.ts";
 import {
   findHome,
   findPersonalHome,
+  hasLogDirectoryName,
   holdsLogins,
   HOST_OWN,
   isConfiguration,
@@ -21,7 +22,7 @@ import {
 } from "./places.ts";
 import { matchesWaiver } from "./record.ts";
 import { PROTECT_WHOLE_SERVER, quoteForPasting } from "./remedies.ts";
-import type { Requirement } from "./requirement.ts";
+import type { Finding, Requirement } from "./requirement.ts";
 
 /**
  * `owns`: the directory comes with its package or unit. `names`: its configuration or unit has the path.
@@ -126,8 +127,17 @@ function classifyPlace(used: UsedPath, subject: Subject): Disposition {
     : `${untrustedLink}, a link that a user could have placed, leads to`;
   const what = `${how} ${home}, which does not move with it`;
   const remedy = adviseProtect(subject, isTaken ? [] : [chooseOption(home), home]);
-  const need = { kind: "unreplicated", key: home, what, remedy } as const;
+  const finding = describeLogDirectory(used) ?? { key: home, what };
+  const need = { kind: "unreplicated", ...finding, remedy } as const;
   return isTaken ? { need, ...nominate(home, subject) } : { need };
+}
+
+/** The key is this directory and not its home, so that a waiver for real logs hides no other write. */
+function describeLogDirectory({ path, use, type }: UsedPath): Pick<Finding, "key" | "what"> | null {
+  if (use !== "writes" || type === "file" || !hasLogDirectoryName(path)) return null;
+  const what =
+    `it writes to ${path}, which does not move with it, and may hold data as well as logs`;
+  return { key: path, what };
 }
 
 function classifyHomeless(used: UsedPath, subject: Subject): Disposition {

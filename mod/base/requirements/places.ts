@@ -36,16 +36,15 @@ const HARMLESS_TREES = [
   /^\/(etc\/pve|(etc|opt|var\/(cache|lib|spool))\/pentad(-\w+)?)(\/|$)/,
 ];
 
-/** The suffix alone would also match the write-ahead logs of databases. */
+/** Such a file may be a write-ahead log, so its name only decides how it is reported. */
 const LOG_FILE = /(?<=\/logs?\/)[^/]+\.log(\.\d+)?$/;
 
 const HARMLESS_FILES = [
   // The host's identity. Accounts are compared one by one instead.
   /^\/etc\/(hostid|hostname|hosts|machine-id|fstab|mtab|debian_version|default\/locale)$/,
   /^\/etc\/((resolv|nsswitch|host|gai|locale)\.conf|passwd|group|g?shadow|sub[ug]id)$/,
-  /^\/(etc\/ld\.so|usr\/.*)\.cache$/,
-  /\.pid$/,
-  LOG_FILE,
+  // The scripts of packages generate these.
+  /^\/(etc\/ld\.so|usr\/(?!local\/).*)\.cache$/,
 ];
 
 /** Each host generates these, so they only have to exist. */
@@ -79,13 +78,23 @@ export function isHarmless(path: string): boolean {
   return isHarmlessTree(path) || HARMLESS_FILES.some((rule) => rule.test(path));
 }
 
-/** Returns the place of a log, by a name that no rotation changes; null for any other file. */
+/** Returns the place of a file that looks like a log, by a name that no rotation changes; else null. */
 export function findLogPlace(path: string): string | null {
   const [, top, below] = /^(\/var\/log\/(?:private\/)?[^/]+)(\/)?/.exec(path) ?? [];
   if (top !== undefined) {
     return below ? top : top.replace(/\.\d(\.gz)?$/, "").replace(/\d{2}.*/, "*");
   }
   return LOG_FILE.test(path) && !isHarmlessTree(path) ? path.replace(LOG_FILE, "*.log") : null;
+}
+
+/** Returns true for a directory that is named like one for logs. It may hold data all the same. */
+export function hasLogDirectoryName(path: string): boolean {
+  return /\/logs?$/.test(path);
+}
+
+/** Returns true for a file that is named like one with a process ID. Only its content proves that. */
+export function hasPidFileName(path: string): boolean {
+  return path.endsWith(".pid");
 }
 
 /** Some programs keep records or state among their logs, and only the name tells these apart. */

@@ -1,5 +1,12 @@
 /** The files that a service was seen to use, in bounded memory. Pure. @module */
-import { findHome, findLogPlace, isHarmless, isHarmlessTree, stripFileName } from "./places.ts";
+import {
+  findHome,
+  findLogPlace,
+  hasPidFileName,
+  isHarmless,
+  isHarmlessTree,
+  stripFileName,
+} from "./places.ts";
 
 /** With more files read in a home, the service counts as using all of it. */
 export const READS_PER_HOME_MAX = 40;
@@ -12,7 +19,7 @@ export type Silence = "opens" | "opens in the directory" | "file" | "directory";
 export class Sightings {
   /** Files, directories that were opened, and homes in which many were read. */
   readonly read = new Set<string>();
-  /** Homes, because the file may be renamed; files without a home; and the places of logs. */
+  /** Homes, because the file may be renamed; files without a home; PID files; and the places of logs. */
   readonly written = new Set<string>();
   barriers: readonly string[] = [];
   isFull = false;
@@ -22,14 +29,15 @@ export class Sightings {
     const directory = stripFileName(path);
     const log = findLogPlace(path);
     if (log === null && isHarmless(path)) return isHarmlessTree(directory) ? "directory" : "file";
-    const home = findHome(directory, this.barriers);
+    // The survey looks into such a file, and only then does its home count.
+    const home = hasPidFileName(path) ? null : findHome(directory, this.barriers);
     if (home !== null && this.written.has(home)) return "directory";
     if (this.read.size + this.written.size >= SIGHTINGS_MAX) {
       this.isFull = true;
       return "directory";
     }
 
-    if (log !== null) {
+    if (log !== null && (isHarmless(path) || (isWrite && home !== null))) {
       if (isWrite) this.written.add(log);
       return isWrite ? "file" : "opens";
     }

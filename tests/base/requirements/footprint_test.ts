@@ -106,7 +106,11 @@ const DISPOSITIONS:
   readonly (readonly [UsedPath["use"], string, string, string, Partial<UsedPath>?])[] = [
     ["writes", "/srv/shop/a", "", ""],
     ["writes", "/var/log/shop/a", "", ""],
-    ["writes", "/opt/shop/logs/a.log", "", ""],
+    ["writes", "/opt/shop/logs/a.log", "run pentad protect shop", "/opt/shop"],
+    ["writes", "/opt/shop/logs", "run pentad protect shop", "/opt/shop", FOLDER],
+    ["writes", "/opt/shop/patients.pid", "run pentad protect shop", "/opt/shop"],
+    ["writes", "/usr/local/var/shop/a.cache", "run pentad protect shop", "/usr/local/var/shop"],
+    ["reads", "/usr/lib/x86_64-linux-gnu/gconv/gconv-modules.cache", "", ""],
     ["writes", "/opt/shop/db/000003.log", "run pentad protect shop", "/opt/shop"],
     ["writes", "/var/cache/shop/a", "run pentad protect shop", ""],
     ["writes", "/var/spool/other/a", "run pentad protect shop --data /var/spool/other", "", OTHERS],

@@ -6,7 +6,12 @@ import { hasLogName } from "../../../mod/base/requirements/places.ts";
 import { Sightings } from "../../../mod/base/requirements/sightings.ts";
 import { readResources } from "../../../mod/ha/mod.ts";
 import { Coverage } from "../../../mod/host/linux/footprint/coverage.ts";
-import { holdsFiles, keepFilled, walkTree } from "../../../mod/host/linux/footprint/files.ts";
+import {
+  holdsFiles,
+  isPidFile,
+  keepFilled,
+  walkTree,
+} from "../../../mod/host/linux/footprint/files.ts";
 import { listManagedPaths } from "../../../mod/operations/protect/watch.ts";
 
 Deno.test("a path is found after any number of others", () => {
@@ -26,6 +31,36 @@ Deno.test("the places of logs stay the same when the logs are rotated", () => {
     assert.equal(sightings.add("/var/log/other/a.log", false), "opens");
     for (const file of files) assert.equal(sightings.add(file, true), "file");
     assert.deepEqual([...sightings.written, ...sightings.read], [place]);
+  }
+});
+
+Deno.test("outside /var/log, a log counts when it is read, and by itself if it has no home", () => {
+  const sightings = new Sightings();
+  sightings.add("/srv/queue/log/1.log", false);
+  sightings.add("/usr/share/queue/log/1.log", true);
+  assert.deepEqual([[...sightings.read], [...sightings.written]], [
+    ["/srv/queue/log/1.log"],
+    ["/usr/share/queue/log/1.log"],
+  ]);
+});
+
+Deno.test("a PID file is told by its content", () => {
+  const top = Deno.makeTempDirSync();
+  try {
+    const rows = [
+      ["a.pid", "4711\n", true],
+      ["a.pid", "", true],
+      ["a.pid", "Ann 1970\n", false],
+      ["a.pid", "1\n2\n", false],
+      ["a.pid", "1".repeat(100), false],
+      ["counter", "4711\n", false],
+    ] as const;
+    for (const [name, text, expected] of rows) {
+      Deno.writeTextFileSync(`${top}/${name}`, text);
+      assert.equal(isPidFile(`${top}/${name}`), expected, text);
+    }
+  } finally {
+    Deno.removeSync(top, { recursive: true });
   }
 });
 

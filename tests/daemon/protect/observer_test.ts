@@ -1,7 +1,7 @@
 /** What the inspector sees of a unit, with the real kernel and the systemd of Debian 12 and 13. */
 import assert from "node:assert/strict";
 import { identifyRequirement } from "../../../mod/base/requirements/compare.ts";
-import type { Survey } from "../../../mod/base/requirements/inspector_calls.ts";
+import type { Outline, Survey } from "../../../mod/base/requirements/inspector_calls.ts";
 import { NOTHING_OBSERVED } from "../../../mod/base/requirements/record.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
@@ -51,6 +51,7 @@ for (const [version, provideRoot] of [[12, provideFormerRoot], [13, provideDebia
         expectOwnAccesses,
         expectOnlyCrediblePaths,
         expectHiddenAccesses,
+        expectNamesToProveNothing,
         expectDataAtRest,
         expectHomesForHelpers,
         expectLargeConfiguration,
@@ -61,6 +62,37 @@ for (const [version, provideRoot] of [[12, provideFormerRoot], [13, provideDebia
     }
   });
 }
+
+/** Each unit, and the directories that its packages have for its data and configuration. */
+const SERVERS = {
+  "nginx": ["/etc/nginx", "/var/lib/nginx", "/var/www"],
+  "postgresql@17-main": ["/etc/postgresql", "/var/lib/postgresql"],
+  "mariadb": ["/etc/mysql", "/var/lib/mysql"],
+  "redis-server": ["/etc/redis", "/var/lib/redis"],
+};
+const QUIET = "the logs and PID files of Debian's servers are no finding";
+Deno.test({ name: QUIET, ignore: isSkipped(QUIET, missing) }, async () => {
+  await using host = await InspectedHost.make(await provideDebianRoot());
+  await host.sh("mount --make-rshared /");
+  for (const [name, moving] of Object.entries(SERVERS)) {
+    const directories = moving.map((path) => ({ path, role: "data" } as const));
+    const outline = { ...outlineUnit(name), directories };
+    await host.sh(
+      `cd /run/systemd/system; mkdir -p $1.service.d
+      printf '%s\\n' [Service] PrivateMounts=yes > $1.service.d/own.conf; systemctl daemon-reload`,
+      name,
+    );
+    await host.call("observe", [outline], MANAGED);
+    await host.sh("systemctl restart $1", name);
+
+    const survey = await host.call("survey", outline, NOTHING_OBSERVED);
+    const open = survey.requirements.filter((need) =>
+      /unreplicated|doubt/.test(need.kind) || /\.(log|pid)$/.test(identifyRequirement(need))
+    );
+    assert.deepEqual([open, survey.candidates], [[], []], name);
+    await host.sh("systemctl stop $1", name);
+  }
+});
 
 /** While the host's mounts are private, as in a container, no unit gets mounts of its own. */
 async function expectDoubtUnlessObserved(host: InspectedHost): Promise<void> {
@@ -173,6 +205,46 @@ async function expectHiddenAccesses(host: InspectedHost): Promise<void> {
   );
   const logs = (await survey()).observed.written.filter((path) => path.startsWith("/var/log"));
   assert.deepEqual(logs, ["/var/log/shop", "/var/log/shop-*", "/var/log/till"]);
+}
+
+/** A queue keeps its only data in a write-ahead log. A real log and a real PID file are the controls. */
+async function expectNamesToProveNothing(host: InspectedHost): Promise<void> {
+  const { order, survey, awaitLine } = bindShop(host);
+  await host.call("observe", [OUTLINE], MANAGED);
+  await host.sh(`systemctl restart shop; cd /srv; mkdir -p queue/log replay/log clinic daemon
+    echo order > replay/log/000001.log`);
+  await survey();
+
+  await order("echo $$ > daemon/shop.pid; echo started >> /var/log/shop/a.log");
+  await order("cat replay/log/000001.log; echo 'Ann 1970' > clinic/patients.pid");
+  await order("echo order >> queue/log/000001.log");
+  const others = ["content /srv/replay/log/000001.log", "unreplicated /srv/clinic"];
+  assert.deepEqual(await awaitLine("unreplicated /srv/queue/log"), [
+    ...others,
+    "unreplicated /srv/queue/log",
+  ]);
+  const withDisk = { ...OUTLINE, root: "/var/lib/pentad-services/shop" };
+  const { candidates, requirements } = await host.call("survey", withDisk, NOTHING_OBSERVED);
+  assert.deepEqual(candidates.map(({ path }) => path), ["/srv/clinic", "/srv/queue"]);
+  assert.match(
+    JSON.stringify(requirements),
+    /data as well as logs","remedy":"run pentad protect shop"/,
+  );
+
+  // A waiver for the logs leaves the rest of their home in sight.
+  await order("mkdir queue/state; echo 1 > queue/state/a");
+  await awaitLine("unreplicated /srv/queue");
+
+  // Version 0.4.0 has recorded only the pattern.
+  await host.call("observe", []);
+  const earlier = { ...NOTHING_OBSERVED, written: ["/srv/queue/log/*.log"] };
+  const judge = async (change: Partial<Outline>) => {
+    const found = await host.call("survey", { ...OUTLINE, ...change }, earlier);
+    return [listPaths(found), found.candidates.map(({ path }) => path)];
+  };
+  assert.deepEqual(await judge({}), [["unreplicated /srv/queue/log"], ["/srv/queue"]]);
+  assert.deepEqual(await judge({ directories: [{ path: "/srv/queue", role: "data" }] }), [[], []]);
+  assert.deepEqual((await judge({ waived: ["/srv/queue/log"] }))[1], []);
 }
 
 /** No client has touched any of these files. */

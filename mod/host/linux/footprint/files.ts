@@ -1,4 +1,5 @@
 /** Bounded looks at files that may change or vanish at any moment. @module */
+import { hasPidFileName } from "../../../base/requirements/places.ts";
 import { cString, openLibc } from "../../ffi/libc.ts";
 import { smallText } from "../fs/files.ts";
 
@@ -13,6 +14,7 @@ const DIRECTORY_BYTES = { min: 256 * 1024, perEntry: 200 } as const;
 const LASTING_MS = 300;
 /** The runtime has a file's time of change in whole seconds. */
 const FRESH_MS = 2000;
+const PID_FILE_BYTES_MAX = 32;
 const CACHED_MAX = 50_000;
 const LINK_BUFFER = new Uint8Array(4096);
 const DECODER = new TextDecoder();
@@ -61,6 +63,13 @@ export function readHead(path: string, bytes: number): string {
 export function readText(path: string): string {
   const text = attempt(() => smallText(path, TEXT_BYTES_MAX)) ?? "";
   return text.includes("\0") ? "" : text;
+}
+
+/** Returns true for a file `*.pid` that holds nothing but a number, which no other host would miss. */
+export function isPidFile(path: string): boolean {
+  const info = hasPidFileName(path) ? statFile(path) : null;
+  if (!info?.isFile || info.size > PID_FILE_BYTES_MAX) return false;
+  return /^\s*\d*\s*$/.test(attempt(() => smallText(path, PID_FILE_BYTES_MAX)) ?? "unreadable");
 }
 
 export interface Entry {

@@ -16,6 +16,7 @@ import {
   isConfiguration,
   isHarmless,
   isWithin,
+  stripFileName,
 } from "../../../base/requirements/places.ts";
 import type { Observed } from "../../../base/requirements/record.ts";
 import { Sightings } from "../../../base/requirements/sightings.ts";
@@ -155,8 +156,11 @@ function addSeen(
     !sample.files.keys().some((open) => isWithin(open, path));
   const logs = new Set(own.logs.filter((path) => holdsFiles(path)));
   for (const path of new Set([...sightings.written, ...earlier.written])) {
-    if (isHarmless(path)) logs.add(path);
-    else if (isOutdated(path) || !paths.add(path, "writes")) sightings.written.delete(path);
+    // Outside /var/log, the place of a log counts like any other directory that it writes to.
+    const place = path.endsWith("/*.log") ? stripFileName(path) : path;
+    const isKept = isHarmless(path) || (!isOutdated(place) && paths.add(place, "writes"));
+    if (!isKept) sightings.written.delete(path);
+    else if (isHarmless(path) || place !== path) logs.add(path);
   }
   const read = [];
   for (const path of new Set([...sightings.read, ...earlier.read])) {

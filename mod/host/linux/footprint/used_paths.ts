@@ -9,6 +9,7 @@ import type { MovingDirectory, Outline } from "../../../base/requirements/inspec
 import { findMentions, type Mentions } from "../../../base/requirements/mentions.ts";
 import {
   findHome,
+  hasPidFileName,
   isConfiguration,
   isHarmless,
   isWithin,
@@ -35,6 +36,7 @@ import { isRemote } from "./coverage.ts";
 import {
   attempt,
   holdsFiles,
+  isPidFile,
   listDirectory,
   readLink,
   statFile,
@@ -240,6 +242,7 @@ export class UsedPaths {
       if (path.includes(UNDECODABLE)) this.add(path, "names");
       // The service may create the file later, or only when it stops.
       const isAbsent = !isConfiguration(path) && this.mayTouch(path) && statFile(path) === null;
+      if (isAbsent && hasPidFileName(path)) continue;
       const present = isAbsent ? stripFileName(path) : path;
       const place = this.#locate(present, "names");
       if (place?.type === "file" && !isDeliberate) this.add(present, "may use", route);
@@ -324,6 +327,7 @@ export class UsedPaths {
   mayTouch(path: string): boolean {
     const mount = mountBelow(this.#mounts, path);
     return !isHarmless(path) && !(mount !== null && mount.target !== "/" && isRemote(mount)) &&
-      !Object.keys(this.#outline.foreign).some((folder) => isWithin(path, folder));
+      !Object.keys(this.#outline.foreign).some((folder) => isWithin(path, folder)) &&
+      !isPidFile(path);
   }
 }

@@ -3,7 +3,15 @@ import { createHash } from "node:crypto";
 import { removeGuard } from "../../../../base/jobs/crontab.ts";
 import { UNHASHED } from "../../../../base/requirements/compare.ts";
 import { isHarmless } from "../../../../base/requirements/places.ts";
-import { attempt, cacheByFile, readLink, readText, stampFile, statFile } from "../files.ts";
+import {
+  attempt,
+  cacheByFile,
+  isPidFile,
+  readLink,
+  readText,
+  stampFile,
+  statFile,
+} from "../files.ts";
 
 const FILE_BYTES_MAX = 256 * 1024 ** 2;
 const TREE_MAX = { entries: 100_000, bytes: 2 * 1024 ** 3 } as const;
@@ -80,7 +88,9 @@ function listTree(top: string): readonly { path: string; info: Deno.FileInfo }[]
     if (info.dev !== root.dev) throw new Error(`${path} is a mount point`);
 
     const paths = [...Deno.readDirSync(path)].map(({ name }) => `${path}/${name}`).sort();
-    for (const each of paths.filter((each) => !isHarmless(each) && !each.endsWith("/.git"))) {
+    const counts = (each: string) =>
+      !isHarmless(each) && !isPidFile(each) && !each.endsWith("/.git");
+    for (const each of paths.filter(counts)) {
       entries.push({ path: each, info: Deno.lstatSync(each) });
     }
   }
