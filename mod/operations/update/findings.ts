@@ -6,16 +6,19 @@
  * @module
  */
 import {
+  isFinding,
   listFindings,
   NO_FOOTPRINT,
   parseRequirements,
   printRequirements,
   requirementsPath,
+  UNREADABLE_RECORD,
 } from "../../base/requirements/record.ts";
 import { quoteForPasting } from "../../base/requirements/remedies.ts";
+import type { Finding } from "../../base/requirements/requirement.ts";
 import type { Asking } from "../calls.ts";
 import type { Cluster, Ground } from "../operation.ts";
-import { askInspector, listLivePlans, planWatch, readRequirements } from "../protect/outline.ts";
+import { askInspector, listLivePlans, planWatch } from "../protect/outline.ts";
 import { listServices, type UpdatedService } from "./services.ts";
 import { stop } from "./stage.ts";
 
@@ -56,8 +59,12 @@ export function mustLeaveNothing(cluster: Ground, moving: readonly string[]): vo
 
 function describeFinding({ files }: Ground, service: UpdatedService): string | null {
   if (service.engine !== null) return null;
-  const finding = listFindings(readRequirements(files, service.id), [])
-    .find(({ kind, waived }) => kind === "unreplicated" && !waived);
+  // A record that cannot be read may have named such a directory.
+  const record = parseRequirements(files.read(requirementsPath(service.id))) ?? UNREADABLE_RECORD;
+  const isLost = ({ what }: Finding) =>
+    UNREADABLE_RECORD.requirements.some((each) => isFinding(each) && each.what === what);
+  const finding = listFindings(record, [])
+    .find((each) => !each.waived && (each.kind === "unreplicated" || isLost(each)));
   if (finding === undefined) return null;
 
   const waiver = `pentad protect ${service.name} --waive ${quoteForPasting(finding.key)}`;

@@ -58,7 +58,7 @@ import {
 } from "./service_stages.ts";
 import { listServices } from "./services.ts";
 import { enter, findNode, type RoundStep, stop, waitOrStop } from "./stage.ts";
-import { isLeftUnfinished, settleSkews } from "./version_skew.ts";
+import { isLeftUnfinished, mustReadSkews, settleSkews } from "./version_skew.ts";
 import { isUnverified, undo } from "./way_back.ts";
 
 const ON_HOST: readonly Stage[] = [
@@ -225,6 +225,7 @@ function* takeStage(round: Round, cluster: Cluster): Asking<RoundStep> {
 
 function* makePlan(round: Round, cluster: Cluster): Asking<RoundStep> {
   const { status } = cluster;
+  mustReadSkews(cluster);
   const why = judgeChanges(round.hosts, [...listOwnPackages(cluster).values()].flat());
   if (why !== null) stop(why);
   const untouched = round.hosts.filter((host) => !mustInstall(round, host));

@@ -25,6 +25,19 @@ export function readSkew({ files }: Ground, id: string): SkewRecord | null {
   return parseSkewRecord(files.read(locateSkewRecord(id)));
 }
 
+/** Stops the update at a damaged record, which may have said that the data is converted already. */
+export function mustReadSkews(cluster: Ground): void {
+  for (const { id, name } of listServices(cluster)) {
+    const path = locateSkewRecord(id);
+    if (cluster.files.read(path) === null || readSkew(cluster, id) !== null) continue;
+    stop(
+      `${path} is damaged, so it is unknown which versions the data of ${name} has met; undo the ` +
+        `change that pentad config history ${path} shows, or install the same versions on its ` +
+        `hosts and run pentad config rm ${path}`,
+    );
+  }
+}
+
 /** Returns the versions that dpkg has reported after their installation beside the service's data. */
 export function readAppliedVersions(cluster: Ground, id: string): Versions {
   return Object.fromEntries(readSkew(cluster, id)?.applied.map((each) => each.split("=")) ?? []);

@@ -48,6 +48,22 @@ export const UPDATE_MUTANTS: readonly Mutant[] = [
     put: "]",
   },
   {
+    ...BAR,
+    name: "update: a damaged record of a bar is overwritten",
+    file: "operations/update/update.ts",
+    find: "mustReadSkews(cluster);",
+    put: "",
+  },
+  {
+    name: "update: a service moves although its record cannot be read",
+    file: "operations/update/findings.ts",
+    find: " || isLost(each)",
+    put: "",
+    shape: "tests/operations/update/own_packages_test.ts",
+    only: "cannot be read",
+    seeds: 1,
+  },
+  {
     ...MOVES,
     name: "update: a whole server returns to its host",
     file: "operations/update/service_stages.ts",

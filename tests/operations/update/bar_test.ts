@@ -78,6 +78,13 @@ Deno.test("the bar ends although only the updated host takes the package for the
   assert.deepEqual([(await pair.update(IDLE)).why, pair.barred], ["", []]);
 });
 
+Deno.test("a damaged record of the bar stops an update before any change", async () => {
+  using pair = new ConvertingPair();
+  pair.node.put("ha/updates/exec-a", '{"node": "nodeA", "barr');
+  assert.match((await pair.update()).why, /^ha.updates.exec-a is damaged/);
+  assert.equal(pair.dataVersion, 1);
+});
+
 Deno.test("a standby that has the new version is not barred when the check fails", async () => {
   for (const command of [FROM_FILE, undefined]) {
     using pair = new ConvertingPair();

@@ -174,6 +174,16 @@ Deno.test("a service with a new directory stays, however often update runs, unti
   assert.equal(pair.history.join("; "), "exec:a to nodeB; libc on nodeA");
 });
 
+Deno.test("a service stays while the record of its directories cannot be read", async () => {
+  for (const text of ['{"requirements": [{"kind": "unrepl', '{"version": 99}']) {
+    using pair = new PackagedPair();
+    pair.offered = ["libc"];
+    pair.node.put("ha/requirements/exec-a", text);
+    assert.match(await pair.update(), /^a is not moved: the record of what it needs is damaged/);
+    assert.equal(pair.history.join("; "), "libc on nodeB");
+  }
+});
+
 Deno.test("with a copy, a failed service goes to old code, and never meets that package again", async () => {
   using pair = new PackagedPair();
   pair.isBroken = true;
