@@ -1,6 +1,7 @@
 /** Members, leadership transfer, and forcing a single node to continue, through the API. */
 import assert from "node:assert/strict";
 import { createApp } from "../../mod/api/mod.ts";
+import { type ProblemCode, ProblemError } from "../../mod/base/problem/problem.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 import { refused } from "./fakes/refused.ts";
 
@@ -99,4 +100,37 @@ Deno.test("a member is replaced by name, and the answer lists what its successor
     { replace: { name: "nodeB", commit: false, places: {} } },
     { replace: { name: "nodeB", commit: true, places: { data: "vg1" } } },
   ]);
+});
+
+Deno.test("with confirm_dead, a replacement checks the copies, confirms the death, and waits", async () => {
+  const { node, send } = setUp();
+  const replace = (json: object = {}) =>
+    send("POST", "/v1/config-members/nodeB/replace", { confirm_dead: true, ...json });
+  const check = { replace: { name: "nodeB", commit: false, places: {} } };
+  const commit = { replace: { ...check.replace, commit: true } };
+  const takeCalls = () => node.calls.splice(0);
+
+  await refused(await replace(), "ha.not-dead", /"nodeB" is online/);
+  assert.deepEqual(takeCalls(), [check]);
+
+  node.document.nodes = node.document.nodes
+    .map((each) => each.self ? each : { ...each, state: "down" });
+  assert.equal((await replace({ dry_run: true })).status, 200);
+  assert.deepEqual(takeCalls(), [check]);
+
+  const refusals: (ProblemCode | null)[] = [];
+  const accept = node.replaceMember.bind(node);
+  node.replaceMember = async (request) => {
+    const needs = await accept(request);
+    const code = refusals.shift();
+    if (code) throw new ProblemError(code, "it is refused");
+    return needs;
+  };
+  refusals.push("config.irreplaceable");
+  await refused(await replace(), "config.irreplaceable", /refused/);
+  assert.deepEqual(takeCalls(), [check], "the only current copy keeps its host unconfirmed");
+
+  refusals.push(null, "config.member-in-use");
+  assert.equal((await replace()).status, 200);
+  assert.deepEqual(takeCalls(), [check, { dead: "nodeB" }, commit, commit]);
 });

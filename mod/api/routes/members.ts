@@ -9,6 +9,7 @@ import { LINKS_MAX } from "../../base/cluster/cluster.ts";
 import { isPlace } from "../../base/cluster/disk_place.ts";
 import { isNodeName } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { confirmAndReplace } from "../operations/replacement.ts";
 import { DONE, done, json, NOTHING, type Route, route } from "../route.ts";
 import { MEMBER } from "../schemas.ts";
 
@@ -123,6 +124,10 @@ export const memberRoutes: readonly Route[] = [
       "disks and databases; lists what that host needs",
     body: z.strictObject({
       dry_run: z.boolean().default(false),
+      confirm_dead: z.boolean().default(false).meta({
+        description: "Confirms that the member is switched off for good, and waits until its " +
+          "resources have left it",
+      }),
       places: z.record(z.string(), PLACE).default({}).meta({
         description: "Where the new host keeps its copy of a disk, by the disk's name; default: " +
           "where the dead member kept it",
@@ -142,10 +147,15 @@ export const memberRoutes: readonly Route[] = [
       "config.no-quorum",
       "config.unknown-outcome",
       "storage.no-disk",
+      "ha.not-dead",
+      "ha.disarmed",
     ],
-    async handle({ node, parameters, body: { dry_run, places } }) {
-      const request = { name: parameters.name ?? "", commit: !dry_run, places };
-      const needs = await node.membership.replaceMember(request);
+    async handle(call) {
+      const { dry_run: isDryRun, confirm_dead: confirms, places } = call.body;
+      const request = { name: call.parameters.name ?? "", commit: !isDryRun, places };
+      const needs = confirms
+        ? await confirmAndReplace(call, request)
+        : await call.node.membership.replaceMember(request);
       return json({ schema: "pentad.replacement/1", needs });
     },
   }),

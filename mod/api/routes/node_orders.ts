@@ -93,25 +93,8 @@ export const nodeOrderRoutes: readonly Route[] = [
       "config.no-quorum",
     ],
     async handle(call) {
-      mustBeArmed(call);
       const name = call.parameters.name ?? "";
-      // Do not reject an unknown name here: it may belong to a removed member, which `confirmDead`
-      // will look up.
-      const { nodes, quorate } = call.node.overview();
-      const member = nodes.find((each) => each.name === name) ??
-        nodes.find((each) => String(each.id) === name);
-      const lives = LIVES.includes(member?.state ?? "");
-      if (member !== undefined && (member.self || lives)) {
-        const why = `"${name}" is ${member.self ? "this node" : member.state}`;
-        throw new ProblemError("ha.not-dead", why);
-      }
-      if (!quorate) {
-        const why =
-          "this node cannot declare another node dead on its own; if it is the only node left, " +
-          "run pentad config force-single so that it can continue alone, then confirm the " +
-          `death of "${name.slice(0, 80)}"`;
-        throw new ProblemError("config.no-quorum", why);
-      }
+      mustBeConfirmable(call, name);
       if (call.body.dry_run === true) return done(202);
       await call.node.confirmDead(name, call.author);
       return done(202);
@@ -120,6 +103,28 @@ export const nodeOrderRoutes: readonly Route[] = [
 ];
 
 type AnyCall = Call<unknown, unknown>;
+
+/** Throws unless an administrator may confirm the death of the node with this name or ID. */
+export function mustBeConfirmable(call: AnyCall, name: string): void {
+  mustBeArmed(call);
+  // Do not reject an unknown name here: it may belong to a removed member, which `confirmDead`
+  // will look up.
+  const { nodes, quorate } = call.node.overview();
+  const member = nodes.find((each) => each.name === name) ??
+    nodes.find((each) => String(each.id) === name);
+  const lives = LIVES.includes(member?.state ?? "");
+  if (member !== undefined && (member.self || lives)) {
+    const why = `"${name}" is ${member.self ? "this node" : member.state}`;
+    throw new ProblemError("ha.not-dead", why);
+  }
+  if (!quorate) {
+    const why =
+      "this node cannot declare another node dead on its own; if it is the only node left, " +
+      "run pentad config force-single so that it can continue alone, then confirm the " +
+      `death of "${name.slice(0, 80)}"`;
+    throw new ProblemError("config.no-quorum", why);
+  }
+}
 
 /** Returns the member with this name; throws `ha.no-such-node` if there is none. */
 export function memberNamed(call: AnyCall, name: string): NodeStatus {

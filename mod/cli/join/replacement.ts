@@ -6,7 +6,7 @@
  */
 import type { DatabaseNeed, HostNeed } from "../../api/node/membership_node.ts";
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
-import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
 import { workerVariables } from "../../base/shell/data_worker.ts";
 import { isThere } from "../../explain/mod.ts";
 import { isHandedOver } from "../../host/linux/fs/pmxcfs.ts";
@@ -15,7 +15,6 @@ import { commandOf } from "../../host/linux/system/command.ts";
 import { type Description, hasMember, readDescription } from "../../join/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
-import { isProblem } from "../client/config_change.ts";
 import { databaseScripts } from "./database_scripts.ts";
 import { deployFault, mustHaveFile, runThere, withCopy } from "./far_program.ts";
 import { REFUSED, script } from "./host_script.ts";
@@ -24,17 +23,8 @@ import { isExposureWaived, PLAIN_COPY } from "../../base/replication/storage_tra
 import { findEncryptedData } from "./encrypted_data.ts";
 
 const LOOK_MS = 500;
-/**
- * Time limit for replacing a member: its death is accepted only once its lease is known to have
- * expired, and its resources must then start on other nodes.
- */
+/** Time limit for the removal of the dead member, and again for the inspection of the new host. */
 const REPLACE_MS = 120_000;
-/** Transient problems after which removing a member is retried. */
-const BUSY: readonly ProblemCode[] = [
-  "config.member-in-use",
-  "config.membership-busy",
-  "config.version-mismatch",
-];
 
 export interface ReplaceOrder {
   readonly name: string | null;
@@ -170,34 +160,23 @@ export class Replacement {
    * because a member that may still run resources cannot be removed.
    */
   async removeDead(): Promise<string> {
-    const { client, waitMs } = this.#cli;
     const node = this.#node;
     if (this.#hasJoined) return `the host has already joined as "${node}"`;
-    // The member may have come back during the installation.
-    await this.#ask({ dry_run: true });
-    const { ha, nodes } = await client.get<StatusDocument>("/v1/status");
-    const isMember = nodes.some(({ name }) => name === node);
-    if (isMember && !ha.dead.includes(node)) {
-      const path = `/v1/nodes/${encodeURIComponent(node)}/confirm-dead`;
-      await client.change("POST", path, { json: {}, limitMs: waitMs });
-    }
-    for (const end = performance.now() + Math.max(waitMs, REPLACE_MS);; await pause()) {
-      try {
-        await this.#ask({ dry_run: false });
-        if (!isMember) return `no member is called "${node}"`;
-        return `the old "${node}" is confirmed dead and removed`;
-      } catch (error) {
-        if (!BUSY.some((code) => isProblem(error, code)) || performance.now() > end) throw error;
-      }
-    }
+    const { nodes } = await this.#cli.client.get<StatusDocument>("/v1/status");
+    await this.#ask({ dry_run: false, confirm_dead: true });
+    if (!nodes.some(({ name }) => name === node)) return `no member is called "${node}"`;
+    return `the old "${node}" is confirmed dead and removed`;
   }
 
-  async #ask(how: { readonly dry_run: boolean }): Promise<readonly HostNeed[]> {
+  async #ask(
+    how: { readonly dry_run: boolean; readonly confirm_dead?: true },
+  ): Promise<readonly HostNeed[]> {
     const { client, waitMs } = this.#cli;
+    const limitMs = how.dry_run ? waitMs : waitMs + REPLACE_MS;
     const { needs } = await client.change<{ needs: readonly HostNeed[] }>(
       "POST",
       `/v1/config-members/${encodeURIComponent(this.#node)}/replace`,
-      { json: { ...how, places: this.#order.places }, limitMs: waitMs },
+      { json: { ...how, places: this.#order.places }, limitMs },
     );
     return needs;
   }
