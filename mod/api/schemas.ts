@@ -758,6 +758,13 @@ function servicesSchema() {
 }
 
 function adviceFields() {
+  const situation = z.strictObject({
+    grade: z.enum(["bad", "warn", "note", "good"]),
+    cause: z.string(),
+    facts: z.array(z.string()),
+    activity: z.string(),
+    steps: z.array(z.string()),
+  }).meta({ id: "Situation" });
   return {
     advice: z.array(
       z.strictObject({
@@ -768,16 +775,11 @@ function adviceFields() {
         fix: z.string(),
       }).meta({ id: "Advice" }),
     ).optional().meta({ description: "What needs attention; only with advice=true" }),
-    situations: z.array(
-      z.strictObject({
-        grade: z.enum(["bad", "warn", "note", "good"]),
-        cause: z.string(),
-        facts: z.array(z.string()),
-        activity: z.string(),
-        steps: z.array(z.string()),
-      }).meta({ id: "Situation" }),
-    ).optional().meta({
+    situations: z.array(situation).optional().meta({
       description: "The first lines of pentad status, by cause; only with advice=true",
+    }),
+    notes: z.array(situation).optional().meta({
+      description: "What is worth knowing, but needs no attention; only with advice=true",
     }),
   };
 }

@@ -5,11 +5,10 @@ export {
   type ExplainedWarning,
   explainWarnings,
   listSituations,
-  NOTHING_TO_DO,
   sentencesOf,
 } from "./briefing/briefing.ts";
 export { findHost, listNamedServices, type NamedService } from "./briefing/named_services.ts";
-export { createTranslation } from "./briefing/wording.ts";
+export { createTranslation, NOTHING_TO_DO } from "./briefing/wording.ts";
 export { isForOthers, isTelling, isTrouble } from "./causes.ts";
 export { allCodes, meaningOf } from "./codes.ts";
 export { deathText } from "./database_warnings.ts";

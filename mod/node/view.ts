@@ -58,6 +58,8 @@ export interface StatusDocument {
   readonly advice?: readonly Advice[] | undefined;
   /** The same in a user's words, by cause, the most urgent first; the API adds it with `advice`. */
   readonly situations?: readonly Situation[] | undefined;
+  /** What is worth knowing, but needs no attention; the API adds it with `situations`. */
+  readonly notes?: readonly Situation[] | undefined;
   readonly streams: readonly StreamStatus[];
   readonly resources: readonly ResourceStatus[];
   /** Resource groups, sorted by name; absent if there are none. */

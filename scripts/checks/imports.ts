@@ -100,9 +100,12 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // A client of the API: it has the types of its documents, and words some of them as the command line does.
   "console/browser": [
     "base",
+    "api/node/membership_node.ts",
     "console/server/session_document.ts",
     "node/view.ts",
     "node/votes.ts",
+    "explain/briefing/named_services.ts",
+    "explain/briefing/wording.ts",
     "explain/group_status.ts",
     "explain/incident_summary.ts",
     "explain/outlook.ts",

@@ -41,7 +41,7 @@ export const statusRoutes: readonly Route[] = [
     async handle({ shared, query }) {
       const status = await wholeStatus(shared);
       const { resources, ...document } = query.advice
-        ? { ...status, advice: adviceOf(status), situations: briefingOf(status).situations }
+        ? { ...status, advice: adviceOf(status), ...briefingOf(status) }
         : status;
       return await jsonWithList(withPlaceFor(document), "resources", resources);
     },

@@ -24,9 +24,6 @@ import { listNamedServices } from "./named_services.ts";
 import { tellOfFailures, tellOfHostLoss, tellOfStarts } from "./outages.ts";
 import { createTranslation, toSentence } from "./wording.ts";
 
-/** What a reader is told if no situation has a step. */
-export const NOTHING_TO_DO = "You do not need to do anything.";
-
 const TIME = / \d[\d.]* (?:ms|s|m|h)\b/g;
 
 /** What to tell a user about a cluster. */

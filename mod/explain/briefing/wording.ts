@@ -4,6 +4,9 @@ import { formatMillis, type Millis } from "../../base/time.ts";
 import type { NodeStatus } from "../../node/view.ts";
 import type { NamedService } from "./named_services.ts";
 
+/** What a reader is told if no situation has a step. */
+export const NOTHING_TO_DO = "You do not need to do anything.";
+
 /** Maximum number of services or hosts that a sentence names; further ones are only counted. */
 const NAMED_MAX = 3;
 

@@ -1,8 +1,11 @@
 /** The page of `pentad page` in Chromium, with states that a fake node can show at will. */
 import assert from "node:assert/strict";
 import type { Browser, Route } from "playwright-core";
+import type { ProofAhead } from "../../../mod/base/cluster/death_outlook.ts";
+import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
+import { PROTECTED, withVerdict } from "../../api/fakes/verdicts.ts";
 import { withProtected } from "../../operations/interrupted/protect.ts";
 import { CHROMIUM_MISSING, openBrowser } from "../../support/browser.ts";
 import { isSkipped } from "../../support/skip.ts";
@@ -10,7 +13,7 @@ import { withDaemon, type World } from "../world.ts";
 import { MARKUP, Visitor } from "./visitor.ts";
 
 const STATUS = "**/v1/status*";
-const VERDICT = "exec:web survives the loss of any one host";
+const VERDICT = "web survives the loss of any one host";
 const PHONE = { viewport: { width: 360, height: 740 }, colorScheme: "dark" } as const;
 
 async function withLink(
@@ -115,6 +118,98 @@ async function lostAnswer(browser: Browser, node: FakeNode, link: string): Promi
   await page.close();
 }
 
+/** An older daemon's answer has warnings, but no situations. */
+async function olderDaemon(browser: Browser, node: FakeNode, link: string): Promise<void> {
+  protect(node);
+  const visitor = await Visitor.of(browser);
+  const { page } = visitor;
+  await page.goto(link);
+  await visitor.sees("You do not need to do anything.");
+
+  await page.route(STATUS, async (route: Route) => {
+    const { situations: _, notes: __, ...older } = await (await route.fetch()).json();
+    const advice = [{
+      grade: "warn",
+      code: "ha.disarmed",
+      what: "HA rests",
+      fix: "run pentad ha arm",
+    }];
+    await route.fulfill({ json: { ...older, advice } });
+  });
+  await visitor.sees(/HA rests.*Arm HA/, page.getByRole("region", { name: "Needs attention" }));
+  await visitor.sees("exec:web survives", page.getByRole("heading", { level: 1 }));
+  assert.doesNotMatch(await page.getByRole("main").innerText(), /do not need to do anything/);
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+  await page.close();
+}
+
+async function failover(browser: Browser, node: FakeNode, link: string): Promise<void> {
+  const silenceNodeB = (proofs: readonly ProofAhead[]) => {
+    const status = withVerdict({ ...PROTECTED, code: "ha.not-running", cause: "fence" }, "nodeB");
+    const down = { state: "down", silent_ms: 9000, proofs };
+    node.document = {
+      ...status,
+      nodes: status.nodes.map((each) => each.self ? each : { ...each, ...down }),
+      resources: status.resources.map((each) => ({ ...each, state: "fence" })),
+    };
+  };
+  silenceNodeB([{ proof: "wait", in_ms: 12_000 }]);
+  const visitor = await Visitor.of(browser);
+  const { page } = visitor;
+  const confirmations = page.getByRole("button", { name: /^Confirm/ });
+  await page.goto(link);
+  await visitor.sees("web is moving to nodeA", page.getByRole("heading", { level: 1 }));
+  await visitor.sees(/in about 12 s.*You do not need to do anything/);
+  assert.equal(await confirmations.count(), 0);
+  await visitor.follow("nodeB");
+  await visitor.sees("not proven yet");
+  assert.equal(await confirmations.count(), 0);
+
+  silenceNodeB([]);
+  await visitor.sees("Confirm dead", confirmations);
+  await visitor.follow("Services");
+  await visitor.sees("Confirm nodeB dead", confirmations);
+  await page.close();
+}
+
+async function replaceHost(browser: Browser, node: FakeNode, link: string): Promise<void> {
+  protect(node);
+  const { document } = node;
+  document.nodes = document.nodes.map((each) => each.self ? each : { ...each, state: "down" });
+  document.ha = { ...document.ha, dead: ["nodeB"] };
+  const why = '"nodeB" has the only current copy';
+  node.replaceMember = () => Promise.reject(new ProblemError("config.irreplaceable", why));
+  const visitor = await Visitor.of(browser, PHONE);
+  const { page, dialog } = visitor;
+  await page.goto(link);
+  await visitor.sees("nodeB", page.getByRole("heading", { level: 1 }));
+  await visitor.inspect();
+  await visitor.follow("Replace nodeB");
+  await visitor.sees(why, page.getByRole("alert"));
+  assert.deepEqual(await page.getByRole("button").allInnerTexts(), []);
+
+  node.replaceMember = ({ commit }) => {
+    if (commit) document.nodes = document.nodes.filter(({ self }) => self);
+    const disk = { name: "web", place: "vg0", bytes: 2 ** 30, spare: 0, address: null };
+    return Promise.resolve([{ kind: "disk", ...disk }]);
+  };
+  await page.reload();
+  await visitor.sees("The replica of web needs drbd-utils, and 1 GiB in vg0");
+  await visitor.inspect();
+  await visitor.press("Remove the old nodeB");
+  await visitor.sees("The cluster would accept this", dialog);
+  assert.ok(await dialog.getByRole("button", { name: "Remove" }).isDisabled());
+  assert.equal(document.nodes.length, 2, "the review changes nothing");
+  await dialog.getByRole("checkbox").check();
+  await visitor.confirm("Remove");
+
+  await page.reload();
+  await visitor.sees("2. Remove the old nodeBDone");
+  await visitor.press("Create a ticket");
+  await visitor.sees("Let the new nodeB join", dialog);
+  await page.close();
+}
+
 async function oneService(browser: Browser, node: FakeNode, link: string): Promise<void> {
   node.document = healthy();
   withProtected(node);
@@ -190,7 +285,7 @@ async function viewerWithMarkup(browser: Browser, node: FakeNode, link: string):
   await page.goto(link);
   for (
     const [name, text] of [
-      ["Services", `Needs attention.*${MARKUP}`],
+      ["Services", `web is not running.*The last error was: (hidden from viewers).*${MARKUP}`],
       ["exec:web", `Address${MARKUP}`],
       ["Cluster", `Hosts and links.*${MARKUP}`],
       ["Incidents", `${MARKUP} is DOWN`],
@@ -227,6 +322,12 @@ Deno.test({
           oneService(browser, world.node, link));
         await test.step("the host's other running services are offered for protection", () =>
           chooseService(browser, world.node, link));
+        await test.step("an older daemon's warnings are shown in place of situations", () =>
+          olderDaemon(browser, world.node, link));
+        await test.step("a death can be confirmed only if the failover cannot go on without that", () =>
+          failover(browser, world.node, link));
+        await test.step("a dead host is replaced across a reload, unless that gives up data", () =>
+          replaceHost(browser, world.node, link));
       });
     });
   },

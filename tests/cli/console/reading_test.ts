@@ -1,5 +1,10 @@
 /** What the page reads from the API's documents: buttons for remedies, broken links, and lanes. */
 import assert from "node:assert/strict";
+import type { HostNeed } from "../../../mod/api/node/membership_node.ts";
+import {
+  findReplacementStage,
+  reasonToUseSsh,
+} from "../../../mod/console/browser/cluster/replacement.ts";
 import { linkBetween, streamBetween } from "../../../mod/console/browser/cluster/links.ts";
 import { lanesOf } from "../../../mod/console/browser/incidents/lanes.ts";
 import { copiesOf } from "../../../mod/console/browser/services/copies.ts";
@@ -41,10 +46,49 @@ Deno.test("a remedy gets a button for each command that the console has, but non
     "run pentad disk use data --on nodeB --accept-loss, or pentad config force-single": [],
     "run pentad ha start exec:other, or pentad node confirm-dead NAME": [],
     "see pentad explain ha.local-data": [],
+    "To find the cause, run pentad logs web": ["Open web"],
+    "Once you have removed the cause, run pentad start web": ["Start web"],
+    "Run pentad restart web, or pentad stop exec:web": ["Restart web", "Stop exec:web"],
+    "Run pentad move web nodeB": ["Move web"],
+    "Run pentad start other, and see pentad status": [],
+    "Choose another machine, and run pentad witness set root@HOST": ["Set the witness"],
+    "Install a new host, and run pentad deploy nodeB --replace": ["Replace nodeB"],
+    "Run pentad deploy nodeB --accept-risk replace-services --replace": ["Replace nodeB"],
+    "Run pentad deploy nodeB": [],
   };
   for (const [fix, labels] of Object.entries(cases)) {
     assert.deepEqual(remediesIn(fix, status).map(({ label }) => label), labels, fix);
   }
+});
+
+Deno.test("the next step of a replacement follows from the status alone", () => {
+  const [self, peer] = healthy().nodes;
+  assert.ok(self && peer);
+  const cases: readonly (readonly [Partial<NodeStatus> | null, DiskStatus, string])[] = [
+    [{ state: "down" }, DISK, "remove"],
+    [{ state: "unknown" }, DISK, "remove"],
+    [{ state: "down", role: "learner" }, DISK, "remove"],
+    [null, DISK, "join"],
+    [{ state: "unknown", role: "learner" }, DISK, "copy"],
+    [{}, DISK, "copy"],
+    [{}, { ...DISK, current: DISK.nodes }, "done"],
+  ];
+  for (const [at, [member, disk, stage]] of cases.entries()) {
+    const nodes: NodeStatus[] = member === null ? [self] : [self, { ...peer, ...member }];
+    const status = { ...healthy(), nodes, disks: [disk] };
+    assert.equal(findReplacementStage("nodeB", status), stage, `case ${at}`);
+  }
+});
+
+Deno.test("a replacement that needs files or keys on the new host is left to the command line", () => {
+  const disk = { name: "data", place: "vg0", bytes: 1e9, spare: 0, address: null };
+  const database = { name: "shop", engine: "redis", nodes: [], parameters: {} } as const;
+  const reasonFor = (need: HostNeed, more = {}) =>
+    reasonToUseSsh([need], { ...healthy(), ...more });
+  assert.equal(reasonFor({ kind: "disk", ...disk }), null);
+  assert.match(reasonFor({ kind: "disk", ...disk }, { serves_proxmox: true }) ?? "", /Proxmox/);
+  assert.match(reasonFor({ kind: "database", ...database }) ?? "", /database shop/);
+  assert.match(reasonFor({ kind: "scheduled", name: "shop", path: "/srv" }) ?? "", /SSH keys/);
 });
 
 Deno.test("a link is whole only if every end that is heard says so", () => {

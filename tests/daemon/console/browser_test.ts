@@ -139,6 +139,8 @@ async function story(cluster: LocalCluster, network: Namespaces, browser: Browse
     new RegExp(`Running${floating}/24${other.name}.*Not protected`),
     admin.row("shop"),
   );
+  await admin.sees(`shop runs on ${other.name}, but has no standby`);
+  await admin.sees(`Replace ${home.name}`, admin.page.getByRole("link"));
   const claims = await admin.page.evaluate<string[]>("claims");
   assert.equal(claims[claims.indexOf(`Live from ${other.name}`) - 1], "Not live");
   await admin.inspect();

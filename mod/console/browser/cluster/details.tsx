@@ -1,12 +1,13 @@
 /** What a click on a host, the witness or a stream opens. @module */
 import { firstOf } from "../../../base/text/first_of.ts";
-import { whenTaken } from "../../../explain/outlook.ts";
+import { whenTaken, wordOf } from "../../../explain/outlook.ts";
 import { describeTakeover } from "../../../explain/services/waiting.ts";
 import type { NodeStatus, StreamStatus } from "../../../node/view.ts";
 import { TaskButton } from "../changes/task_button.tsx";
 import { WITNESS_TASK } from "../changes/tasks/cluster.ts";
 import * as tasks from "../changes/tasks/hosts.ts";
 import { useConsole } from "../shell/context.ts";
+import { hrefOf } from "../shell/route.ts";
 import { Card, Facts } from "../ui/card.tsx";
 import { durationText, timeText } from "../ui/format.ts";
 import { State } from "../ui/icon.tsx";
@@ -66,7 +67,7 @@ export function HostDetails({ node }: { readonly node: NodeStatus }) {
 
 function SilentHost({ node }: { readonly node: NodeStatus }) {
   const { name, state, silent_ms: silentMs } = node;
-  const { status } = useConsole();
+  const { status, mayChange } = useConsole();
   const { ha, resources } = status;
   const isDead = ha.dead.includes(name);
   const waiting = resources.filter((each) => each.state === "fence" && each.node === name);
@@ -77,9 +78,18 @@ function SilentHost({ node }: { readonly node: NodeStatus }) {
     "Takeover": describeTakeover(node, status).replace(/^takeover /, ""),
     "Waiting": firstOf(waiting.map(({ id }) => id), NAMED_MAX),
   };
-  const confirm = !isDead && <TaskButton label="Confirm dead" task={tasks.confirmDeadTask(name)} />;
+  // A wrong confirmation makes a service run twice, so it is offered only if the daemon asks for it.
+  const steps = status.situations?.flatMap((situation) => situation.steps);
+  const mayConfirm = steps?.some((step) => step.includes(`confirm-dead ${wordOf(name)} `)) ??
+    !isDead;
+  const actions = (
+    <>
+      {mayConfirm && <TaskButton label="Confirm dead" task={tasks.confirmDeadTask(name)} />}
+      {mayChange && <a class="button" href={hrefOf("cluster", "replace", name)}>Replace</a>}
+    </>
+  );
   return (
-    <Card title={name} actions={confirm}>
+    <Card title={name} actions={actions}>
       <Facts facts={facts} />
     </Card>
   );

@@ -1,4 +1,4 @@
-/** What needs attention, each item with the buttons that fix it. @module */
+/** The buttons for a remedy, the operations under way, and the warnings of an older daemon. @module */
 import { useState } from "preact/hooks";
 import type { Advice } from "../../../node/view.ts";
 import { TaskButton } from "../changes/task_button.tsx";

@@ -13,15 +13,22 @@ import { copiesOf } from "./copies.ts";
 import { CopiesCard } from "./copies_card.tsx";
 import { NoServices } from "./empty.tsx";
 import { ServiceTable } from "./service_table.tsx";
+import { Situations } from "./situations.tsx";
 import { Verdict } from "./verdict.tsx";
 
 export function Overview() {
   const { status } = useConsole();
-  const { advice = [], resources } = status;
+  const { advice = [], situations, notes = [], resources } = status;
+  // An older daemon answers with its warnings and notes alone.
+  const olderAdvice = situations === undefined ? advice : [];
   return (
     <>
       <Verdict />
-      <Attention title="Needs attention" advice={advice.filter(({ grade }) => grade !== "note")} />
+      <Situations title="Needs attention" situations={situations?.slice(1) ?? []} />
+      <Attention
+        title="Needs attention"
+        advice={olderAdvice.filter(({ grade }) => grade !== "note")}
+      />
       <Operations />
       {resources.length === 0 ? <NoServices /> : <ServiceTable />}
       <div class="columns">
@@ -31,7 +38,8 @@ export function Overview() {
         </div>
         <div class="stack wide">
           <CopiesCard copies={copiesOf(status)} />
-          <Attention title="Notes" advice={advice.filter(({ grade }) => grade === "note")} />
+          <Situations title="Notes" situations={notes} />
+          <Attention title="Notes" advice={olderAdvice.filter(({ grade }) => grade === "note")} />
         </div>
       </div>
     </>

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { listNamedServices } from "../../../explain/briefing/named_services.ts";
 import type { StatusDocument } from "../../../node/view.ts";
 import type { Task } from "../changes/task.ts";
 import { addHostTask, ARM_TASK, replaceCopyTask, WITNESS_TASK } from "../changes/tasks/cluster.ts";
@@ -19,34 +20,46 @@ export type Remedy =
 
 /** The first words of a command; a sentence goes on after a comma, a semicolon or a bracket. */
 const COMMAND = /\bpentad((?: [\w:.-]*\w){1,6})/g;
+const REPLACE = /\bpentad deploy ([\w-]+)(?: --accept-risk \S+)? --replace\b/;
+/** The commands that take a service's name, without `ha` before them. */
+const EVERYDAY = ["start", "stop", "restart", "move", "logs", "shell", "status"];
 
 export function remediesIn(fix: string, status: StatusDocument): Remedy[] {
   const all = [...fix.matchAll(COMMAND)].flatMap(([, text = ""]) => {
     const words = text.trim().split(" ");
     return ofService(words, status) ?? ofHost(words, status) ?? ofCluster(words, status) ?? [];
   });
+  const [, lost] = REPLACE.exec(fix) ?? [];
+  if (lost !== undefined) {
+    all.push({ label: `Replace ${lost}`, place: ["cluster", "replace", lost] });
+  }
   return [...new Map(all.map((each) => [each.label, each])).values()];
 }
 
-function ofService(
-  [noun, verb, id = "", node]: readonly string[],
-  status: StatusDocument,
-): Remedy | null {
-  const { name } = status.services?.find((each) => noun === "protect" && each.name === verb) ?? {};
+function ofService(words: readonly string[], status: StatusDocument): Remedy | null {
+  const [noun = "", second] = words;
+  const { name } = status.services?.find((each) => noun === "protect" && each.name === second) ??
+    {};
   if (name !== undefined) return { label: `Change ${name}`, task: changeServiceTask(name) };
-  const service = noun === "ha" ? serviceNamed(status, id) : undefined;
+  if (noun !== "ha" && !EVERYDAY.includes(noun)) return null;
+
+  const [verb, given = "", node] = noun === "ha" ? words.slice(1) : words;
+  const id = listNamedServices(status).find((each) => each.name === given)?.id ?? given;
+  const service = serviceNamed(status, id);
   if (service === undefined) return null;
+  const shown = nameOf(given);
   switch (verb) {
     case "start":
-      return { label: `Start ${nameOf(id)}`, task: startTask(service) };
+      return { label: `Start ${shown}`, task: startTask(service) };
     case "stop":
-      return { label: `Stop ${nameOf(id)}`, task: stopTask(service) };
+      return { label: `Stop ${shown}`, task: stopTask(service) };
     case "restart":
-      return { label: `Restart ${nameOf(id)}`, task: restartTask(service) };
+      return { label: `Restart ${shown}`, task: restartTask(service) };
+    case "move":
     case "relocate":
-      return { label: `Move ${nameOf(id)}`, task: moveTask(service, status, node) };
+      return { label: `Move ${shown}`, task: moveTask(service, status, node) };
     default:
-      return { label: `Open ${nameOf(id)}`, place: ["services", id] };
+      return { label: `Open ${shown}`, place: ["services", id] };
   }
 }
 
@@ -67,7 +80,9 @@ function ofCluster(words: readonly string[], status: StatusDocument): Remedy | n
   const begins = (start: string) => `${words.join(" ")} `.startsWith(`${start} `);
   if (begins("update")) return { label: "Update all hosts", task: UPDATE_TASK };
   if (begins("ha arm")) return { label: "Arm HA", task: ARM_TASK };
-  if (begins("storage witness set")) return { label: "Set the witness", task: WITNESS_TASK };
+  if (begins("witness set") || begins("storage witness set")) {
+    return { label: "Set the witness", task: WITNESS_TASK };
+  }
   if (begins("heartbeat show")) return { label: "Show the cluster", place: ["cluster"] };
   if (begins("config history")) return { label: "Show the history", place: ["history"] };
   const [noun, second = "", name = "", option, node = "", risk] = words;

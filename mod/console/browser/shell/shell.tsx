@@ -6,6 +6,7 @@ import { type LiveStatus, useLiveStatus } from "../api/live_status.ts";
 import { problemOf } from "../api/request.ts";
 import { TaskDialog } from "../changes/dialog.tsx";
 import type { Task } from "../changes/task.ts";
+import { ReplacementScreen } from "../cluster/replacement_screen.tsx";
 import { ClusterScreen } from "../cluster/screen.tsx";
 import { HistoryScreen } from "../history/screen.tsx";
 import { IncidentsScreen } from "../incidents/screen.tsx";
@@ -41,7 +42,8 @@ export function Shell({ session, logOut }: ShellProps) {
     mayChange: session.role === "change",
     begin: setTask,
   };
-  const place = screen === "services" ? `${screen}/${rest[0] ?? ""}` : screen;
+  const isOwnScreen = screen === "services" || rest[0] === "replace";
+  const place = isOwnScreen ? `${screen}/${rest[0] ?? ""}` : screen;
   const main = useFocusOn(place);
   useTitle(live);
   const isDoubtful = status !== null && (!live.isLive || isCutOff(status));
@@ -97,6 +99,7 @@ function Screen({ screen, rest }: { readonly screen: string; readonly rest: read
   const [first = "", second = ""] = rest;
   if (error !== undefined) return <ProblemNotice problem={problemOf(error)} />;
   if (status.cluster === null) return <NoCluster />;
+  if (screen === "cluster" && first === "replace") return <ReplacementScreen name={second} />;
   if (screen === "cluster") return <ClusterScreen selected={{ kind: first, name: second }} />;
   if (screen === "incidents") return <IncidentsScreen selected={first} />;
   if (screen === "history") return <HistoryScreen selected={first} />;
@@ -120,7 +123,8 @@ function useFocusOn(place: string) {
 /** A hidden tab does not poll, so its title says nothing about the cluster's state. */
 function useTitle({ last, isLive }: LiveStatus): void {
   const isHidden = useClocked(() => document.hidden);
-  const state = isHidden ? "" : isLive ? last?.status.protection?.summary : "Not live";
+  const headline = last?.status.situations?.[0]?.facts[0] ?? last?.status.protection?.summary;
+  const state = isHidden ? "" : isLive ? headline : "Not live";
   const title = [state, last?.status.cluster?.name, "pentad"].filter(Boolean).join(" · ");
   useEffect(() => void (document.title = title), [title]);
 }
