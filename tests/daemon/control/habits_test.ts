@@ -31,7 +31,7 @@ async function typeHabits({ nodes: [node] }: LocalCluster): Promise<void> {
   assert.match((await node.cli("status", "web")).stdout, new RegExp(`^web is running on ${home}`));
   const [first] = await readGreetings();
 
-  assert.equal(await node.run("restart", "web"), `web is running on ${home}.\n`);
+  assert.equal(await node.run("restart", "web"), `web is running on ${home}.`);
   const greetings = await readGreetings();
   assert.equal(greetings[0], first, "the output of the run before is still there");
   assert.equal(new Set(greetings).size, 2);
@@ -42,6 +42,6 @@ async function typeHabits({ nodes: [node] }: LocalCluster): Promise<void> {
   assert.deepEqual([started.state, (await show()).state], ["running", "started"]);
 
   const target = started.node === home ? other : home;
-  assert.equal(await node.run("move", "web", target), `web is running on ${target}.\n`);
+  assert.equal(await node.run("move", "web", target), `web is running on ${target}.`);
   assert.equal((await show()).node, target);
 }
