@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { WATCHDOG_BASES } from "../base/platform/watchdog_proof.ts";
 import * as z from "zod";
 import { FINDING_KINDS } from "../base/requirements/record.ts";
 import { CHECK_RESULT } from "./checks/result.ts";
@@ -195,6 +196,8 @@ export const STATUS = z.lazy(() =>
     armed: z.boolean(),
     watchdog: z.string(),
     watchdog_why: z.string().optional().meta({ description: "Why there is no watchdog" }),
+    watchdog_proof: z.strictObject({ basis: z.enum(WATCHDOG_BASES), text: z.string() }).optional()
+      .meta({ description: "What the proof of this node's death rests on" }),
     guard: z.strictObject({
       state: z.enum(["held", "lapsed", "suspended"]),
       margin_ms: z.number(),

@@ -7,7 +7,7 @@
 import { decodeText } from "./codec/bytes.ts";
 import type { BootId } from "./id.ts";
 import type { Millis } from "./time.ts";
-import { type Timing, timingOf } from "./timing.ts";
+import type { Timing } from "./timing.ts";
 import type { Vitals } from "./cluster/vitals.ts";
 
 /** Exists unless the setting is `auto`. */
@@ -53,20 +53,4 @@ export function hasShortWatchdog(
 export function shortWatchdogMs({ watchdogMs }: Timing, leftMs: Millis): Millis {
   const seconds = Math.floor((leftMs + watchdogMs) / 2 / 1000);
   return Math.min(watchdogMs, seconds * 1000);
-}
-
-/**
- * Tries each result of {@link shortWatchdogMs} on a device that is being opened for `timeoutMs`.
- * `tryTimeout` returns the seconds that are then in effect, or null.
- */
-export function refusesShortTimeouts(
-  timeoutMs: Millis,
-  tryTimeout: (seconds: number) => number | null,
-): boolean {
-  const timing = timingOf("standard");
-  if (timeoutMs !== timing.watchdogMs) return false;
-  for (let seconds = shortWatchdogMs(timing, 0) / 1000; seconds < timeoutMs / 1000; seconds++) {
-    if ((tryTimeout(seconds) ?? Infinity) > seconds) return true;
-  }
-  return false;
 }

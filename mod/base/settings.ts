@@ -53,8 +53,8 @@ export interface Settings {
    */
   readonly watchdog: WatchdogChoice;
   /**
-   * Whether to load the kernel's software watchdog if the host has no other watchdog. Applies only
-   * if `watchdog` is `auto`.
+   * Whether to load the kernel's software watchdog. If not, a hardware watchdog counts as proof
+   * although no drill has measured it. Applies only if `watchdog` is `auto`.
    */
   readonly softdog: boolean;
   /** The profile that `init` uses by default. */

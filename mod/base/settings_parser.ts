@@ -162,8 +162,8 @@ export const SETTINGS_FILE = z.strictObject({
   ),
   softdog: described(
     z._default(z.boolean(), true),
-    "whether pentad loads the kernel's software watchdog if the host has no watchdog and no " +
-      "other program uses one; it may fail to reset the host if the kernel itself hangs",
+    "whether pentad loads the kernel's software watchdog, on which the proof of death rests; with " +
+      "false, it rests on the hardware watchdog, even if no drill has measured that",
   ),
   history: described(
     z.prefault(HISTORY, {}),

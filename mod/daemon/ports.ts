@@ -22,7 +22,6 @@ import { linuxTcp } from "../host/linux/net/tcp.ts";
 import { linuxUdp } from "../host/linux/net/udp.ts";
 import { LinuxAddressPort } from "../host/linux/net/virtual_address.ts";
 import { WitnessPlaces } from "./disks/witness_places.ts";
-import { runPaths } from "../host/linux/process/run_directory.ts";
 import { DeviceWatchdogPort } from "../host/linux/watchdog/port.ts";
 import { ProcessWatchdogPort } from "../host/linux/keeper/software_watchdog.ts";
 
@@ -106,13 +105,10 @@ export function historyLimits({ history }: Settings): HistoryLimits {
   };
 }
 
-function watchdogOf({ watchdog, softdog }: Settings, keeper: Keeper): WatchdogPort {
+function watchdogOf({ watchdog, softdog, state }: Settings, keeper: Keeper): WatchdogPort {
   switch (watchdog) {
     case "auto":
-      return new DeviceWatchdogPort({
-        softdog,
-        holderPid: runPaths(keeper.runDirectory).holderPid,
-      });
+      return new DeviceWatchdogPort({ softdog, state, run: keeper.runDirectory });
     case "process":
       return new ProcessWatchdogPort(keeper);
     case "none":

@@ -33,6 +33,8 @@ const OTHERS: Readonly<Record<string, string>> = {
     "a resource is waiting for proof that its node is dead, because it may still be running there",
   "ha.guard-low":
     "this node's lease is about to expire; if it does, the node's resources will be killed",
+  "ha.watchdog-unmeasured":
+    "the proof of this node's death rests on a hardware watchdog that no drill has measured",
   "ha.out": "a node was removed by force; no resource will start until its death is confirmed",
   "ha.recovery": "a resource must start on another node, but none can run it now",
   "ha.rehearsal": "whether a takeover would have worked, according to the scheduled rehearsal",

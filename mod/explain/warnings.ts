@@ -291,6 +291,7 @@ function warnOfMember(status: StatusDocument): Warning[] {
     ...ofVotes(status),
     ...ofTwins(status),
     ...ofArms(status),
+    ...ofWatchdogProof(status),
     ...ofClocks(status),
     ...ofDatabase(status),
     ...ofSpace(status),
@@ -857,11 +858,18 @@ function ofArms({ armed, guard, nodes, ha, watchdog_why: why }: StatusDocument):
       code: "ha.disarmed",
       what: `${subject} has no watchdog${self && why !== undefined ? ` (${why})` : ""}: if it ` +
         "fails, only a fence device or an administrator can prove its death",
-      fix: 'on that node, load the watchdog driver, set "watchdog": "auto" in the ' +
-        "settings, and run systemctl restart pentad; without a watchdog, confirm a node failure " +
-        `with pentad node confirm-dead ${name}`,
+      fix: "run pentad check on that node to see how to give it a watchdog; without one, confirm " +
+        `a node failure with pentad node confirm-dead ${name}`,
     };
   });
+}
+
+/** Warns if the proof of this node's death rests on hardware that nobody has seen reset the host. */
+function ofWatchdogProof({ armed, watchdog_proof: proof }: StatusDocument): Warning[] {
+  if (!armed || proof?.basis !== "assumed") return [];
+  const what = `the proof of this node's death rests on ${proof.text}`;
+  const fix = 'remove "softdog": false from the settings, or run pentad drill watchdog';
+  return [{ grade: "warn", code: "ha.watchdog-unmeasured", what, fix }];
 }
 
 /**

@@ -641,7 +641,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       case "suspected":
         return this.#agent.monitorNow(event.id);
       case "watchdog":
-        this.#arming.onOpened(event.identity, event.why);
+        this.#arming.onOpened(event.identity, event.why, event.proof);
         return this.#reports.tellVitals();
       case "probed":
         return this.#checks.onProbed(event.tag, event.outcome, this.#agent);

@@ -1,4 +1,5 @@
 /** The HA core's inputs (events) and outputs (effects, which request I/O). @module */
+import type { WatchdogProof } from "../base/platform/watchdog_proof.ts";
 import type { BootId, NodeId, ResourceId } from "../base/id.ts";
 import type { ClusterSpec } from "../base/cluster/cluster.ts";
 import type { Instant, Millis } from "../base/time.ts";
@@ -87,7 +88,12 @@ export type HaEvent =
    * The attempt to open the watchdog has finished. If there is no watchdog, `identity` is null and
    * `why` gives the reason, if known.
    */
-  | { readonly kind: "watchdog"; readonly identity: string | null; readonly why?: string }
+  | {
+    readonly kind: "watchdog";
+    readonly identity: string | null;
+    readonly why?: string;
+    readonly proof?: WatchdogProof;
+  }
   /** The probe of a health check has ended. */
   | { readonly kind: "probed"; readonly tag: number; readonly outcome: ProbeOutcome }
   /** A network interface may have changed; sent only after `watch-checked-links`. */

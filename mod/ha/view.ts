@@ -1,4 +1,5 @@
 /** A read-only view of the HA state. @module */
+import type { WatchdogProof } from "../base/platform/watchdog_proof.ts";
 import { perNode } from "../base/instances.ts";
 import type { NodeId, ResourceId } from "../base/id.ts";
 import type { ProblemCode } from "../base/problem/problem.ts";
@@ -62,6 +63,8 @@ export interface HaView {
   readonly watchdog: string | null;
   /** Why there is no watchdog, if that is known. */
   readonly watchdogWhy: string | null;
+  /** What the proof of this node's death rests on, if it has a watchdog device. */
+  readonly watchdogProof?: WatchdogProof | undefined;
   readonly resources: readonly Shown[];
   /**
    * Resources that should run but that the manager has not placed yet, because a silent node may be
@@ -160,6 +163,7 @@ export function viewOf(parts: HaViewParts): HaView {
     hasUnpaddedServices: files.hasUnpaddedServices,
     watchdog: arming.identity,
     watchdogWhy: arming.why,
+    ...(arming.proof !== null && { watchdogProof: arming.proof }),
     // List the resources only on request: there may be thousands, and most readers of the view need
     // none.
     get resources() {

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import type { WatchdogProof } from "../base/platform/watchdog_proof.ts";
 import type { AddressPort } from "./address_port.ts";
 import type { CheckPort } from "./check_port.ts";
 import type { DatabasePort } from "./database_port.ts";
@@ -150,15 +151,20 @@ export interface WatchdogPort {
    * Like {@link open}, but returns only the watchdog's identity, and leaves it stopped, however
    * late `done` runs. Also stops a countdown that an earlier daemon has left.
    */
-  probe(timeoutMs: Millis, done: (identity: string | null, why?: string) => void): void;
+  probe(timeoutMs: Millis, done: WatchdogProbed): void;
   /** True if an earlier daemon may have left the watchdog counting down. */
   mayBeRunning(): boolean;
 }
+
+/** Receives the result of a probe. */
+export type WatchdogProbed = (identity: string | null, why?: string, proof?: WatchdogProof) => void;
 
 /** An armed watchdog. */
 export interface Watchdog {
   /** The watchdog's name for display, for example `softdog`, `iTCO_wdt` or `process watchdog`. */
   readonly identity: string;
+  /** What the proof of death rests on; a simulated watchdog does not say. */
+  readonly proof?: WatchdogProof;
   /** Restarts the countdown. A device uses `timeoutMs` this time, if that is shorter than its own. */
   pet(timeoutMs?: Millis): void;
   /**

@@ -223,6 +223,7 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
     armed: ha.armed,
     watchdog: ha.watchdog ?? NO_WATCHDOG,
     ...(ha.watchdog === null && ha.watchdogWhy !== null && { watchdog_why: ha.watchdogWhy }),
+    ...(ha.watchdogProof !== undefined && { watchdog_proof: ha.watchdogProof }),
     guard: {
       state: ha.guard.held ? "held" : ha.guard.suspended ? "suspended" : "lapsed",
       margin_ms: ha.guard.held ? Math.max(0, Math.round(ha.guard.until - source.now())) : 0,

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { WatchdogProof } from "../base/platform/watchdog_proof.ts";
 import type { OwnProofAhead, ProofAhead } from "../base/cluster/death_outlook.ts";
 import type { ProblemCode } from "../base/problem/problem.ts";
 import type { DiskUsage } from "../base/requirements/inspector_calls.ts";
@@ -33,6 +34,8 @@ export interface StatusDocument {
   readonly watchdog: string;
   /** Why there is no watchdog, if the host reports a reason. */
   readonly watchdog_why?: string | undefined;
+  /** What the proof of this node's death rests on, if it has a watchdog device. */
+  readonly watchdog_proof?: WatchdogProof | undefined;
   /** This node's lease. */
   readonly guard: {
     /** `suspended`: HA is disarmed, and resources here keep running without a lease. */

@@ -54,11 +54,15 @@ cgroup /sys/fs/cgroup cgroup2
 }
 
 # Replaces the kernel's own watchdog at /dev/watchdog by softdog. A file in the shared directory may
-# contain its parameters: soft_noboot=1 simulates a watchdog that fails when it is needed.
+# contain its parameters: soft_noboot=1 simulates a watchdog that fails when it is needed. pentad would
+# replace that one, so it gets a note that says that the module is sound.
 watchdog() {
   local parameters=/lab/$LABHOST.softdog
   # shellcheck disable=SC2046
   modprobe softdog $([ ! -f "$parameters" ] || echo "$(< "$parameters")") && ln -sf watchdog1 /dev/watchdog
+  [ -f "$parameters" ] || return 0
+  mkdir -m 700 /run/pentad
+  echo "$(< /proc/sys/kernel/random/boot_id) $(stat -c %i /sys/module/softdog) soft_noboot=0" > /run/pentad/softdog
 }
 
 network() {

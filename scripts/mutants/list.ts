@@ -51,6 +51,7 @@ import { FIRST_LEASE_MUTANTS } from "./ha/first_lease.ts";
 import { PAUSE_MUTANTS } from "./ha/pause.ts";
 import { SERVER_START_MUTANTS } from "./ha/server.ts";
 import { PADDING_MUTANTS } from "./ha/padding.ts";
+import { WATCHDOG_MUTANTS } from "./ha/watchdog.ts";
 import { POLICY_MUTANTS } from "./ha/policy.ts";
 import { PREPARATION_MUTANTS } from "./ha/preparation.ts";
 import { IPC_MUTANTS } from "./proxmox/ipc.ts";
@@ -310,6 +311,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...INTEGRITY_MUTANTS,
   ...AGENT_MUTANTS,
   ...PADDING_MUTANTS,
+  ...WATCHDOG_MUTANTS,
   ...PAUSE_MUTANTS,
   ...FIRST_LEASE_MUTANTS,
   ...SERVER_START_MUTANTS,

@@ -72,7 +72,7 @@ Deno.test("with --api to another node, commands leave this host and its SSH keys
     done(await ask("leave"));
     assert.deepEqual(node.calls, ["leave"]);
     const local = [["join", "renew-key", "--ssh"], ["join", "trust"], ["uninstall", "--dry-run"]];
-    for (const words of local) {
+    for (const words of [...local, ["drill", "watchdog"]]) {
       const { code, err } = await ask(...words);
       assert.equal(code, 2, err);
       assert.match(err, /works only on the daemon's host/);

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { WATCHDOG_BASES } from "../../base/platform/watchdog_proof.ts";
 import * as z from "zod";
 import { CHECK_RESULT } from "../checks/result.ts";
 import { FAULT, MISNAMED } from "../schemas.ts";
@@ -59,6 +60,7 @@ export const HA_VIEW = z.lazy(() =>
     listsGuests: z.boolean().meta({ description: "True if guests here end with the lease" }),
     watchdog: z.string().nullable(),
     watchdogWhy: z.string().nullable(),
+    watchdogProof: z.strictObject({ basis: z.enum(WATCHDOG_BASES), text: z.string() }).optional(),
     resources: z.array(z.strictObject({
       id: z.string(),
       state: z.string(),

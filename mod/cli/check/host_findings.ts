@@ -1,8 +1,11 @@
 /** Evaluates the facts about a host to find out whether it is fit to run a node. Pure. @module */
+import { creditHardware, softdogProof } from "../../base/platform/watchdog_proof.ts";
 import { FREE_WATCHDOG } from "../../base/platform/systemd_watchdog.ts";
 import { formatBytes } from "../../base/size.ts";
+import { type ProfileName, timingOf } from "../../base/timing.ts";
 import type { HostFacts, ModeFacts, WatchdogHost } from "../../host/linux/system/checkup.ts";
-import { isSoftdog } from "../../host/linux/watchdog/softdog.ts";
+import { isSoftdog, SOFTDOG_FORBIDDEN } from "../../host/linux/watchdog/softdog.ts";
+import type { WatchdogFacts } from "../../host/linux/watchdog/watchdog_choice.ts";
 import { WATCHDOG_HOLDERS } from "../../host/linux/watchdog/watchdog_claims.ts";
 import { type Finding, ill, well } from "./finding.ts";
 import { isPmxcfsFolder } from "../../host/linux/fs/pmxcfs.ts";
@@ -29,7 +32,11 @@ export interface HostMeans {
   readonly daemon: boolean;
   /** True if pentad serves Proxmox VE, whose programs then have findings of their own. */
   readonly proxmox?: boolean;
+  /** The cluster's timing profile; default `standard`. */
+  readonly profile?: ProfileName | undefined;
 }
+
+type WatchdogMeans = Pick<HostMeans, "watchdog" | "softdog" | "daemon" | "proxmox" | "profile">;
 
 const GIB = 1024 ** 3;
 /**
@@ -67,16 +74,22 @@ const WITHOUT_WATCHDOG = "pentad adopt /etc/pve takes it over safely; to keep Pr
   "manager instead, give this node a fence device: pentad node fence-device add";
 const SOFTWARE = "softdog, a software watchdog, which may fail when the kernel hangs";
 
-const FORBIDDEN = 'the settings contain "softdog": false';
+const PROOF = "the proof of this host's death rests on";
+const MEASURE = "drain this node, and measure its hardware watchdog with pentad drill watchdog";
+const REPLACE_SOFTDOG =
+  "pentad loads softdog again before it relies on it; if this warning stays, " +
+  "remove softdog's parameters from /etc/modprobe.d and the kernel's command line, and reboot";
 /**
  * The driver of a hardware watchdog must be loaded at boot, before softdog: otherwise /dev/watchdog
  * is already taken, in which case the IPMI driver fails to load.
  */
-const HARDWARE = "a hardware watchdog is more reliable: add its driver (or ipmi_watchdog) to " +
+const HARDWARE =
+  "a hardware watchdog beside it resets a frozen kernel too: add its driver (or ipmi_watchdog) to " +
   "/etc/modules-load.d and reboot; if modprobe -c shows it as blacklisted, as on Ubuntu, run " +
   "systemctl edit pentad, and add ExecStartPre=-modprobe DRIVER to [Service] instead";
 /** The kernel of Proxmox VE blacklists these drivers, so /etc/modules-load.d has no effect. */
-const PROXMOX_HARDWARE = "a hardware watchdog is more reliable: name its driver as " +
+const PROXMOX_HARDWARE =
+  "a hardware watchdog beside it resets a frozen kernel too: name its driver as " +
   "WATCHDOG_MODULE in /etc/default/pve-ha-manager, and reboot";
 
 /** All findings, in the order in which an administrator would fix them. */
@@ -134,13 +147,8 @@ function ofKernel({ fuse, unifiedGroups, pressure }: HostFacts, { mount }: HostM
  * Checks which watchdog would reset this host if it hung. Without a watchdog, the other nodes
  * cannot conclude from a timeout that the host is dead.
  */
-export function watchdogFinding(
-  facts: WatchdogHost,
-  { watchdog, softdog, daemon, proxmox }: Pick<
-    HostMeans,
-    "watchdog" | "softdog" | "daemon" | "proxmox"
-  >,
-): Finding {
+export function watchdogFinding(facts: WatchdogHost, means: WatchdogMeans): Finding {
+  const { watchdog, softdog, daemon, proxmox } = means;
   const { watchdogs, systemdWatchdog, processes } = facts;
   const name = "watchdog";
   if (systemdWatchdog !== null) {
@@ -161,13 +169,12 @@ export function watchdogFinding(
       `"watchdog" is "${watchdog}" in the settings: nothing resets this host if it hangs`;
     return ill("warn", name, what, 'set "watchdog": "auto" in the settings');
   }
-  // Choose as the daemon does: take the first watchdog that is able to reset the host, and fall
-  // back to the kernel's software watchdog only if there is no other.
+  // Choose as the daemon does: take the first hardware watchdog that is able to reset the host.
   const fit = watchdogs.filter(({ idle }) => idle === null);
   const first = fit.find(({ identity }) => !isSoftdog(identity)) ?? fit[0] ?? watchdogs[0];
   if (first === undefined) {
     const [manager = null] = rivalsOf(facts);
-    return noWatchdog(softdog ? facts.softdogRefusal : FORBIDDEN, softdog ? manager : null);
+    return noWatchdog(softdog ? facts.softdogRefusal : SOFTDOG_FORBIDDEN, softdog ? manager : null);
   }
   if (first.active === true && !daemon) {
     const fix = "find it (fuser -v /dev/watchdog*), and stop it";
@@ -184,15 +191,58 @@ export function watchdogFinding(
       : "load the driver for the board's watchdog, or softdog";
     return ill("warn", name, what, fix);
   }
-  if (first.nowayout) {
-    const what =
-      `${first.name} cannot be stopped (nowayout): it resets this host soon after pentad stops, ` +
-      `even after a clean shutdown`;
-    return ill("warn", name, what, "load its driver with nowayout=0");
+  const proof = judgeProof(facts, means, first);
+  const endless = [first, ...fit.filter((each) => isSoftdog(each.identity))]
+    .find(({ nowayout }) => nowayout);
+  if (endless === undefined) return proof;
+  const what = `${endless.name} cannot be stopped (nowayout): it resets this host soon after ` +
+    `pentad stops, even after a clean shutdown; ${proof.what}`;
+  const fix = "load its driver with nowayout=0";
+  return ill("warn", name, what, proof.level === "ok" ? fix : `${fix}; ${proof.fix}`);
+}
+
+/** Says what the proof of death rests on. `best` is the hardware watchdog, or else softdog. */
+function judgeProof(facts: WatchdogHost, means: WatchdogMeans, best: WatchdogFacts): Finding {
+  const name = "watchdog";
+  const identity = best.identity ?? best.name;
+  const noSoftdog = whyNoSoftdog(facts, means);
+  if (isSoftdog(identity)) {
+    const hardware = facts.hasPmxcfs ? PROXMOX_HARDWARE : HARDWARE;
+    if (noSoftdog === null) return ill("warn", name, `${PROOF} ${SOFTWARE}`, hardware);
+    return ill(
+      "warn",
+      name,
+      `silence does not prove this host's death: ${noSoftdog}`,
+      REPLACE_SOFTDOG,
+    );
   }
-  const hardware = facts.hasPmxcfs ? PROXMOX_HARDWARE : HARDWARE;
-  if (isSoftdog(identity)) return ill("warn", name, `${first.name} is ${SOFTWARE}`, hardware);
-  return well(name, `${first.name} is "${identity}"`);
+  if (noSoftdog === null) return well(name, `${PROOF} ${softdogProof(identity).text}`);
+
+  const credit = creditHardware({
+    identity,
+    timeoutMs: timingOf(means.profile ?? "standard").watchdogMs,
+    measurement: facts.measurement,
+    isSoftdogOff: !means.softdog,
+  });
+  const useSoftdog = means.softdog
+    ? (facts.softdogFault === null ? "remove what keeps softdog from loading" : REPLACE_SOFTDOG)
+    : 'remove "softdog": false from the settings';
+  const fix = `${useSoftdog}; or ${MEASURE}`;
+  if ("why" in credit) {
+    const what = `silence does not prove this host's death: ${noSoftdog}, and ${credit.why}`;
+    return ill("warn", name, what, fix);
+  }
+  const what = `${PROOF} ${credit.proof.text}`;
+  return credit.proof.basis === "measured" ? well(name, what) : ill("warn", name, what, fix);
+}
+
+/** Returns why the daemon has no softdog that works, or will have none; null if it has or will. */
+function whyNoSoftdog(facts: WatchdogHost, { softdog, daemon }: WatchdogMeans): string | null {
+  const refusal = softdog ? facts.softdogRefusal : SOFTDOG_FORBIDDEN;
+  const loaded = facts.watchdogs.find(({ identity }) => isSoftdog(identity));
+  if (loaded === undefined) return refusal;
+  if (loaded.active === true && !daemon) return "another program is using softdog";
+  return facts.softdogFault;
 }
 
 /**

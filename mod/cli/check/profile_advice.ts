@@ -39,6 +39,8 @@ export function possibleProfile(
   if (faster === undefined || status.nodes.length < 2 || !status.nodes.every(canChange)) {
     return null;
   }
+  // Hardware that proves a death alone would not count with a shorter timeout.
+  if ((status.watchdog_proof?.basis ?? "softdog") !== "softdog") return null;
   // A hardware watchdog must not give way to softdog, or to none.
   const choice = (profile: ProfileName) =>
     watchdogPaths(watchdogs, timingOf(profile).watchdogMs)[0];

@@ -71,7 +71,7 @@ export async function checkHost(cli: Cli, path: string, version: string): Promis
     finding,
     ...(settings === null ? [] : nameFindings(settings.name, answers?.status.cluster ?? null)),
     // Invalid settings may name other paths than the defaults, so findings on those would mislead.
-    ...(finding.level === "fail" ? [] : ofHost(cli, { path, settings }, answers !== null)),
+    ...(finding.level === "fail" ? [] : ofHost(cli, { path, settings }, answers?.status ?? null)),
     ...(settings === null || answers === null
       ? []
       : priorityFindings(priorityFacts("", settings.run), profileOf(answers.status))),
@@ -96,18 +96,21 @@ export async function checkHost(cli: Cli, path: string, version: string): Promis
 function ofHost(
   cli: Cli,
   { path, settings }: { readonly path: string; readonly settings: Settings | null },
-  daemon: boolean,
+  status: StatusDocument | null,
 ): Finding[] {
+  const daemon = status !== null;
+  const profile = status === null ? settings?.profile : profileOf(status);
   const { state, mount: target } = settings ?? UNTOLD;
   const mount = target === "off" ? null : target;
   const facts = hostFacts({
     ...{ root: "", state, mount, disks: settings?.disks ?? [] },
+    run: settings?.run,
     secrets: secretsOf(cli.home, state, path),
   });
   const { watchdog, softdog } = settings ?? { watchdog: "auto" as const, softdog: true };
   const proxmox = settings?.proxmox === true;
   return [
-    ...hostFindings(facts, { state, mount, watchdog, softdog, daemon, proxmox }),
+    ...hostFindings(facts, { state, mount, watchdog, softdog, daemon, proxmox, profile }),
     ...(settings === null ? [] : addressFindings(settings, Deno.networkInterfaces(), facts.mtus)),
   ];
 }

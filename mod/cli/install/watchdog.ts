@@ -6,6 +6,7 @@
  */
 import { watchdogHost } from "../../host/linux/system/checkup.ts";
 import { loadSoftdog } from "../../host/linux/watchdog/softdog.ts";
+import { rebootsAfterPanic } from "../../host/linux/watchdog/softdog_action.ts";
 import { watchdogFinding } from "../check/host_findings.ts";
 import type { Cli } from "../cli.ts";
 import { readSettingsFile } from "../settings_file.ts";
@@ -21,11 +22,11 @@ export async function provideWatchdog(cli: Cli, path: string, dryRun: boolean): 
   const settings = await readSettingsFile(cli.io, path).catch(() => null);
   if (settings === null && !dryRun) return;
   const { watchdog, softdog } = settings ?? { watchdog: "auto", softdog: true };
-  let facts = watchdogHost("");
+  let facts = watchdogHost("", settings ?? {});
   const isWanted = !dryRun && watchdog === "auto" && softdog && facts.watchdogs.length === 0;
   if (isWanted && facts.softdogRefusal === null) {
-    const softdogRefusal = await loadSoftdog();
-    facts = { ...watchdogHost(""), softdogRefusal };
+    const softdogRefusal = await loadSoftdog({ mayPanic: rebootsAfterPanic("") });
+    facts = { ...watchdogHost("", settings ?? {}), softdogRefusal };
   }
   // `daemon: true`: if the watchdog is in use, assume that pentad is the program using it.
   const { what, fix } = watchdogFinding(facts, { watchdog, softdog, daemon: true });

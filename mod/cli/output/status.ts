@@ -269,12 +269,22 @@ export function localTime(rfc3339: string): string {
 
 function armedText(print: Printer, status: StatusDocument): string {
   if (status.ha.mode === "disarmed") return print.paint("HA DISARMED", "bad");
-  // The kernel's software watchdog identifies itself as "Software Watchdog", but users know it by
-  // its module name, softdog.
-  const name = status.watchdog === "Software Watchdog" ? "softdog (software)" : status.watchdog;
-  if (status.armed) return print.paint(`armed: ${safeText(name)}`, "good");
+  if (status.armed) {
+    const grade = status.watchdog_proof?.basis === "assumed" ? "warn" : "good";
+    return print.paint(`armed: ${safeText(describeWatchdog(status))}`, grade);
+  }
   if (status.nodes.some(({ self, arming }) => self && arming)) {
     return print.paint(status.guard.state === "lapsed" ? "lease expired" : "not armed yet", "warn");
   }
   return print.paint(`disarmed: ${safeText(status.watchdog)}`, "bad");
+}
+
+/** Names what the proof of this node's death rests on. */
+function describeWatchdog({ watchdog, watchdog_proof: proof }: StatusDocument): string {
+  // The kernel's software watchdog identifies itself as "Software Watchdog", but users know it by
+  // its module name, softdog.
+  if (watchdog === "Software Watchdog") return "softdog (software)";
+  if (proof === undefined) return watchdog;
+  if (proof.basis === "softdog") return `softdog, with ${watchdog} beside it`;
+  return `${watchdog} (${proof.basis === "measured" ? "measured" : "not measured"})`;
 }

@@ -533,6 +533,11 @@ export const HA: Explanations = {
     "no watchdog",
     "run pentad ha arm; on a node without a watchdog, run pentad check",
   ],
+  "ha.watchdog-unmeasured": [
+    "if this host hangs and its hardware watchdog fails, its services may run on two nodes",
+    'the settings contain "softdog": false, and no drill has seen the hardware reset this host in time',
+    'remove "softdog": false and restart pentad, or drain the node and run pentad drill watchdog',
+  ],
   "ha.disarmed-refused": [
     "the command had no effect",
     "HA is disarmed",

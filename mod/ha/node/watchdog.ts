@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { WatchdogProof } from "../../base/platform/watchdog_proof.ts";
 import { hasPadding, shortWatchdogMs } from "../../base/padding.ts";
 import { after, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import type { HaContext } from "../context.ts";
@@ -49,6 +50,7 @@ export class Arming {
   identity: string | null = null;
   /** Why there is no watchdog, if the reason is known. */
   why: string | null = null;
+  proof: WatchdogProof | null = null;
 
   constructor(context: HaContext) {
     this.#context = context;
@@ -140,7 +142,7 @@ export class Arming {
     return this.#isNeeded ? "opening" : "probing";
   }
 
-  onOpened(identity: string | null, why: string | null = null): void {
+  onOpened(identity: string | null, why: string | null = null, proof?: WatchdogProof): void {
     const attempt = this.#attempt;
     if (attempt === null) return;
     // Opening the watchdog is retried indefinitely, but the same reason is logged only once.
@@ -149,6 +151,7 @@ export class Arming {
     this.#retry = null;
     this.identity = identity;
     this.why = why;
+    this.proof = proof ?? null;
     this.#state = identity === null ? "none" : attempt === "probing" ? "idle" : "running";
     this.#petAt = this.#context.now;
     this.#lookAt = identity === null ? after(this.#context.now, AGAIN_MS) : NEVER;

@@ -1,4 +1,5 @@
 /** Connects the HA core to the watchdog: open, probe, keepalive, prolong and disarm. @module */
+import type { WatchdogProof } from "../../base/platform/watchdog_proof.ts";
 import type { Watchdog, WatchdogPort } from "../../host/ports.ts";
 import type { HaEffect, HaEvent } from "../events.ts";
 
@@ -48,12 +49,14 @@ export class WatchdogDriver {
   #begin(attempt: Attempt): void {
     this.#isOpening = true;
     if (attempt.kind === "watchdog-probe") {
-      return this.#port.probe(attempt.timeoutMs, (identity, why) => {
-        if (this.#end(attempt, null)) this.#tell(identity, why);
+      return this.#port.probe(attempt.timeoutMs, (identity, why, proof) => {
+        if (this.#end(attempt, null)) this.#tell(identity, why, proof);
       });
     }
     this.#port.open(attempt.timeoutMs, (watchdog, why) => {
-      if (this.#end(attempt, watchdog)) this.#tell(watchdog?.identity ?? null, why);
+      if (this.#end(attempt, watchdog)) {
+        this.#tell(watchdog?.identity ?? null, why, watchdog?.proof);
+      }
     });
   }
 
@@ -70,7 +73,12 @@ export class WatchdogDriver {
     return false;
   }
 
-  #tell(identity: string | null, why: string | undefined): void {
-    this.#feed({ kind: "watchdog", identity, ...(why !== undefined && { why }) });
+  #tell(identity: string | null, why: string | undefined, proof: WatchdogProof | undefined): void {
+    this.#feed({
+      kind: "watchdog",
+      identity,
+      ...(why !== undefined && { why }),
+      ...(proof && { proof }),
+    });
   }
 }

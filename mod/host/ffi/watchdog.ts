@@ -1,5 +1,5 @@
 /**
- * The watchdog device's ioctls (linux/watchdog.h).
+ * The watchdog device's ioctls (linux/watchdog.h), and the log in which its driver describes itself.
  *
  * @module
  */
@@ -125,4 +125,22 @@ export class WatchdogFile {
     this.#libc.write(this.#fd, MAGIC, 1n);
     this.#libc.close(this.#fd);
   }
+}
+
+/** SYSLOG_ACTION_READ_ALL and SYSLOG_ACTION_SIZE_BUFFER of syslog(2). Neither changes the log. */
+const [READ_LOG, MEASURE_LOG] = [3, 10];
+const LOG_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Returns the newest part of the kernel's log, with each line's priority; null if that is denied. */
+export function readKernelLog(): string | null {
+  // int klogctl(int type, char *bufp, int len);
+  const { klogctl } = openLibc({
+    klogctl: { parameters: ["i32", "buffer", "i32"], result: "i32" },
+  });
+  const size = klogctl(MEASURE_LOG, null, 0);
+  if (size <= 0) return null;
+  // The lines get a prefix that the kernel's buffer does not hold.
+  const bytes = new Uint8Array(Math.min(2 * size, LOG_BYTES_MAX));
+  const length = klogctl(READ_LOG, bytes, bytes.length);
+  return length < 0 ? null : new TextDecoder().decode(bytes.subarray(0, length));
 }

@@ -1,9 +1,12 @@
 /** What makes the hand-over of a host unsafe. Changes nothing. @module */
+import { creditHardware } from "../../base/platform/watchdog_proof.ts";
+import { timingOf } from "../../base/timing.ts";
 import { type Problem, ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../host/linux/fs/files.ts";
 import { readableNames, readableText } from "../../host/linux/fs/readable.ts";
 import { systemdRuns } from "../../host/linux/system/systemd.ts";
-import { softdogRefusal } from "../../host/linux/watchdog/softdog.ts";
+import { watchdogHost } from "../../host/linux/system/checkup.ts";
+import { isSoftdog, SOFTDOG_FORBIDDEN } from "../../host/linux/watchdog/softdog.ts";
 import { watchdogsBelow } from "../../host/linux/watchdog/watchdog_choice.ts";
 import { systemdWatchdog } from "../../host/linux/watchdog/watchdog_claims.ts";
 import { settingsOf } from "./host_settings.ts";
@@ -39,12 +42,29 @@ export function watchdogObstacle(host: PveHost): Promise<Problem | null> {
 }
 
 function whyNoWatchdog(host: PveHost): string | null {
-  const { watchdog, softdog } = settingsOf(host);
+  const settings = settingsOf(host);
+  const { watchdog, softdog, profile } = settings;
   if (watchdog === "process") return null;
   if (watchdog === "none") return 'the settings contain "watchdog": "none"';
   if (systemdWatchdog(host.root) !== null) return "systemd uses the watchdog (RuntimeWatchdogSec)";
-  if (watchdogsBelow(host.root).some(({ idle }) => idle === null)) return null;
-  return softdog ? softdogRefusal(host.root) : 'the settings contain "softdog": false';
+
+  const facts = watchdogHost(host.root, settings);
+  const usable = facts.watchdogs.filter(({ idle }) => idle === null);
+  const refusal = softdog ? facts.softdogRefusal : SOFTDOG_FORBIDDEN;
+  const isLoaded = usable.some(({ identity }) => isSoftdog(identity));
+  const noSoftdog = isLoaded ? facts.softdogFault : refusal;
+  // The daemon replaces a softdog that is not known to work, such as the one of watchdog-mux.
+  if (refusal === null || noSoftdog === null) return null;
+
+  const hardware = usable.find(({ identity }) => !isSoftdog(identity));
+  if (hardware === undefined) return noSoftdog;
+  const credit = creditHardware({
+    identity: hardware.identity ?? hardware.name,
+    timeoutMs: timingOf(profile).watchdogMs,
+    measurement: facts.measurement,
+    isSoftdogOff: !softdog,
+  });
+  return "why" in credit ? `${noSoftdog}, and ${credit.why}` : null;
 }
 
 function versionObstacles({ root }: PveHost): Problem[] {

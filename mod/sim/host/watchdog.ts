@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { refusesShortTimeouts } from "../../base/padding.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
 import { needsHolder } from "../../base/timing.ts";
@@ -64,8 +63,8 @@ export class HostWatchdog {
   arm(timeoutMs: Millis): number {
     this.#timeoutMs = timeoutMs;
     this.#limitMs = Infinity;
-    this.#closesWithDaemon = !needsHolder(timeoutMs) &&
-      !refusesShortTimeouts(timeoutMs, (seconds) => Math.max(seconds, this.minSeconds));
+    // Only hardware has a shortest timeout, and it has a holder whenever the proof rests on it.
+    this.#closesWithDaemon = !needsHolder(timeoutMs) && this.minSeconds === 0;
     this.#wind();
     return ++this.#opening;
   }

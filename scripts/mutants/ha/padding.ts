@@ -41,15 +41,6 @@ export const PADDING_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
-    name: "padding: no holder keeps a watchdog open that refuses the short timeout",
-    file: "base/padding.ts",
-    find: "> seconds) return true",
-    put: "> seconds) return false",
-    shape: PADDING,
-    only: "has ended in time",
-    seeds: 1,
-  },
-  {
     name: "padding: a guest in a protected group omits it",
     file: "ha/files/protected_services.ts",
     find: "isGuestId(id) || ",

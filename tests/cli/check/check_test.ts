@@ -29,6 +29,10 @@ const MEANS: HostMeans = {
   softdog: true,
   daemon: false,
 };
+const SOUND_SOFTDOG = {
+  "/sys/class/watchdog/watchdog1/identity": "Software Watchdog\n",
+  "/dev/kmsg": "<6>softdog: initialized. soft_noboot=0 soft_margin=60 sec soft_panic=0\n",
+};
 const ROOT_MOUNT = "20 1 8:1 / / rw - ext4 /dev/sda1 rw";
 
 /**
@@ -52,6 +56,9 @@ function lookAt(
     "/sys/class/watchdog/watchdog0/state": "inactive\n",
     "/sys/class/net/eth0/mtu": "1500\n",
     "/proc/7/comm": "init\n",
+    "/proc/modules": "",
+    "/proc/sys/kernel/osrelease": "6.1\n",
+    "/lib/modules/6.1/modules.dep": "kernel/drivers/watchdog/softdog.ko:\n",
     ...files,
   };
   try {
@@ -132,7 +139,7 @@ Deno.test("each problem on a host yields one finding with a remedy", () => {
       [{ "/etc/systemd/system.conf.d/a.conf": " RuntimeWatchdogSec = 30 \n" }, "fail watchdog"],
       [{ "/proc/9/comm": "watchdog-mux\n" }, "fail watchdog"],
       [{}, "warn watchdog", { watchdog: "none" }],
-      [{ "/proc/9/comm": "corosync\n" }, "fail others"],
+      [{ "/proc/9/comm": "corosync\n", ...SOUND_SOFTDOG }, "fail others"],
       [mountOn("/state", "tmpfs", "tmpfs"), "fail file-system"],
       [mountOn("/state", "nfs4", "nas:/x"), "fail file-system"],
       [mountOn("/etc/pve", "fuse.sshfs", "nas:/x"), "fail mount"],
@@ -140,6 +147,33 @@ Deno.test("each problem on a host yields one finding with a remedy", () => {
     ];
   for (const [files, wanted, means] of table) {
     assert.deepEqual(ills(lookAt(files), means), [wanted], JSON.stringify(files));
+  }
+});
+
+Deno.test("the watchdog's finding says what the proof of death rests on", () => {
+  const noModules = { "/proc/sys/kernel/modules_disabled": "1\n" };
+  const toothless = SOUND_SOFTDOG["/dev/kmsg"].replace("noboot=0", "noboot=1");
+  const drill = (resetMs: number | null) => ({
+    "/proc/sys/kernel/random/boot_id": "second\n",
+    "/state/watchdog-drill.json": JSON.stringify({
+      ...{ version: 1, identity: "iTCO_wdt", seconds: 5, board: "  ", boot: "first", resetMs },
+    }),
+  });
+  const table: readonly (readonly [Record<string, string>, Partial<HostMeans>, RegExp])[] = [
+    [{}, {}, /^ok .* rests on softdog, with "iTCO_wdt" beside it/],
+    [{ ...SOUND_SOFTDOG, ...noModules }, {}, /^ok .* rests on softdog/],
+    [{ ...SOUND_SOFTDOG, "/dev/kmsg": toothless }, {}, /^warn silence does not .*soft_noboot=1/],
+    [{ ...SOUND_SOFTDOG, "/dev/kmsg": "" }, {}, /^warn silence does not .*log does not say/],
+    [noModules, {}, /^warn silence does not .*"iTCO_wdt" alone proves nothing/],
+    [{ ...noModules, ...drill(9800) }, {}, /^ok .* rests on "iTCO_wdt", .* within 9.8 s/],
+    [{ ...noModules, ...drill(9800) }, { profile: "fast" }, /^warn silence does not/],
+    [{}, { softdog: false }, /^warn .* rests on "iTCO_wdt" alone, with a timeout of 5 s/],
+    [drill(null), { softdog: false }, /^warn silence does not .*did not reset this host/],
+  ];
+  for (const [files, means, expected] of table) {
+    const found = hostFindings(lookAt(files), { ...MEANS, ...means });
+    const { level, what } = found.find(({ check }) => check === "watchdog") ?? {};
+    assert.match(`${level} ${what}`, expected);
   }
 });
 

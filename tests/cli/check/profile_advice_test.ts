@@ -34,6 +34,7 @@ Deno.test("only a profile that the cluster and the watchdogs allow is considered
     [statusOf("fast"), board(2), null],
     [statusOf("fast"), [softdog], "quiet"],
     [statusOf("quiet"), [softdog], null],
+    [{ ...statusOf("standard"), watchdog_proof: { basis: "measured", text: "" } }, board(1), null],
     [statusOf("standard", { proofs: [] }), [softdog], null],
     [statusOf("standard", { state: "down" }), [softdog], null],
     [statusOf("standard", { version: buildName(FIRST_RELEASE) }), [softdog], null],

@@ -316,6 +316,7 @@ export const UNCHANGING: readonly string[] = [
   "demo",
   "disk list",
   "disk show",
+  "drill watchdog",
   "events",
   "explain",
   "export",

@@ -211,6 +211,7 @@ Deno.test("exitOf() is 0 if and only if there are no warnings, and 4 without quo
   assert.equal(exitOf({ ...status, quorate: false }), 4);
   const degraded: [StatusDocument, string[]][] = [
     [{ ...status, armed: false, watchdog: "no watchdog" }, ["ha.disarmed"]],
+    [{ ...status, watchdog_proof: { basis: "assumed", text: "" } }, ["ha.watchdog-unmeasured"]],
     [{ ...status, guard: { state: "lapsed", margin_ms: 0 } }, ["ha.guard-lapsed"]],
     [
       { ...status, guard: { state: "lapsed", margin_ms: 0, left: '"exec:a" is not cleaned up' } },
@@ -394,6 +395,19 @@ Deno.test("a software watchdog is labelled as such", () => {
     page({ ...healthy(), watchdog: "Software Watchdog" }),
     /armed: softdog \(software\) {3}/,
   );
+});
+
+Deno.test("the first line says what the proof of death rests on", () => {
+  for (
+    const [basis, expected] of [
+      ["softdog", "armed: softdog, with iTCO_wdt beside it"],
+      ["measured", "armed: iTCO_wdt (measured)"],
+      ["assumed", "armed: iTCO_wdt (not measured)"],
+    ] as const
+  ) {
+    const text = page({ ...healthy(), watchdog: "iTCO_wdt", watchdog_proof: { basis, text: "" } });
+    assert.ok(text.includes(`   ${expected}   `), text);
+  }
 });
 
 Deno.test("localTime() shows an invalid time as unknown", () => {

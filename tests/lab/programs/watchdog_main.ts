@@ -17,7 +17,7 @@ const TIMEOUT_MS = 2000;
 /** How long the next program may take to start. */
 const START_SECONDS = 120;
 const HOLDER_PID = "/run/holder.pid";
-const port = new DeviceWatchdogPort({ softdog: false, holderPid: HOLDER_PID });
+const port = new DeviceWatchdogPort({ softdog: false, run: "/run", state: "/run" });
 
 function pause(ms: number): Promise<void> {
   return new Promise((wake) => setTimeout(wake, ms));

@@ -22,6 +22,9 @@ const STORES = [POSTGRESQL, DISK];
 /** Late writes and lost ones for each store, and the address. */
 const CHECKS = 2 * STORES.length + 1;
 const IDLE_WATCHDOG = "soft_noboot=1";
+/** Keeps pentad from replacing that watchdog. After a boot, `host.sh` does the same. */
+const NOTE_AS_SOUND = "echo $(cat /proc/sys/kernel/random/boot_id) " +
+  "$(stat -c %i /sys/module/softdog) soft_noboot=0 > /run/pentad/softdog";
 /** On Debian, systemd creates this directory at each boot. */
 const SOCKET_FOLDER = "install -d -o postgres /run/postgresql";
 /**
@@ -40,6 +43,7 @@ async function openShop(shop: Shop): Promise<void> {
   for (const { name, host } of nodes) {
     await Deno.writeTextFile(`${lab.share}/${name}.softdog`, IDLE_WATCHDOG);
     await host.must(`rmmod softdog && modprobe softdog ${IDLE_WATCHDOG}`);
+    await host.must(NOTE_AS_SOUND);
     await host.must(`sed -i '1a ${SOCKET_FOLDER}' /disk/boot.sh`);
   }
   await Promise.all([0, 1].map((at) => shop.run(at, LEAN_POSTGRESQL)));

@@ -62,8 +62,18 @@ Deno.test("a host is refused if the hand-over would reset it, lock root out or l
 
 Deno.test("HA may be armed only with a watchdog", async () => {
   const device = { [`${WATCHDOG}/identity`]: "iTCO_wdt\n" };
+  const softdog = { [`${WATCHDOG}/identity`]: "Software Watchdog\n" };
+  const loadable = {
+    "/proc/modules": "",
+    "/proc/sys/kernel/osrelease": "6.8\n",
+    "/lib/modules/6.8/modules.dep": "kernel/drivers/watchdog/softdog.ko:\n",
+  };
   const table = [
-    [{ watchdog: "auto" }, device, undefined],
+    [{ watchdog: "auto" }, { ...device, ...loadable }, undefined],
+    [{ watchdog: "auto" }, device, "proxmox.no-watchdog"],
+    [{ watchdog: "auto", softdog: false }, device, undefined],
+    [{ watchdog: "auto" }, { ...softdog, ...loadable }, undefined],
+    [{ watchdog: "auto" }, softdog, "proxmox.no-watchdog"],
     [{ watchdog: "process" }, {}, undefined],
     [{ watchdog: "none" }, device, "proxmox.no-watchdog"],
     [{ watchdog: "auto" }, {}, "proxmox.no-watchdog"],

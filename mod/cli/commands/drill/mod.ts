@@ -4,6 +4,7 @@ import { DRILL_SECONDS, type DrillKind } from "../../../base/cluster/drill.ts";
 import type { Cli } from "../../cli.ts";
 import { DRY_RUN_HELP } from "../../client/operation.ts";
 import { wholeNumber } from "../../options.ts";
+import { settingsOption } from "../settings_option.ts";
 
 export function drillCommand(cli: Cli): CommandUnknownOpts {
   return new Command("drill")
@@ -14,9 +15,25 @@ export function drillCommand(cli: Cli): CommandUnknownOpts {
     )
     .addCommand(failureCommand(cli, "cut", "cut a node off, as if its cables were pulled"))
     .addCommand(failureCommand(cli, "hang", "make a node hang until its watchdog resets it"))
+    .addCommand(watchdogCommand(cli))
     .addCommand(bootCommand(cli))
     .addCommand(rehearseCommand(cli))
     .addCommand(scheduleCommand(cli));
+}
+
+function watchdogCommand(cli: Cli): CommandUnknownOpts {
+  return new Command("watchdog")
+    .description(
+      "let the hardware watchdog reset this host, and record how long that takes; exit code 3: " +
+        "it does not reset the host",
+    )
+    .addOption(settingsOption())
+    .option("--yes", "start the drill; without this option, only show what will happen")
+    .option("--dry-run", "only show what will happen")
+    .action(async ({ settings, yes = false, dryRun = false }) => {
+      const { drillWatchdog } = await import("../../drill/watchdog.ts");
+      await drillWatchdog(cli, { path: settings, yes, dryRun });
+    });
 }
 
 function bootCommand(cli: Cli): CommandUnknownOpts {

@@ -23,6 +23,10 @@ export interface RunPaths {
   readonly keeperLease: string;
   /** The process that keeps the watchdog device open; see `watchdog/holder.ts`. */
   readonly holderPid: string;
+  /** The process that keeps a stopped hardware watchdog open during a restart of the daemon. */
+  readonly hardwareHolderPid: string;
+  /** The parameters with which softdog was loaded; see `watchdog/softdog_action.ts`. */
+  readonly softdogNote: string;
   /** The daemon's plan for a pause, and the keeper's record of it; see `pause/pause_files.ts`. */
   readonly pausePlan: string;
   readonly pause: string;
@@ -50,6 +54,8 @@ export function runPaths(folder: string): RunPaths {
     keeperLog: `${folder}/keeper.log`,
     keeperLease: `${folder}/keeper.lease`,
     holderPid: `${folder}/holder.pid`,
+    hardwareHolderPid: `${folder}/hardware-holder.pid`,
+    softdogNote: `${folder}/softdog`,
     pausePlan: `${folder}/pause-plan.json`,
     pause: `${folder}/pause.json`,
     records: `${folder}/resources.json`,

@@ -4,12 +4,16 @@
  *
  * @module
  */
+import type { ResetMeasurement } from "../../../base/platform/watchdog_proof.ts";
 import { isClockKept } from "../../ffi/clock_state.ts";
 import { infoAt, linkAt } from "../fs/files.ts";
 import { freeBytesAt } from "../fs/free_space.ts";
 import { readableNames, readableText } from "../fs/readable.ts";
 import { type Mount, mountAt, parseMounts } from "../fuse/mountinfo.ts";
-import { softdogRefusal } from "../watchdog/softdog.ts";
+import { runPaths } from "../process/run_directory.ts";
+import { readMeasurement } from "../watchdog/reset_measurement.ts";
+import { isSoftdog, softdogRefusal } from "../watchdog/softdog.ts";
+import { softdogFault } from "../watchdog/softdog_action.ts";
 import { type WatchdogFacts, watchdogsBelow } from "../watchdog/watchdog_choice.ts";
 import { processNames, systemdWatchdog } from "../watchdog/watchdog_claims.ts";
 import { hasPmxcfs } from "../fs/pmxcfs.ts";
@@ -21,6 +25,8 @@ import { hasPmxcfs } from "../fs/pmxcfs.ts";
 export interface CheckupOptions {
   readonly root: string;
   readonly state: string;
+  /** The node's run directory, if it is not the usual one. */
+  readonly run?: string | undefined;
   /** Mount point of the configuration tree; null if it is not to be mounted. */
   readonly mount: string | null;
   readonly disks: readonly string[];
@@ -42,8 +48,12 @@ export interface WatchdogHost {
   readonly watchdogs: readonly WatchdogFacts[];
   /** systemd's `RuntimeWatchdogSec=` setting; null if it is not set. */
   readonly systemdWatchdog: string | null;
-  /** Why the kernel's software watchdog (softdog) cannot be used as a fallback; null if it can. */
+  /** Why the kernel's software watchdog (softdog) cannot be loaded; null if it can. */
   readonly softdogRefusal: string | null;
+  /** Why the softdog that is loaded may not reset the host; null if it would, or if there is none. */
+  readonly softdogFault: string | null;
+  /** What `pentad drill watchdog` has measured on this host. */
+  readonly measurement: ResetMeasurement | null;
   /** Names of all running processes. */
   readonly processes: ReadonlySet<string>;
   /** True on a Proxmox VE host, which needs its own cluster programs and their watchdog. */
@@ -92,7 +102,7 @@ export function hostFacts(ask: CheckupOptions): HostFacts {
     clockKept: isClockKept(),
     swap: (text("/proc/swaps") ?? "").trim().split("\n").length > 1,
     sleeps: canSleep(root, text("/sys/power/state") ?? ""),
-    ...watchdogHost(root),
+    ...watchdogHost(root, ask),
     store: holderOf(mounts, folder.slice(root.length) || "/"),
     freeBytes: freeBytesAt(folder),
     syncMs: syncMs(folder),
@@ -107,9 +117,19 @@ export function hostFacts(ask: CheckupOptions): HostFacts {
 }
 
 /** Runs only the checks that concern watchdogs, which `pentad install` needs. */
-export function watchdogHost(root: string): WatchdogHost {
+export function watchdogHost(
+  root: string,
+  { state = "/var/lib/pentad", run = "/run/pentad" }: Partial<
+    Pick<CheckupOptions, "state" | "run">
+  > = {},
+): WatchdogHost {
+  const watchdogs = watchdogsBelow(root);
+  const hasSoftdog = watchdogs.some(({ identity }) => isSoftdog(identity));
+  const note = runPaths(`${root}${run}`).softdogNote;
   return {
-    watchdogs: watchdogsBelow(root),
+    watchdogs,
+    softdogFault: hasSoftdog ? softdogFault({ root, note }) : null,
+    measurement: readMeasurement(state, root),
     systemdWatchdog: systemdWatchdog(root),
     softdogRefusal: softdogRefusal(root),
     processes: processNames(root),

@@ -32,7 +32,7 @@ const SHELL: Program = {
 
 /** Starts, replaces and ends the holder of one device. */
 export class Holder {
-  /** True if the device needs a holder with any timeout, because it cannot shorten that. */
+  /** True if the device needs a holder with any timeout, because a second countdown would be too late. */
   isRequired = false;
   readonly #pidFile: string;
   #process: HoldingProcess | null = null;

@@ -6,8 +6,8 @@
  * reset the host is not used either. As much as possible is checked before the device is opened
  * (`watchdog_choice.ts`), because with nowayout it could not be stopped again.
  *
- * If the host has no watchdog, and no other program uses one or will use one after the next boot,
- * the kernel's software watchdog is loaded (`softdog.ts`), again after each boot.
+ * The kernel's software watchdog is armed beside any hardware, and is loaded for that if necessary.
+ * `watchdog_arming.ts` decides what the proof of death rests on.
  *
  * A worker thread operates the device (`watchdog_worker.ts`). The decision to restart the countdown
  * is made here, in the same turn of the event loop that ran the cores. If a device cannot be
@@ -20,15 +20,14 @@ import { WORKERS } from "../../../base/build/workers.ts";
 import type { Millis } from "../../../base/time.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import { startWorker } from "../../ffi/priority.ts";
-import type { Watchdog, WatchdogPort } from "../../ports.ts";
+import type { Watchdog, WatchdogPort, WatchdogProbed } from "../../ports.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { readableNames, readableValue } from "../fs/readable.ts";
 import { WatchdogOrders } from "./watchdog_orders.ts";
-import type { WatchdogNews, WatchdogOptions, WatchdogStart } from "./watchdog_worker.ts";
+import type { WatchdogOptions } from "./watchdog_arming.ts";
+import type { WatchdogNews, WatchdogStart } from "./watchdog_worker.ts";
 
 type Done = (watchdog: Watchdog | null, why?: string) => void;
-
-const STUCK = "this host's watchdog is unsuitable and cannot be stopped";
 
 /** The state of the host's watchdog device, which is global to this process. */
 interface Device {
@@ -51,10 +50,10 @@ interface Device {
   /** The thread of a closed device. It is kept, because a resource's start waits for the next. */
   spare: Worker | null;
   /**
-   * True if a watchdog turned out to be unsuitable after it was opened, and cannot be stopped. Its
-   * worker thread keeps pinging it, so that it does not reset the host.
+   * Why the host has no watchdog, if one turned out to be unsuitable after it was opened, and cannot
+   * be stopped. Its worker thread keeps pinging it, so that it does not reset the host.
    */
-  stuck: boolean;
+  stuck: string | null;
 }
 
 const device: Device = {
@@ -63,7 +62,7 @@ const device: Device = {
   armAgain: null,
   last: null,
   spare: null,
-  stuck: false,
+  stuck: null,
 };
 
 /** Arms a watchdog device on this host. */
@@ -83,8 +82,8 @@ export class DeviceWatchdogPort implements WatchdogPort {
     });
   }
 
-  probe(timeoutMs: Millis, done: (identity: string | null, why?: string) => void): void {
-    inTurn((watchdog, why) => done(watchdog?.identity ?? null, why), (tell) => {
+  probe(timeoutMs: Millis, done: WatchdogProbed): void {
+    inTurn((watchdog, why) => done(watchdog?.identity ?? null, why, watchdog?.proof), (tell) => {
       if (device.armAgain === null) this.#start(timeoutMs, tell, { isProbe: true });
       else tell(device.last);
     });
@@ -137,16 +136,16 @@ export class DeviceWatchdogPort implements WatchdogPort {
     worker.onmessage = ({ data }: MessageEvent<WatchdogNews>) => {
       switch (data.news) {
         case "armed":
-          device.last = { identity: data.identity, pet, prolong, disarm };
+          device.last = { identity: data.identity, proof: data.proof, pet, prolong, disarm };
           return answer(device.last);
         case "none":
           worker.terminate();
           closed.resolve();
           return answer(null, data.why);
         case "stuck":
-          device.stuck = true;
+          device.stuck = data.why;
           closed.resolve();
-          return answer(null, STUCK);
+          return answer(null, data.why);
         case "kept":
           device.armAgain = (timeoutMs, next) => {
             closed = Promise.withResolvers();
@@ -175,7 +174,8 @@ export class DeviceWatchdogPort implements WatchdogPort {
 
 /** Makes an attempt to open the device, once it has been closed. */
 function inTurn(done: Done, attempt: (tell: Done) => void): void {
-  if (device.stuck) return queueMicrotask(() => done(null, STUCK));
+  const { stuck } = device;
+  if (stuck !== null) return queueMicrotask(() => done(null, stuck));
   const opened = Promise.withResolvers<void>();
   device.opened = opened.promise;
   device.disarmed.then(() =>

@@ -1,7 +1,6 @@
 /**
- * `softdog`, the kernel's software watchdog, for a host that has no other: checks whether it may be
- * loaded, and loads it. It is just a kernel timer, so it does not fire if the kernel freezes. A
- * hardware watchdog is better.
+ * `softdog`, the kernel's software watchdog: checks whether it may be loaded, and loads it. It is a
+ * kernel timer, so it is on time, but it does not fire while the kernel is frozen.
  *
  * @module
  */
@@ -16,6 +15,9 @@ const FIRST_NAMESPACE = "pid:[4026531836]";
 
 /** Name of the kernel module. */
 export const SOFTDOG = "softdog";
+
+/** Why a host has no softdog, if its administrator has said so. */
+export const SOFTDOG_FORBIDDEN = 'the settings contain "softdog": false';
 
 /** How the `softdog` driver identifies itself (drivers/watchdog/softdog.c). */
 const IDENTITY = /^software watchdog$/i;
@@ -48,11 +50,22 @@ export function softdogRefusal(root: string): string | null {
   if (readableValue(`${root}/proc/sys/kernel/modules_disabled`) === "1") {
     return "this kernel cannot load any more modules until the next boot (kernel.modules_disabled)";
   }
-  const release = readableValue(`${root}/proc/sys/kernel/osrelease`) ?? "";
+  if (isSoftdogBuiltIn(root)) return `${SOFTDOG} is built into this kernel, and is not a module`;
+  const release = readRelease(root);
   const modules = readableValue(`${root}/lib/modules/${release}/modules.dep`) ?? "";
   return /\/softdog\.ko(\.\w+)?:/.test(modules)
     ? null
     : `kernel ${release} has no ${SOFTDOG} module`;
+}
+
+/** True if the driver is part of the kernel, so that it can be neither loaded nor unloaded. */
+export function isSoftdogBuiltIn(root: string): boolean {
+  const drivers = readableValue(`${root}/lib/modules/${readRelease(root)}/modules.builtin`) ?? "";
+  return /\/softdog\.ko$/m.test(drivers);
+}
+
+function readRelease(root: string): string {
+  return readableValue(`${root}/proc/sys/kernel/osrelease`) ?? "";
 }
 
 /**
@@ -60,22 +73,40 @@ export function softdogRefusal(root: string): string | null {
  * the administrator forbids the module (`install softdog /bin/false` in modprobe.d(5)). A
  * `blacklist` line does not forbid it: it only keeps the kernel from loading the module
  * automatically, and distributions have such a line for each watchdog.
+ *
+ * The parameters that are given here override those of modprobe.d and of the kernel's command line.
+ * `mayPanic` leaves `soft_panic` to the administrator, who may want a crash dump.
  */
-export async function loadSoftdog(): Promise<string | null> {
+export async function loadSoftdog({ mayPanic }: { mayPanic: boolean }): Promise<string | null> {
   const refusal = softdogRefusal("");
   if (refusal !== null) return refusal;
-  let said: string;
-  try {
-    // Without nowayout, pentad can disarm the watchdog on an orderly stop.
-    const command = ["modprobe", SOFTDOG, "nowayout=0"];
-    const run = runBounded(command, { limitMs: LOAD_MS, bytesMax: OUTPUT_BYTES_MAX });
-    said = await within(run, LEFT_MS);
-  } catch (error) {
-    said = error instanceof Error ? error.message : String(error);
-  }
-  if (infoAt(`/sys/module/${SOFTDOG}`) !== null) return null;
+  // Without nowayout, pentad can disarm the watchdog on an orderly stop.
+  const parameters = ["nowayout=0", "soft_noboot=0"];
+  if (!mayPanic) parameters.push("soft_panic=0");
+  const said = await runModuleTool(["modprobe", SOFTDOG, ...parameters]);
+  if (isLoaded()) return null;
   const why = said.trim().split("\n")[0] || "modprobe did not load the module: see modprobe.d(5)";
   return `${SOFTDOG} cannot be loaded: ${why.slice(0, WHY_CHARACTERS_MAX)}`;
+}
+
+/** Unloads the module; returns false if it stays. The kernel refuses while it is open or running. */
+export async function unloadSoftdog(): Promise<boolean> {
+  await runModuleTool(["rmmod", SOFTDOG]);
+  return !isLoaded();
+}
+
+function isLoaded(): boolean {
+  return infoAt(`/sys/module/${SOFTDOG}`) !== null;
+}
+
+/** Returns what the program has printed, or why it did not run. */
+async function runModuleTool(command: string[]): Promise<string> {
+  try {
+    const run = runBounded(command, { limitMs: LOAD_MS, bytesMax: OUTPUT_BYTES_MAX });
+    return await within(run, LEFT_MS);
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
 }
 
 /**

@@ -7,7 +7,7 @@
 import type { Millis } from "../../../base/time.ts";
 import { infoAt, linkAt } from "../fs/files.ts";
 import { readableNames, readableValue } from "../fs/readable.ts";
-import { isSoftdog, SOFTDOG } from "./softdog.ts";
+import { isSoftdog, isSoftdogBuiltIn, SOFTDOG } from "./softdog.ts";
 
 /** A watchdog as sysfs describes it (Documentation/ABI/testing/sysfs-class-watchdog). */
 export interface WatchdogFacts {
@@ -34,6 +34,16 @@ export interface WatchdogFacts {
 const FIRST = "watchdog";
 /** Identity of Intel AMT's watchdog, which resets nothing: drivers/watchdog/mei_wdt.c */
 const ALARM_ONLY = "iamt_wdt";
+
+/** What may be behind `/dev/watchdog` if sysfs shows no watchdog. */
+const UNDESCRIBED: WatchdogFacts = {
+  name: FIRST,
+  identity: null,
+  active: null,
+  nowayout: false,
+  idle: null,
+  minSeconds: null,
+};
 
 /**
  * Returns the host's watchdogs, starting with the one behind `/dev/watchdog`. `root` is "" except
@@ -67,11 +77,12 @@ export function watchdogsBelow(root: string): WatchdogFacts[] {
  * software watchdog.
  */
 export function watchdogPaths(facts: readonly WatchdogFacts[], timeoutMs: Millis): string[] {
-  const paths = suitable(facts, timeoutMs)
-    // `/dev/watchdog0` is also `/dev/watchdog`; a container might have only the latter.
-    .flatMap(({ name }) => name === "watchdog0" ? ["watchdog", name] : [name])
-    .map((name) => `/dev/${name}`);
-  return facts.length === 0 ? [`/dev/${FIRST}`] : paths;
+  return facts.length === 0 ? [`/dev/${FIRST}`] : suitable(facts, timeoutMs).flatMap(devicePaths);
+}
+
+/** `/dev/watchdog0` is also `/dev/watchdog`; a container might have only the latter. */
+function devicePaths({ name }: Pick<WatchdogFacts, "name">): string[] {
+  return (name === "watchdog0" ? [FIRST, name] : [name]).map((each) => `/dev/${each}`);
 }
 
 function suitable(facts: readonly WatchdogFacts[], timeoutMs: Millis): WatchdogFacts[] {
@@ -81,30 +92,26 @@ function suitable(facts: readonly WatchdogFacts[], timeoutMs: Millis): WatchdogF
 }
 
 /**
- * Returns the identity of the best watchdog if merely trying it would start it for good; otherwise
- * null.
- */
-export function unstoppable(facts: readonly WatchdogFacts[], timeoutMs: Millis): string | null {
-  const [best] = suitable(facts, timeoutMs);
-  return best?.nowayout === true && best.active === false ? best.identity : null;
-}
-
-/**
  * Detects `softdog` on kernels without CONFIG_WATCHDOG_SYSFS, where watchdogs report no identity. A
- * watchdog with no hardware device is assumed to be `softdog` if that module is loaded.
+ * watchdog with no hardware device is assumed to be `softdog` if the kernel has that driver.
  */
 function softwareAt(root: string, path: string): string | null {
   const isVirtual = (linkAt(path) ?? "").includes("/devices/virtual/");
-  return isVirtual && infoAt(`${root}/sys/module/${SOFTDOG}`) !== null ? SOFTDOG : null;
+  if (!isVirtual) return null;
+  const isLoaded = infoAt(`${root}/sys/module/${SOFTDOG}`) !== null;
+  return isLoaded || isSoftdogBuiltIn(root) ? SOFTDOG : null;
 }
 
-/**
- * Returns the watchdog device files that exist on this host, in the order in which to try them. A
- * file that has such a name but is not a device is left out, because arming a watchdog writes to
- * its file.
- */
-export function watchdogDevices(timeoutMs: Millis): string[] {
-  return watchdogPaths(watchdogsBelow(""), timeoutMs).filter(isCharacterDevice);
+/** Returns the watchdogs of this host that suit this timeout and have a device file, best first. */
+export function usableWatchdogs(timeoutMs: Millis): WatchdogFacts[] {
+  const known = watchdogsBelow("");
+  const devices = known.length === 0 ? [UNDESCRIBED] : suitable(known, timeoutMs);
+  return devices.filter((device) => deviceFiles(device).length > 0);
+}
+
+/** A file that has the name of a device but is none is left out, because arming writes to it. */
+export function deviceFiles(device: WatchdogFacts): string[] {
+  return devicePaths(device).filter(isCharacterDevice);
 }
 
 function isCharacterDevice(path: string): boolean {

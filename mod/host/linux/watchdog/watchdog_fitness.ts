@@ -2,7 +2,7 @@
 import { type WatchdogFile, WDIOF_ALARMONLY, WDIOF_MAGICCLOSE } from "../../ffi/watchdog.ts";
 
 /** IPMI's driver waits for the magic character, although it may report no capabilities. */
-export const IPMI = "IPMI";
+const IPMI = "IPMI";
 
 /**
  * Returns the identity of a device that resets the host even after the daemon has died; null for any

@@ -1,47 +1,45 @@
 /**
- * Operates a watchdog device in a dedicated thread, because a management board (IPMI) may take
- * seconds to respond. The thread restarts the countdown only when the event loop tells it to, and
+ * Operates the watchdog devices in a dedicated thread, because a management board (IPMI) may take
+ * seconds to respond. The thread restarts the countdowns only when the event loop tells it to, and
  * decides nothing itself.
  *
  * @module
  */
 import { answerProbe } from "../../../base/build/probe.ts";
-import { refusesShortTimeouts } from "../../../base/padding.ts";
+import type { WatchdogProof } from "../../../base/platform/watchdog_proof.ts";
 import { instant, type Millis } from "../../../base/time.ts";
 import { RESTART_MS } from "../../../base/timing.ts";
 import { boottime } from "../../ffi/pidfd.ts";
-import { WatchdogFile } from "../../ffi/watchdog.ts";
+import type { WatchdogFile } from "../../ffi/watchdog.ts";
+import { runPaths } from "../process/run_directory.ts";
 import { Holder } from "./holder.ts";
-import { loadSoftdog } from "./softdog.ts";
-import { unstoppable, watchdogDevices, watchdogsBelow } from "./watchdog_choice.ts";
+import { OpenWatchdogs } from "./open_watchdogs.ts";
+import {
+  type ArmedWatchdogs,
+  type ArmingAttempt,
+  armWatchdogs,
+  type WatchdogOptions,
+} from "./watchdog_arming.ts";
 import { Countdown, lengthen } from "./watchdog_countdown.ts";
-import { fitIdentityOf, IPMI } from "./watchdog_fitness.ts";
 import { WatchdogOrders } from "./watchdog_orders.ts";
+import { linuxWatchdogSystem } from "./watchdog_system.ts";
 
-/** What is the same for every device of a daemon. */
-export interface WatchdogOptions {
-  /** Whether `softdog` may be loaded if no device is suitable and no other program holds one. */
-  readonly softdog: boolean;
-  /** The file that names the holder (`holder.ts`). */
-  readonly holderPid: string;
-}
-
-/** The message that makes the thread open a device. With orders that have ended, it is a probe. */
+/** The message that makes the thread open the devices. With orders that have ended, it is a probe. */
 export interface WatchdogStart extends WatchdogOptions {
   readonly orders: SharedArrayBuffer;
   readonly timeoutMs: Millis;
 }
 
 /**
- * Messages from the thread to the watchdog port. `armed`: a device is armed. `none`: no device is
- * usable, and why. `stuck`: an unsuitable device is running and cannot be stopped. `kept`: the
+ * Messages from the thread to the watchdog port. `armed`: the devices are armed. `none`: no device
+ * proves a death, and why. `stuck`: the same, but one is running and cannot be stopped. `kept`: a
  * device was disarmed but cannot be stopped, so the thread keeps it from resetting the host and can
  * arm it again. `closed`: the thread waits for the next start.
  */
 export type WatchdogNews =
-  | { readonly news: "armed"; readonly identity: string }
-  | { readonly news: "none"; readonly why: string }
-  | { readonly news: "stuck" | "kept" | "closed" };
+  | { readonly news: "armed"; readonly identity: string; readonly proof: WatchdogProof }
+  | { readonly news: "none" | "stuck"; readonly why: string }
+  | { readonly news: "kept" | "closed" };
 
 /** The parts of a dedicated Worker's global scope that are used here. */
 interface WorkerScope {
@@ -52,141 +50,99 @@ interface WorkerScope {
 /** How often the thread pings a device that cannot be stopped and on which no node relies. */
 const HOLD_MS = 500;
 
-const FORBIDDEN = 'the host has no hardware watchdog, and the settings contain "softdog": false';
-
 const scope = globalThis as unknown as WorkerScope;
 
 scope.onmessage = async ({ data }) => {
-  const holder = new Holder(data.holderPid);
+  const { holderPid, hardwareHolderPid } = runPaths(data.run);
+  const holder = new Holder(holderPid);
   await holder.endPredecessor();
+  await new Holder(hardwareHolderPid).endPredecessor();
   const why = await work(data, holder);
-  holder.end();
   scope.postMessage(why === null ? { news: "closed" } : { news: "none", why });
 };
 
-/** Operates a device until it is closed. Returns why there is none; null if there was one. */
-async function work(
-  { orders: shared, timeoutMs, softdog }: WatchdogStart,
-  holder: Holder,
-): Promise<string | null> {
-  const orders = new WatchdogOrders(shared);
-  const seconds = Math.floor(timeoutMs / 1000);
-  const devices = watchdogDevices(timeoutMs);
-  const isProbe = orders.ended && devices.length > 0;
-  const identity = isProbe ? unstoppable(watchdogsBelow(""), timeoutMs) : null;
-  if (identity !== null) {
-    scope.postMessage({ news: "armed", identity });
-    return null;
-  }
-  const end = useFirst(devices, seconds, orders, holder);
-  if (end === "used") return null;
-  const why = end !== null ? end : softdog ? await loadSoftdog() : FORBIDDEN;
-  if (why === null) {
-    const loaded = watchdogDevices(timeoutMs).filter((path) => !devices.includes(path));
-    if (useFirst(loaded, seconds, orders, holder) === "used") return null;
-  }
-  return why ?? "softdog is loaded, but its device is unsuitable";
-}
-
-/**
- * Operates the first suitable watchdog in `paths` until it is disarmed and stopped, then returns
- * `used`. If none is usable, returns an error message if another program has one of them open, or
- * else null.
- */
-function useFirst(
-  paths: readonly string[],
-  seconds: number,
-  orders: WatchdogOrders,
-  holder: Holder,
-): "used" | string | null {
-  let held: string | null = null;
-  for (const path of paths) {
-    // Once the device counts down, this thread must not wait for a disk.
-    if (!orders.ended) holder.prepare(seconds);
-    const file = WatchdogFile.open(path);
-    if (file === null) {
-      held ??= `"${path}" cannot be opened: another program is using the watchdog`;
-      continue;
-    }
-    if (operate(file, seconds, orders, holder)) return "used";
-  }
-  return held;
-}
-
-/**
- * Operates a device until it is disarmed, and closes it. Returns false if the device proved
- * unsuitable and has been stopped; the caller can then try the next one.
- */
-function operate(
-  file: WatchdogFile,
-  seconds: number,
-  orders: WatchdogOrders,
-  holder: Holder,
-): boolean {
-  let timeout = seconds;
-  for (;;) {
-    const keepHeld = () => orders.ended ? undefined : holder.keep(file, timeout);
-    keepHeld();
-    const identity = arm(file, timeout, holder);
-    const isArmed = identity !== null;
-    if (isArmed) {
-      keepHeld();
-      scope.postMessage({ news: "armed", identity });
-      serve(orders, new Countdown(file, boottime, timeout), keepHeld);
-    }
+/** Operates the devices until they are closed. Returns why none counts; null if one did. */
+async function work(start: WatchdogStart, holder: Holder): Promise<string | null> {
+  const orders = new WatchdogOrders(start.orders);
+  const open = new OpenWatchdogs();
+  const system = linuxWatchdogSystem(start.run, start.state);
+  for (let { timeoutMs } = start;; timeoutMs = 1000 * orders.seconds) {
+    const attempt = { ...start, timeoutMs, isProbe: orders.ended, open, holder, system };
+    const armed = await armWatchdogs(attempt);
+    const why = typeof armed === "string" ? armed : null;
+    if (typeof armed !== "string") serve(orders, armed, attempt);
     holder.end();
-    if (orders.isProlonged) {
-      lengthen(file, orders.seconds);
-      // Closing it only when the daemon exits would restart the countdown at that later time.
-      file.leave();
-      return true;
+    if (typeof armed !== "string" && orders.isProlonged) {
+      handOver(armed, attempt, orders.seconds);
+      return null;
     }
-    if (file.stop()) {
-      file.close();
-      return isArmed;
-    }
-    if (!isArmed) break;
-    scope.postMessage({ news: "kept" });
-    hold(file, orders, () => orders.ended);
-    timeout = orders.seconds;
+
+    open.releaseAll();
+    if (open.files.length === 0) return why;
+    scope.postMessage(why === null ? { news: "kept" } : { news: "stuck", why });
+    hold(open.files, orders, () => why !== null || orders.ended);
   }
-  scope.postMessage({ news: "stuck" });
-  hold(file, orders, () => true);
-  return true;
 }
 
-/**
- * Arms the device; returns its identity, or null if it does not reset the host within `seconds`.
- */
-function arm(file: WatchdogFile, seconds: number, holder: Holder): string | null {
-  const identity = fitIdentityOf(file);
-  if (identity === null) return null;
-  // A board takes any timeout, but may be too slow to try them all.
-  holder.isRequired = identity !== IPMI &&
-    refusesShortTimeouts(1000 * seconds, (each) => file.setTimeout(each));
-  const set = file.setTimeout(seconds);
-  return set !== null && set >= 1 && set <= seconds && file.keepAlive() ? identity : null;
-}
+/** Announces the armed devices, and restarts their countdowns as ordered until they are disarmed. */
+function serve(
+  orders: WatchdogOrders,
+  { relied, beside, proof }: ArmedWatchdogs,
+  { open, holder }: ArmingAttempt,
+): void {
+  const keepHeld = () => {
+    if (!orders.ended && relied.file !== null) holder.keep(relied.file, relied.seconds);
+  };
+  keepHeld();
+  scope.postMessage({ news: "armed", identity: (beside ?? relied).identity, proof });
 
-function serve(orders: WatchdogOrders, countdown: Countdown, keepHeld: () => void): void {
+  // The device on which the others rely comes first, so that a slow board does not delay it.
+  const countdowns = open.files
+    .toSorted((a, b) => Number(b === relied.file) - Number(a === relied.file))
+    .map((file) => new Countdown(file, boottime, relied.seconds));
   for (let seen = 0; !orders.ended;) {
     const turn = orders.await(seen, Infinity);
     if (turn === seen || orders.ended) continue;
     seen = turn;
-    countdown.restart(instant(orders.decidedAt), () => orders.turn !== seen, orders.limit);
+    const [decidedAt, limit] = [instant(orders.decidedAt), orders.limit];
+    for (const each of countdowns) each.restart(decidedAt, () => orders.turn !== seen, limit);
     keepHeld();
   }
 }
 
+/** Leaves the devices to the next daemon, so that the host is reset unless it comes in `seconds`. */
+function handOver(
+  { relied, beside }: ArmedWatchdogs,
+  { open, timeoutMs, run }: ArmingAttempt,
+  seconds: number,
+): void {
+  const stopped = beside?.file?.stop() ? beside.file : null;
+  // Hardware that is credited with more than its timeout gets the same part of this time.
+  const share = relied.seconds / Math.floor(timeoutMs / 1000);
+  for (const file of open.files.filter((each) => each !== stopped)) {
+    lengthen(file, Math.floor(seconds * share));
+    // Closing it only when the daemon exits would restart the countdown at that later time.
+    file.leave();
+  }
+  if (stopped === null) return;
+
+  // After a rollback, the next daemon takes over only the first device that it can open. That must
+  // be softdog, which would otherwise reset the host, so a holder keeps the hardware from it.
+  const holder = new Holder(runPaths(run).hardwareHolderPid);
+  holder.isRequired = true;
+  holder.keep(stopped, seconds);
+  stopped.close();
+}
+
 /**
- * Keeps pinging a device that cannot be stopped, so that it does not reset the host. No other node
- * relies on it during this time, so it gets a timeout that outlasts a restart of the daemon.
+ * Keeps pinging devices that cannot be stopped, so that they do not reset the host. No other node
+ * relies on them during this time, so they get a timeout that outlasts a restart of the daemon.
  */
-function hold(file: WatchdogFile, orders: WatchdogOrders, lasts: () => boolean): void {
-  lengthen(file, RESTART_MS / 1000);
+function hold(files: readonly WatchdogFile[], orders: WatchdogOrders, lasts: () => boolean): void {
+  for (const file of files) lengthen(file, RESTART_MS / 1000);
   while (lasts()) {
     const { turn } = orders;
-    file.keepAlive();
+    for (const file of files) file.keepAlive();
     if (lasts()) orders.await(turn, HOLD_MS);
   }
 }
