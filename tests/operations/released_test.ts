@@ -1,5 +1,8 @@
 /** The records that this version writes are read by the last release, whose parsers run here. */
 import assert from "node:assert/strict";
+import { FIFTH_RELEASE } from "../../mod/base/build/build.ts";
+import { parseDisk, printDisk } from "../../mod/base/cluster/replicated_disk.ts";
+import { findSectorBytes } from "../../mod/base/replication/storage_traits.ts";
 import { withCopyAt } from "../../mod/operations/disks/move.ts";
 import { newDisk } from "../../mod/operations/disks/new_disk.ts";
 import { withLoss } from "../../mod/operations/disks/use.ts";
@@ -59,6 +62,29 @@ Deno.test("the release parses every record, and keeps what a scheduled copy has 
       assert.notEqual(record, null, new TextDecoder().decode(bytes));
       if (noun === "Scheduled") assert.deepEqual(released.printScheduled(record), bytes);
     }
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+});
+
+Deno.test("version 0.4.0 reads a disk with a sector size, and keeps enough to find it again", {
+  ignore: isSkipped("a disk's record in version 0.4.0", missing),
+}, async () => {
+  const folder = await Deno.makeTempDir({ prefix: "pentad-released-" });
+  try {
+    const script = 'git -C "$1" archive "$2" mod/base | tar -x -C "$3"';
+    assert.equal(
+      (await ran(["sh", "-c", script, "sh", ROOT, FIFTH_RELEASE.build, folder])).code,
+      0,
+    );
+    const released = await import(`file://${folder}/mod/base/cluster/replicated_disk.ts`);
+    const identity = { uuid: "0123456789abcdef", path: null, sectorBytes: 4096, isEncrypted: true };
+    const identities = { nodeA: identity, nodeB: identity };
+
+    const written = printDisk({ ...DISK, identities, sectorBytes: 4096 });
+    const rewritten = parseDisk(released.printDisk(released.parseDisk(written)));
+    assert.deepEqual(rewritten?.identities, identities);
+    assert.equal(rewritten && findSectorBytes(rewritten), 4096);
   } finally {
     await Deno.remove(folder, { recursive: true });
   }

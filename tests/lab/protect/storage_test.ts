@@ -1,7 +1,9 @@
 /** Real LUKS, real WireGuard and SCSI disks with real sector sizes, on two hosts with DRBD. */
 import assert from "node:assert/strict";
+import type { StatusDocument } from "../../../mod/node/view.ts";
 import { labMissing } from "../../../scripts/lab/missing.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
+import { BEGIN_SECONDS } from "../forming.ts";
 import type { LabNode } from "../lab_node.ts";
 import { Site } from "./site.ts";
 
@@ -30,7 +32,15 @@ Deno.test({
   fn: () =>
     Site.use(async (site) => {
       await Promise.all(site.nodes.map((node) => site.run(node, GROUPS)));
-      for (const step of [refuseSectors, nameUnlikeCopies, refuseExposure, keepEncryption]) {
+      for (
+        const step of [
+          refuseSectors,
+          nameUnlikeCopies,
+          measureOlderDisk,
+          refuseExposure,
+          keepEncryption,
+        ]
+      ) {
         await step(site);
         site.tell(step.name);
       }
@@ -80,6 +90,27 @@ async function nameUnlikeCopies(site: Site): Promise<void> {
     (await site.try(first, "pentad status")).out,
     /disk wide has sectors of 4096 bytes, but its copy on h1 has sectors of 512/,
   );
+}
+
+/** A record of version 0.4.0 has no sector sizes, and the upgrade restarts the daemons. */
+async function measureOlderDisk(site: Site): Promise<void> {
+  const [first] = site.nodes;
+  await site.untilProtected(first);
+  await site.run(
+    first,
+    `pentad config get ha/disks/wide | sed -E 's/,"(sectorBytes|isEncrypted)":\\w+//g' > /run/older
+    ! grep sectorBytes /run/older; pentad config set ha/disks/wide < /run/older`,
+  );
+  for (const node of site.nodes) {
+    await site.run(node, "systemctl restart pentad");
+    await site.whole();
+  }
+
+  const isNamed = ({ disks = [] }: StatusDocument) =>
+    disks.some(({ wrong_sectors: [copy] = [] }) => copy?.node === "h2" && copy.wanted === 512);
+  await first.until("the copy with the larger sectors is named", isNamed, BEGIN_SECONDS);
+  await site.run(first, "pentad disk replace wide --on h2=roomy");
+  assert.doesNotMatch((await site.try(first, "pentad status")).out, /sectors/);
 }
 
 async function refuseExposure(site: Site): Promise<void> {
