@@ -76,9 +76,31 @@ function* awaitFollowers(cluster: Cluster, leaving?: string): Asking<Wait | null
   return null;
 }
 
+/**
+ * Returns null once no service is leaving its node. Such a service has no placement, so no check would
+ * include it, and it may be about to start on the very host that changes next.
+ */
+export function awaitRelocations(cluster: Cluster): RoundStep | null {
+  const leaving = cluster.status.resources.find(({ state }) => state === "relocate");
+  if (leaving === undefined) return null;
+  const service = leaving.protection?.service ?? leaving.id;
+  return waitOrStop(cluster, `waiting for the move of ${service}`, true);
+}
+
+/** Gives a service that is starting, as at the end of a move, some time. One that fails gets none. */
+export function awaitStarts({ status, waitedMs }: Cluster): RoundStep | null {
+  const starting = status.resources.find(({ state, detail }) =>
+    state === "request_start" && detail === ""
+  );
+  if (starting === undefined || waitedMs >= PATIENCE_MS) return null;
+  return { wait: `waiting for the start of ${starting.protection?.service ?? starting.id}` };
+}
+
 export function* awaitStandbys(round: Round, cluster: Cluster): Asking<RoundStep> {
   const [{ status }, { node }] = [cluster, findHost(round)];
   // A service may have been starting or moving when this turn was chosen.
+  const relocation = awaitRelocations(cluster);
+  if (relocation !== null) return relocation;
   const starting = isMoving(cluster) && listServices(cluster).find((each) => each.node === null);
   if (starting && cluster.waitedMs < PATIENCE_MS) return { wait: `waiting for ${starting.name}` };
   if (round.met && chooseInstallation(round, cluster) !== null) return advance(round, cluster);

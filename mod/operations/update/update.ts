@@ -51,7 +51,9 @@ import {
   awaitCopies,
   awaitInspections,
   awaitMove,
+  awaitRelocations,
   awaitStandbys,
+  awaitStarts,
   checkServices,
   endMaintenance,
   spreadServices,
@@ -241,6 +243,9 @@ function* makePlan(round: Round, cluster: Cluster): Asking<RoundStep> {
   }
   const outcome = { ...round.outcome, plan: [...work, ...describeRunningJobs(status)] };
   if (round.isPlanOnly) return { result: outcome };
+  const wait = awaitRelocations(cluster) ?? awaitStarts(cluster);
+  if (wait !== null) return wait;
+
   const usual: Record<string, Sighting> = {};
   for (const service of status.services ?? []) {
     if (isLeftUnfinished(cluster, service.resource)) continue;

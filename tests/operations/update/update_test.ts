@@ -252,6 +252,26 @@ for (const [name, body, expected, prepare] of REBOOTS) {
   });
 }
 
+Deno.test("update changes no host while a service is moving, and then checks that one too", async () => {
+  using pair = new Pair();
+  const hosts = play(pair);
+  const setState = (state: string) => {
+    const resources = pair.node.document.resources.map((each) => ({ ...each, state }));
+    pair.node.document = { ...pair.node.document, resources };
+  };
+  hosts.isBroken = true;
+
+  setState("relocate");
+  const { id } = await post(pair.nodeA, PATH);
+  await pair.until(() => hosts.history.length > 0 || pair.nodeA.runner.waitOf(id) !== null);
+  assert.deepEqual(hosts.history, []);
+  assert.equal(pair.nodeA.runner.waitOf(id), "waiting for the move of exec:a");
+
+  setState("started");
+  assert.deepEqual(await ending(pair, id), ["undone", "node.update-stopped"]);
+  assert.deepEqual([...hosts.updated], ["nodeB"]);
+});
+
 Deno.test("update is refused to viewers, and beside a node that is old or down", async () => {
   assert.equal(accessTo("POST", PATH), accessTo("POST", "/v1/ha/resources"));
   using pair = new Pair();
