@@ -42,5 +42,6 @@ export {
   type ServiceRow,
 } from "./services/folding.ts";
 export { describeTakeover, findNodeWait } from "./services/waiting.ts";
+export { FEATURES_LIMITED } from "./states/limits.ts";
 export { listEvidence } from "./services/evidence.ts";
 export { markProtecting } from "./services/under_way.ts";

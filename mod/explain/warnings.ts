@@ -59,6 +59,7 @@ import { noteWaitingJobs } from "./services/job_warnings.ts";
 import { warnOfElectable } from "./services/removed_node.ts";
 import { awaitsProtect } from "./services/under_way.ts";
 import { describeTakeover, replaceCommand } from "./services/waiting.ts";
+import { noteLimitedFeatures } from "./states/limits.ts";
 import type { Warning } from "./warning.ts";
 import { FORMER, needsConfirmation, wordOf } from "./outlook.ts";
 import {
@@ -118,6 +119,7 @@ export function notesOf(status: StatusDocument): Note[] {
     ...listServiceFindings(status, ({ kind }) => kind === "note"),
     ...noteSoleOwners(status),
     ...noteWaitingJobs(status),
+    ...noteLimitedFeatures(status),
     ...notePublicLinks(status),
     ...noteGuestsOutsideHa(status),
     ...ofDeath(status),

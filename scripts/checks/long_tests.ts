@@ -50,6 +50,8 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("daemon/jobs", "sole_owner", "no_witness", "lost_holder"),
   ...nameTests("daemon/shadow", "adopt", "adopt_units", "proxmox_host"),
   ...nameTests("daemon/proxmox", "moves", "hand_over", "adoption"),
+  ...nameTests("daemon/states", "walk", "witness_alert"),
+  ...nameTests("twin/states", "walk"),
   ...nameTests("cli", "install_cut"),
   ...nameTests("host", "compose/compose", "compose/engines", "copy/power_cut"),
 ];

@@ -62,7 +62,9 @@ Deno.test("user-supplied text stays within one label, whatever it contains", () 
 
 Deno.test("every metric that a rule or the dashboard reads is served", async () => {
   const job = { name: "x", source: "x", service: "shop", node: null, fault: null, entries: [] };
-  const served = await metricsOf({ ...withVerdict(PROTECTED), jobs: [job] });
+  const witness = { places: ["nas"], votes: true, held: false, reached_by: [] };
+  const served = await metricsOf({ ...withVerdict(PROTECTED), jobs: [job], witness });
+  has(served, "pentad_witness_reachable 0");
   const read = `${alertRules()}${JSON.stringify(dashboard())}`.match(/pentad_[a-z_]+/g) ?? [];
   assert.ok(read.length > 20);
   for (const name of new Set(read)) assert.ok(served.includes(`# TYPE ${name} `), name);

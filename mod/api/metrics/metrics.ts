@@ -54,6 +54,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
       [{ kind: "present" }, votes.present],
       [{ kind: "needed" }, votes.needed],
     ]),
+    measureWitness(status),
     gauge("pentad_node_state", "Whether a node is in the given state, as seen from this node", [
       ...nodes.flatMap(({ name, state }) => oneOf(NODE_STATES, state, { node: name })),
     ]),
@@ -93,6 +94,14 @@ function memberMetrics(status: Overview): readonly Metric[] {
     ...measureServices(status),
     ...measureJobs(status.jobs ?? []),
   ];
+}
+
+/** A witness that is out of reach keeps its vote, so the count of votes does not show its loss. */
+function measureWitness({ witness, node }: Overview): Metric {
+  const isReached = witness?.reached_by.includes(node?.name ?? "");
+  return gauge("pentad_witness_reachable", "Whether this node reaches the witness", [
+    [{}, isReached === undefined ? null : flag(isReached)],
+  ]);
 }
 
 function measureServices({ services = [] }: Overview): readonly Metric[] {

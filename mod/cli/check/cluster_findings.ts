@@ -1,6 +1,6 @@
 /** Findings about the daemon and the cluster, from the daemon's answers. Pure. @module */
 import type { StatusDocument } from "../../node/view.ts";
-import { notesOf, warningsOf } from "../../explain/mod.ts";
+import { FEATURES_LIMITED, notesOf, warningsOf } from "../../explain/mod.ts";
 import { type Finding, ill, well } from "./finding.ts";
 
 /** What the daemon has reported. */
@@ -50,7 +50,9 @@ export function clusterFindings(facts: ClusterFacts, own: string): Finding[] {
       `"${status.cluster.name}" has a quorum: ${present} of ${expected} votes, ${needed} needed`;
     found.push(well("quorum", what));
   }
-  found.push(...notesOf(status).map(({ code, what, fix }) => ill("warn", code, what, fix)));
+  // An ordinary move limits features too, and must not change the exit code.
+  const notes = notesOf(status).filter(({ code }) => code !== FEATURES_LIMITED);
+  found.push(...notes.map(({ code, what, fix }) => ill("warn", code, what, fix)));
   if (unsealed > 0) {
     const what =
       `${unsealed} heartbeats could not be decrypted: their sender has a different cluster key`;

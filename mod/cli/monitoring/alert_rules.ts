@@ -76,6 +76,14 @@ const RULES: readonly Rule[] = [
     next: "pentad status names the missing node or witness",
   },
   {
+    name: "PentadWitnessMissing",
+    expression: "pentad_witness_reachable == 0",
+    lasts: "5m",
+    severity: "warning",
+    summary: "{{ $labels.instance }} does not reach the witness, so it could not take over",
+    next: "pentad storage witness show on that node",
+  },
+  {
     name: "PentadDisarmed",
     expression: 'pentad_ha_mode{mode="disarmed"} == 1',
     ...{ lasts: "1h", severity: "warning" },

@@ -32,6 +32,12 @@ export const HA: Explanations = {
     "the other node and the witness were lost one after the other",
     "bring either of them back; until then, /etc/pve is read-only, and nothing starts after a reboot",
   ],
+  "ha.features-limited": [
+    "the note names each feature that does not work now; what waits goes on by itself afterwards, " +
+    "but a refused command must be given again",
+    "a node or the witness is missing, HA is disarmed, or a service is moving",
+    "remove the cause that the note begins with",
+  ],
   "ha.sole-owner": [
     "the cluster has recorded that nothing is taken over from this node, so a further loss does not " +
     "stop its resources",

@@ -10,10 +10,12 @@ describe() {
   [ -e "$disk/$2.up" ] && read -r minor < "$disk/minor" || return 0
   [ -e "$disk/synced" ] && state=UpToDate || state=Inconsistent
   [ -e cut ] && connection=Connecting || connection=Connected
+  peer="replication:Established peer-disk:$state"
+  [ ! -e alone ] || connection=Connecting peer="replication:Off peer-disk:DUnknown"
   echo "$1 resource name:$disk role:$(role "$2") suspended:no
 $1 connection name:$disk connection:$connection role:Secondary
 $1 device name:$disk volume:0 minor:$minor disk:$state
-$1 peer-device name:$disk volume:0 replication:Established peer-disk:$state"
+$1 peer-device name:$disk volume:0 $peer"
 }
 describe_all() { for disk in */; do disk=${disk%/}; describe exists "$self"; done; echo "exists -"; }
 announce() { for file in *.events; do describe change "${file%.events}" >> "$file"; done; }
@@ -48,6 +50,9 @@ case "${0##*/} $*" in
   "drbdadm role"*) echo "$(role "$self")/Secondary" ;;
   "drbdadm sh-dev"*) echo "/dev/drbd$minor" ;;
   drbdadm*verify*) printf "change peer-device name:$disk replication:%s\n" VerifyS Established >> "$self.events" ;;
+  drbdadm*resize*)
+    read -r minor < "$disk/minor"
+    echo $(($(stat -c %s "/var/lib/pentad-disks/$disk.img") / 512)) > "/sys/block/drbd$minor/size" ;;
   "drbdsetup status"*) echo out-of-sync:0 ;;
   "drbdsetup down"*)
     [ "$(systemctl is-system-running)" = stopping ] || rm -f "$disk/synced"
