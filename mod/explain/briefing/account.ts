@@ -20,13 +20,17 @@ export interface Scene {
   readonly services: readonly NamedService[];
 }
 
-/** The warnings that say nothing but that a stream or the quorum suffers from a missing part. */
 const SYMPTOM = /^(heartbeat|config|ha|storage)\.(degraded|failed|no-spare|no-quorum|no-leader)$/;
 const SILENCE = ["heartbeat.silent", "heartbeat.unheard", "heartbeat.unknown"];
 const OLD_COPY = ["storage.copy-old", "storage.database-alone"];
 const VERDICTS = ["ha.unprotected", "ha.protection-unknown"];
 /** The causes of a verdict that a missing host explains. */
 const ABSENCE_CAUSES = ["node", "quorum", "sole-owner", "copy-old"];
+
+/** True for a warning that only says that a stream or the quorum suffers from a missing part. */
+export function isSymptom(code: string): boolean {
+  return SYMPTOM.test(code);
+}
 
 /** The other members that take no part in the cluster now, as far as this node can tell. */
 export function listAbsentHosts({ nodes }: StatusDocument): NodeStatus[] {
@@ -49,7 +53,7 @@ export function followsFromAbsence(
   { disks = [], databases = [] }: StatusDocument,
 ): boolean {
   const names = hosts.map(({ name }) => name);
-  if (SYMPTOM.test(code) || code === "ha.sole-owner" || code === "heartbeat.pair") return true;
+  if (isSymptom(code) || code === "ha.sole-owner" || code === "heartbeat.pair") return true;
   if (SILENCE.includes(code)) return hosts.some((host) => isAboutSilence(what, host));
   if (VERDICTS.includes(code)) return ABSENCE_CAUSES.includes(cause);
   if (!OLD_COPY.includes(code)) return false;
@@ -67,7 +71,7 @@ function isAboutSilence(what: string, { name, failed }: NodeStatus): boolean {
 /** True for a remark that only follows from the absence of the witness. */
 export function followsFromWitness({ code, cause }: Remark): boolean {
   if (VERDICTS.includes(code)) return cause === "witness" || cause === "sole-owner";
-  return SYMPTOM.test(code) || code === "ha.sole-owner";
+  return isSymptom(code) || code === "ha.sole-owner";
 }
 
 /** True for a remark with one of these codes that is about one of these services. */

@@ -15,6 +15,7 @@ import type { Warning } from "../warning.ts";
 import { notesOf, warningsOf } from "../warnings.ts";
 import type { Account, Remark, Scene } from "./account.ts";
 import {
+  listFadingHosts,
   tellOfAbsentHosts,
   tellOfCatchingUp,
   tellOfLateHosts,
@@ -83,7 +84,7 @@ function listAccounts(status: StatusDocument): Account[] {
   const scene: Scene = { status, services };
 
   // A missing part is told once: by what waits for it, or else by itself.
-  let missing = tellOfHostLoss(scene);
+  let missing = listFadingHosts(status).length > 0 ? [] : tellOfHostLoss(scene);
   if (missing.length === 0) missing = tellOfAbsentHosts(scene);
   if (missing.length === 0) missing = tellOfWitness(scene);
   return [

@@ -12,6 +12,7 @@ import {
   followsFromAbsence,
   followsFromWitness,
   isAboutService,
+  isSymptom,
   lacksWitness,
   listAbsentHosts,
   listPresentHosts,
@@ -118,7 +119,10 @@ export function tellOfLateHosts({ status }: Scene): Account[] {
   const { beatMs, deadMs } = timingOf(profileOf(status));
   // The loss of a leader is noticed sooner than that of a few heartbeats.
   const lateMs = status.config.writable ? LOST_BEATS * beatMs : beatMs;
-  const late = listPresentHosts(status).filter(({ silent_ms: ms }) => (ms ?? 0) > lateMs);
+  const late = [
+    ...listPresentHosts(status).filter(({ silent_ms: ms }) => (ms ?? 0) > lateMs),
+    ...listFadingHosts(status),
+  ];
   if (late.length === 0) return [];
 
   const { names, agree } = subjectOf(late);
@@ -130,7 +134,22 @@ export function tellOfLateHosts({ status }: Scene): Account[] {
       `${formatRoughly(deadMs)}.`,
     steps: [],
   } as const;
-  return [{ situation, covers: ({ code }) => ["config.no-leader", "ha.guard-low"].includes(code) }];
+  const covers = ({ code, what }: Remark) =>
+    code === "heartbeat.isolated"
+      ? late.some(({ name }) => what.startsWith(`${name} `))
+      : ["config.no-leader", "ha.guard-low"].includes(code) || (!status.quorate && isSymptom(code));
+  return [{ situation, covers }];
+}
+
+/**
+ * A dead host counts as isolated for a moment, because its last write to a shared disk is seen after
+ * its last heartbeat. A host that is really isolated keeps giving signs of life.
+ */
+export function listFadingHosts(status: StatusDocument): NodeStatus[] {
+  const { beatMs } = timingOf(profileOf(status));
+  return status.nodes.filter(({ state, silent_ms: ms }) =>
+    state === "isolated" && (ms ?? 0) > LOST_BEATS * beatMs
+  );
 }
 
 /** Tells of a witness that a host does not reach, while all hosts are there. */

@@ -63,6 +63,20 @@ Deno.test("a death is to be confirmed only if waiting cannot prove it", () => {
   assert.deepEqual(offers(duringFailover({ proofs: [] })), [true, true]);
 });
 
+Deno.test("a dead host's last write to the shared disk does not raise the alarm of a cut network", () => {
+  const isolated = (ms: number) => {
+    const status = duringFailover({ state: "isolated", silent_ms: ms });
+    const protection = { ...PROTECTED, code: "ha.protection-unknown", cause: "no-view" } as const;
+    const resources = status.resources.map((each) => ({ ...each, state: "unknown", protection }));
+    return tell({ ...status, quorate: false, resources }).join();
+  };
+  assert.equal(
+    isolated(1100),
+    "nodeB has not answered for 1 s.,pentad counts nodeB as down if it stays silent for 1 s.",
+  );
+  assert.match(isolated(100), /Repair the network to nodeB.*still writing its heartbeat/);
+});
+
 Deno.test("a service that cannot start elsewhere is not announced as moving", () => {
   const status = duringFailover();
   const protection = {
