@@ -13,7 +13,9 @@ export function leaveCommand(cli: Cli): CommandUnknownOpts {
       "leave without asking the other members; only if they have already removed this node",
     )
     .action(async ({ removed = false }) => {
-      const { mount, node, cluster } = await cli.client.get<Description>("/v1/join/describe");
+      const { mount, node, cluster, nodes } = await cli.client.get<Description>(
+        "/v1/join/describe",
+      );
       if (cluster !== null && !removed) await tellLeaving(cli, node);
       const answer = await cli.client.change("POST", "/v1/leave", {
         json: removed ? { removed } : {},
@@ -24,6 +26,8 @@ export function leaveCommand(cli: Cli): CommandUnknownOpts {
       cli.print.note(
         "this node has left the cluster; its daemon keeps running, and can join again",
       );
+      const member = nodes.find(({ name }) => name !== node)?.name;
+      if (member !== undefined) cli.print.note(`to undo this, run here: pentad join ${member}`);
       cli.print.note(
         "this host still knows the cluster key; if the host will change hands, run this on a " +
           "remaining member:",

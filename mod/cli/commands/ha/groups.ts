@@ -17,6 +17,7 @@ import { nodesOf, RESOURCE_HEAD, resourceRow } from "../../output/resources.ts";
 import { dryRun } from "../simulate.ts";
 import { tellLeftovers } from "./leftovers.ts";
 import { addressOf, checkedId, groupNameIn, GROUPS, noteDisarmed, send } from "./orders.ts";
+import { describeUndo, tellUndo } from "./undo_hint.ts";
 
 /** The options that define a group. */
 export interface GroupOptions {
@@ -129,14 +130,17 @@ export async function removeGroup(
     if (keeps) return await rehearse(cli, edit);
     return await dryRun(cli, names.map((each) => ({ event: "remove", id: checkedId(each) })));
   }
+  const undo = await describeUndo(cli, id, keeps);
   if (keeps) {
     await send(cli, "DELETE", { path: `${path}?keep_members=true` });
     cli.print.note(`"${id}" was dissolved; these resources remain: ${names.join(", ")}`);
+    tellUndo(cli, undo);
     return await tellLeftovers(cli, [id]);
   }
   await tellDependents(cli, names, "is removed");
   await runOperation(cli, { method: "POST", path: `${path}/remove`, printsJson: true });
   printDone(cli, true);
+  tellUndo(cli, undo);
   await tellLeftovers(cli, [id, ...names]);
 }
 

@@ -47,6 +47,7 @@ import {
 import { bodyOf, ID_HELP, textOf, withProperties } from "./properties.ts";
 import { haRulesCommand } from "./rules.ts";
 import { switchoverCommand } from "./switchover.ts";
+import { describeUndo, tellUndo } from "./undo_hint.ts";
 import { updateCommand } from "./update.ts";
 import { dryRun } from "../simulate.ts";
 import { nodesOf, printInstances, RESOURCE_HEAD, resourceRows } from "../../output/resources.ts";
@@ -312,8 +313,10 @@ function removeCommand(cli: Cli): CommandUnknownOpts {
       }
       await tellDependents(cli, [checkedId(id)], "is removed");
       if (dry === true) return await dryRun(cli, [{ event: "remove", id: checkedId(id) }]);
+      const undo = await describeUndo(cli, id);
       await send(cli, "DELETE", { path: addressOf(id) });
       cli.print.note(`requested: "${id}" will stop, and pentad will not start it again`);
+      tellUndo(cli, undo);
       await tellLeftovers(cli, [id]);
       if (cli.waits) await gone(cli, id);
       else await noteDisarmed(cli);
