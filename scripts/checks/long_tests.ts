@@ -19,6 +19,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab/protect", "storage"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs", "drawn"),
   ...nameTests("twin", "remedies"),
+  ...nameTests("twin", "everyday/commands"),
   ...nameTests("twin/servers", "life", "node", "rollback"),
   ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
   ...nameTests(

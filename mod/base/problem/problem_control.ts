@@ -50,7 +50,7 @@ export const CONTROL_PROBLEMS = {
     exit: EXIT.usage,
   },
   "ha.no-shell": {
-    title: "Cannot open a shell in the server",
+    title: "Cannot open a shell",
     remedy: "run this as root on the node where the server runs, which pentad status shows",
     status: 409,
     exit: EXIT.failed,

@@ -30,7 +30,7 @@ const PARTS: readonly Part[] = [
     load: async (cli) => (await import("./protect/mod.ts")).protectCommands(cli),
   },
   {
-    names: ["list", "start", "stop", "restart", "logs", "move"],
+    names: ["list", "start", "stop", "restart", "logs", "shell", "move"],
     load: async (cli) => (await import("../everyday/mod.ts")).everydayCommands(cli),
   },
   part("job", async (cli) => (await import("./protect/job.ts")).jobCommand(cli)),

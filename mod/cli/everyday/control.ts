@@ -28,6 +28,7 @@ import { describeResult, describeState, isHeld, viewService } from "./wording.ts
 
 /** The default of `--wait`. A whole server shuts down slowly, and a large guest migrates slowly. */
 const WAIT_SECONDS = 900;
+const CATCH_UP_MS = 30_000;
 
 export async function startService(cli: Cli, found: FoundService, isDry: boolean): Promise<void> {
   // pentad still wants such a service to run, so only a restart has an effect.
@@ -65,6 +66,7 @@ export async function moveService(
   const { service, status } = found;
   const node = wanted ?? chooseTarget(found);
   const isSwitchover = isDatabase(service, status);
+  if (isSwitchover && !isDry) await awaitReplica(cli, service, node);
   cli.waitByDefault(WAIT_SECONDS);
   const move = isSwitchover && !isDry
     ? await requestSwitchover(cli, service.id, node)
@@ -77,6 +79,23 @@ export async function moveService(
   await awaitLook(cli, service, () => lookAtMove(cli, move));
   if (isSwitchover) await awaitState(cli, service, listParts(found));
   await reportResult(cli, service);
+}
+
+/**
+ * Gives a replica a moment to catch up, as it must after each start. If it needs longer, or its host
+ * is down, the switchover refuses, and says why.
+ */
+async function awaitReplica(cli: Cli, service: NamedService, node: string): Promise<void> {
+  const end = performance.now() + Math.min(CATCH_UP_MS, cli.waitMs / 2);
+  await untilDone(cli, async () => {
+    const status = await cli.client.get<StatusDocument>("/v1/status");
+    const database = status.databases?.find(({ name }) => service.id === `ocf:${name}`);
+    const isBehind = database?.nodes.includes(node) && !database.current.includes(node);
+    const isOnline = status.nodes.some(({ name, state }) => name === node && state === "online");
+    const isWaiting = isBehind && isOnline && viewService(service, status).state === "running";
+    if (!isWaiting || performance.now() > end) return { done: "" };
+    return { now: `the replica on ${node} is catching up` };
+  });
 }
 
 function describeMethod({ service, status }: FoundService): string {

@@ -32,7 +32,21 @@ export function everydayCommands(cli: Cli): readonly CommandUnknownOpts[] {
     .action(async (name, options) => {
       await printLogs(cli, (await findService(cli, name)).service.id, options);
     });
-  return [list, start, stop, restart, logs, moveCommand(cli)];
+  return [list, start, stop, restart, logs, shellCommand(cli), moveCommand(cli)];
+}
+
+function shellCommand(cli: Cli): CommandUnknownOpts {
+  const description = "enter a server or a container, open a guest's console, or open a shell in " +
+    "a service's data directory";
+  return takeName("shell", description)
+    .argument("[command...]", "run this instead of a shell; put -- before it")
+    .option("--container <name>", "the one to enter, if a compose project has several")
+    .option("--local", "fail if the service runs on another host, instead of going there over SSH")
+    .action(async (name, words, { container, local: isLocal = false }) => {
+      cli.mustBeHere();
+      const { openShell } = await import("./shell.ts");
+      await openShell(cli, await findService(cli, name), { words, container, isLocal });
+    });
 }
 
 function moveCommand(cli: Cli): CommandUnknownOpts {

@@ -15,6 +15,7 @@ Every day pentad list                       all services, and where they run
           pentad status office              the same for one service
           pentad restart office             also: start, stop
           pentad logs office -f             its output, from either host
+          pentad shell office               a root shell in it
           pentad move office                to the other host
 Maintain  pentad update                     all hosts' packages, one at a time
           pentad drill kill nodeA           prove a failover: resets that host

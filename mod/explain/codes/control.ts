@@ -47,7 +47,7 @@ export const CONTROL: Explanations = {
   ],
   "ha.no-shell": [
     "nothing was run",
-    "the server runs on another node or is powered off, or the resource is no whole server",
+    "the service does not run, its host admits no login, or a guest has no serial port",
   ],
   "ha.node-silent": [
     "the request may or may not have been carried out",

@@ -359,6 +359,7 @@ export const UNCHANGING: readonly string[] = [
   "replay",
   "shadow",
   "shadow report",
+  "shell",
   "simulate",
   "status",
   "storage check",

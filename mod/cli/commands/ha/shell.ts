@@ -18,19 +18,24 @@ export function shellCommand(cli: Cli): CommandUnknownOpts {
     .argument("[command...]", "put -- before it")
     .action(async (given, words) => {
       const id = checkedId(given.includes(":") ? given : PREFIX + given);
-      const name = id.slice(PREFIX.length);
       if (!id.startsWith(PREFIX)) throw new ProblemError("ha.no-shell", `${id} is no whole server`);
-      if (Deno.uid() !== 0) throw new ProblemError("ha.no-shell", "only root may enter a server");
-
-      const { findRunningServer } = await import("../../../host/linux/server/run/container.ts");
-      if (await findRunningServer(name).catch(() => null) === null) {
-        throw new ProblemError("ha.no-shell", await explainAbsence(cli, id));
-      }
-
-      const { execute } = await import("../../../host/ffi/execute.ts");
-      execute(hideTerminal(enterCommand(serverUnit(name), words.length > 0 ? words : LOGIN)));
-      throw new ProblemError("ha.no-shell", "/bin/sh cannot be started");
+      await enterServer(cli, id, words);
     });
+}
+
+/** Replaces this process with a shell, or with the command `words`, in a server on this node. */
+export async function enterServer(cli: Cli, id: string, words: readonly string[]): Promise<never> {
+  const name = id.slice(PREFIX.length);
+  if (Deno.uid() !== 0) throw new ProblemError("ha.no-shell", "only root may enter a server");
+
+  const { findRunningServer } = await import("../../../host/linux/server/run/container.ts");
+  if (await findRunningServer(name).catch(() => null) === null) {
+    throw new ProblemError("ha.no-shell", await explainAbsence(cli, id));
+  }
+
+  const { execute } = await import("../../../host/ffi/execute.ts");
+  execute(hideTerminal(enterCommand(serverUnit(name), words.length > 0 ? words : LOGIN)));
+  throw new ProblemError("ha.no-shell", "/bin/sh cannot be started");
 }
 
 async function explainAbsence(cli: Cli, id: string): Promise<string> {

@@ -153,13 +153,23 @@ export class Ssh {
 
   /** Runs a program on the other host. Throws a ProblemError if ssh(1) could not open a session. */
   async run(words: readonly string[], input?: Uint8Array): Promise<ProgramResult> {
-    const { user, host, port } = this.#target;
-    const ports = port === null ? [] : ["-p", String(port)];
-    const command = words.map(shellWord).join(" ");
-    const args = [...this.#options, ...ports, "-l", user, "--", host, command];
-    const result = await runProgram("ssh", args, { input, cwd: this.#folder });
+    const { user, host } = this.#target;
+    const result = await runProgram("ssh", this.#buildArgs(words), { input, cwd: this.#folder });
     if (result.code !== SSH_FAILED) return result;
     throw wayFault(`${user}@${host}`, result.stderr);
+  }
+
+  /** Runs a program there with this process's input and output, and returns its exit code. */
+  async attach(words: readonly string[], hasTerminal: boolean): Promise<number> {
+    const mode = [hasTerminal ? "-t" : "-T", "-e", "none", ...option("LogLevel", "ERROR")];
+    const args = [...mode, ...this.#buildArgs(words)];
+    return (await new Deno.Command("ssh", { args, cwd: this.#folder }).spawn().status).code;
+  }
+
+  #buildArgs(words: readonly string[]): string[] {
+    const { user, host, port } = this.#target;
+    const ports = port === null ? [] : ["-p", String(port)];
+    return [...this.#options, ...ports, "-l", user, "--", host, words.map(shellWord).join(" ")];
   }
 
   /**
