@@ -97,7 +97,8 @@ Deno.test("no command changes anything for an ambiguous name or a prefix", async
     for (const command of [...commands, "ha stop", "ha remove", "ha show", "ha log"]) {
       const ambiguous = await cli([...command.split(" "), "web"]);
       assert.equal(ambiguous.code, 2, command);
-      assert.match(ambiguous.err, /"exec:web" or "ip:web"[^]*ha\.ambiguous-name/);
+      assert.match(ambiguous.err, /"exec:web" or "ip:web"/);
+      assert.ok(ambiguous.err.includes("ha.ambiguous-name"));
       const prefix = await cli([...command.split(" "), "we"]);
       assert.equal(prefix.code, 9, command);
       assert.match(prefix.err, /did you mean "exec:web" or "ip:web"\?[^]*pentad list/);
