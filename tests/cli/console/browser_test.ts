@@ -160,6 +160,7 @@ async function failover(browser: Browser, node: FakeNode, link: string): Promise
   await page.goto(link);
   await visitor.sees("web is moving to nodeA", page.getByRole("heading", { level: 1 }));
   await visitor.sees(/in about 12 s.*You do not need to do anything/);
+  await visitor.sees("Waiting for the failover", visitor.row("exec:web"));
   assert.equal(await confirmations.count(), 0);
   await visitor.follow("nodeB");
   await visitor.sees("not proven yet");

@@ -1,5 +1,8 @@
 /** The first screen: the verdict, what needs attention, the services, and what they stand on. @module */
 import { counted } from "../../../base/text/counted.ts";
+import { listNamedServices } from "../../../explain/briefing/named_services.ts";
+import { createTranslation } from "../../../explain/briefing/wording.ts";
+import { foldMoves } from "../../../explain/services/folding.ts";
 import { isThere } from "../../../node/votes.ts";
 import { witnessState } from "../cluster/links.ts";
 import { useConsole } from "../shell/context.ts";
@@ -76,13 +79,16 @@ function Hosts() {
 }
 
 function LastIncident() {
-  const { incident } = useConsole().status;
+  const { status } = useConsole();
+  const { incident } = status;
   if (incident === undefined) return null;
+  const translate = createTranslation(listNamedServices(status));
+  const moved = translate(foldMoves(incident.moved, status));
   const link = <a class="button" href={hrefOf("incidents")}>Show the timeline</a>;
   return (
     <Card title="Last incident" note={dateText(Date.parse(incident.from))} actions={link}>
-      <p>{incident.because}</p>
-      {incident.moved !== "" && <p class="muted">Moved: {incident.moved}</p>}
+      <p>{translate(incident.because)}</p>
+      {incident.moved !== "" && <p class="muted">Moved: {moved}</p>}
     </Card>
   );
 }

@@ -129,6 +129,11 @@ export function verdictOf(
       return { tone: "idle", text: "Pinned", detail: reason };
     case "ha.not-running": {
       const lost = status.nodes.find(({ name }) => state === "fence" && name === node);
+      // The headline says when the service starts, so the row does not give a second time.
+      const isFailover = status.situations?.some(({ cause }) => cause === "failover") === true;
+      if (lost && isFailover && protection.stranded === undefined) {
+        return { tone: "busy", text: "Waiting for the failover", detail: "" };
+      }
       return {
         tone: "bad",
         text: "Not running",
