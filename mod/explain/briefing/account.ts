@@ -20,6 +20,9 @@ export interface Scene {
   readonly services: readonly NamedService[];
 }
 
+/** A member that is away, or a former one. */
+type AbsentHost = Pick<NodeStatus, "name" | "failed">;
+
 const SYMPTOM = /^(heartbeat|config|ha|storage)\.(degraded|failed|no-spare|no-quorum|no-leader)$/;
 const SILENCE = ["heartbeat.silent", "heartbeat.unheard", "heartbeat.unknown"];
 const OLD_COPY = ["storage.copy-old", "storage.database-alone"];
@@ -49,12 +52,13 @@ export function lacksWitness({ witness, node }: StatusDocument): boolean {
 /** True for a remark that only follows from the absence of these hosts. */
 export function followsFromAbsence(
   { code, cause = "", what }: Remark,
-  hosts: readonly NodeStatus[],
+  hosts: readonly AbsentHost[],
   { disks = [], databases = [] }: StatusDocument,
 ): boolean {
   const names = hosts.map(({ name }) => name);
   if (isSymptom(code) || code === "ha.sole-owner" || code === "heartbeat.pair") return true;
   if (SILENCE.includes(code)) return hosts.some((host) => isAboutSilence(what, host));
+  if (code === "ha.bad-rule") return names.some((name) => what.includes(`is no node "${name}"`));
   if (VERDICTS.includes(code)) return ABSENCE_CAUSES.includes(cause);
   if (!OLD_COPY.includes(code)) return false;
 
@@ -64,7 +68,7 @@ export function followsFromAbsence(
 }
 
 /** A host that has reported why it stopped keeps its own warning, which has the remedy. */
-function isAboutSilence(what: string, { name, failed }: NodeStatus): boolean {
+function isAboutSilence(what: string, { name, failed }: AbsentHost): boolean {
   return failed === undefined && what.startsWith(`${name} `);
 }
 

@@ -19,6 +19,7 @@ import {
   tellOfAbsentHosts,
   tellOfCatchingUp,
   tellOfLateHosts,
+  tellOfRemovedHosts,
   tellOfWitness,
 } from "./degradation.ts";
 import { listNamedServices } from "./named_services.ts";
@@ -86,6 +87,7 @@ function listAccounts(status: StatusDocument): Account[] {
   // A missing part is told once: by what waits for it, or else by itself.
   let missing = listFadingHosts(status).length > 0 ? [] : tellOfHostLoss(scene);
   if (missing.length === 0) missing = tellOfAbsentHosts(scene);
+  if (missing.length === 0) missing = tellOfRemovedHosts(scene);
   if (missing.length === 0) missing = tellOfWitness(scene);
   return [
     ...tellOfStarts(scene),

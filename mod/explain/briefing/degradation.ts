@@ -114,6 +114,42 @@ function adviseOnAbsence(hosts: readonly NodeStatus[], status: StatusDocument): 
   return [start, `If ${lost.name} is lost for good, switch it off, and ${confirm}`];
 }
 
+/**
+ * Tells of the replicas whose host is no longer a member, after `config force-single` or in the middle
+ * of a replacement. That host cannot return, so the only step is a new one.
+ */
+export function tellOfRemovedHosts(scene: Scene): Account[] {
+  const { status } = scene;
+  const { nodes, disks = [], databases = [], ha } = status;
+  if (!status.quorate) return [];
+
+  const present = listPresentHosts(status).map(({ name }) => name);
+  const usable = [...disks, ...databases]
+    .filter(({ current }) => current.some((node) => present.includes(node)));
+  const holders = new Set(usable.flatMap((each) => each.nodes));
+  const removed = [...holders].filter((name) => nodes.every((node) => node.name !== name));
+
+  return removed.map((name): Account => {
+    const facts = [`${name} is no longer a member of the cluster.`, ...describeSurvivors(scene)];
+    const isUnconfirmed = ha.out.includes(name);
+    const situation = {
+      grade: isUnconfirmed ? "bad" : "warn",
+      cause: "host-removed",
+      facts,
+      activity: isUnconfirmed ? `pentad starts nothing while ${name} may still be running.` : "",
+      steps: [
+        isUnconfirmed
+          ? `Make sure that ${name} is off, and run pentad node confirm-dead ${name} --yes`
+          : `Install a new host with the name ${name}, and run ${replaceCommand(name, status)}`,
+      ],
+    } as const;
+    const covers = (remark: Remark) =>
+      followsFromAbsence(remark, [{ name }], status) || remark.cause === "single-node" ||
+      (remark.code === "ha.out" && mentions(remark.what, name));
+    return { situation, covers };
+  });
+}
+
 /** Tells of the first seconds of a silence, in which a host does not count as down yet. */
 export function tellOfLateHosts({ status }: Scene): Account[] {
   const { beatMs, deadMs } = timingOf(profileOf(status));
@@ -155,15 +191,16 @@ export function listFadingHosts(status: StatusDocument): NodeStatus[] {
 /** Tells of a witness that a host does not reach, while all hosts are there. */
 export function tellOfWitness({ status, services }: Scene): Account[] {
   const { witness } = status;
-  if (witness?.votes !== true) return [];
   const voters = listPresentHosts(status).filter(({ vote }) => vote > 0);
+  const isLost = lacksWitness(status) || isWitnessLostUnseen(status);
+  if (witness === undefined || !(witness.votes || isLost)) return [];
   const cut = voters.filter(({ name }) => !witness.reached_by.includes(name));
   if (cut.length === 0) return [];
 
   const places = witness.places.map(showWitnessPlace);
   const place = places.length === 0 ? "" : ` at ${places.join(" and ")}`;
   const facts = [
-    lacksWitness(status)
+    isLost
       ? `The witness${place} does not answer.`
       : `${subjectOf(cut).names} does not reach the witness${place}.`,
   ];
@@ -183,6 +220,13 @@ export function tellOfWitness({ status, services }: Scene): Account[] {
     ],
   } as const;
   return [{ situation, covers: followsFromWitness }];
+}
+
+/** True for a witness that was lost before the present pair had reached it, and so has no vote yet. */
+function isWitnessLostUnseen({ witness, votes, streams }: StatusDocument): boolean {
+  if (witness === undefined || witness.votes || votes.expected !== 2) return false;
+  return witness.reached_by.length === 0 &&
+    streams.some(({ name, state }) => name === "storage" && state === "failed");
 }
 
 /** Tells of the replicas that are being brought up to date. */

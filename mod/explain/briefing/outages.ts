@@ -49,10 +49,11 @@ export function tellOfHostLoss(scene: Scene): Account[] {
   const hosts = listAbsentHosts(status);
   const wait = findNodeWait(status);
   const paused = scene.services.filter(({ whole }) => whole.standstill !== undefined);
+  const missing = [...hosts, ...status.ha.out.map((name) => ({ name }))];
   const accounts: Account[] = [];
   const add = (services: readonly NamedService[], situation: Situation) => {
     const covers = (remark: Remark) =>
-      isAboutService(remark, DOWN, services) || followsFromAbsence(remark, hosts, status) ||
+      isAboutService(remark, DOWN, services) || followsFromAbsence(remark, missing, status) ||
       followsFromWitness(remark) || CONSEQUENCES.includes(remark.code);
     accounts.push({ situation, covers });
   };

@@ -116,3 +116,49 @@ Deno.test("a service goes by its short name, unless another one has the same", (
   ];
   for (const [released = "", everyday] of table) assert.equal(translate(released), everyday);
 });
+
+Deno.test("a removed host is not awaited: its death is confirmed, and then it is replaced", () => {
+  const status = withVerdict({ ...PROTECTED, code: "ha.unprotected", cause: "single-node" });
+  const disk = {
+    name: "web",
+    device: "/dev/drbd0",
+    nodes: ["nodeA", "nodeB"],
+    current: ["nodeA"],
+    since: status.at,
+    size_bytes: 1e9,
+    writer: "nodeA",
+    waits: false,
+    work: null,
+    faults: [],
+  };
+  const listSteps = (out: readonly string[], current = disk.current) => {
+    const nodes = status.nodes.filter(({ self }) => self);
+    const alone = { ...status, nodes, disks: [{ ...disk, current }], ha: { ...status.ha, out } };
+    return briefingOf(alone).situations.flatMap(({ steps }) => steps);
+  };
+
+  assert.deepEqual(listSteps(["nodeB"]), [
+    "Make sure that nodeB is off, and run pentad node confirm-dead nodeB --yes",
+  ]);
+  assert.deepEqual(listSteps([]), [
+    "Install a new host with the name nodeB, and run pentad deploy nodeB --replace",
+  ]);
+  assert.doesNotMatch(listSteps([], []).join(), /--replace/, "that needs a current replica");
+});
+
+Deno.test("a witness that was lost before a new pair could reach it is to be replaced", () => {
+  const status = withVerdict({ ...PROTECTED, code: "ha.unprotected", cause: "witness" });
+  const tellWith = (state: "ok" | "failed") =>
+    tell({
+      ...status,
+      votes: { present: 2, expected: 2, needed: 2 },
+      witness: { places: [], votes: false, held: false, reached_by: [] },
+      streams: status.streams.map((each) => each.name === "storage" ? { ...each, state } : each),
+    });
+
+  const [lost, ...others] = tellWith("failed");
+  assert.equal(lost?.[0], "The witness does not answer.");
+  assert.match(lost?.at(-1) ?? "", /run pentad witness set root@HOST$/);
+  assert.deepEqual(others, []);
+  assert.doesNotMatch(tellWith("ok").join(), /witness set/, "a new witness gets its vote soon");
+});
