@@ -14,6 +14,7 @@ export const SERVER_STORIES: readonly string[] = ["debian-12", "source-cuts", "h
 const LONGEST: readonly Step[] = [
   ...["protect/faults", "protect/databases", "replication/faults", "booted/large/story"]
     .map((name) => labScriptStep(name)),
+  labScriptStep("booted/recovery/stories"),
   ...SERVER_STORIES.map((story) => labScriptStep("booted/servers/stories", "--only", story)),
   ...Array.from(
     { length: SCENE_ROUNDS },

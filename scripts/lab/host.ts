@@ -108,6 +108,18 @@ export class LabHost {
     await Deno.writeTextFile(this.switch, script, { mode: 0o755 });
   }
 
+  /** Makes a new SSH host key, for the next disk that is installed. */
+  async renewKey(): Promise<void> {
+    const key = `${this.#share}/keys/${this.name}`;
+    const readValue = () => Deno.readTextFileSync(`${key}.pub`).split(" ")[1] ?? "";
+    const before = readValue();
+    await Deno.remove(key);
+    await must("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", this.name, "-f", key);
+
+    const known = `${this.#share}/known_hosts`;
+    Deno.writeTextFileSync(known, Deno.readTextFileSync(known).replaceAll(before, readValue()));
+  }
+
   /** Gives a host that is off an empty disk. */
   async erase(): Promise<void> {
     if (this.pid() !== null) throw new Error(`${this.name} is on`);

@@ -57,7 +57,9 @@ export function bootMachines(options: MachinesOptions): Promise<Lab> {
     for (const [name, path] of Object.entries(options.files)) {
       await Deno.copyFile(path, `${lab.share}/${name}`);
     }
-    for (const name of MACHINE_NAMES) await installDisk(lab, name, options);
+    for (const name of MACHINE_NAMES) {
+      await installDisk(lab, name, { ...options, script: options.scripts[name] });
+    }
   };
   const { kernel } = options.image;
   const hosts = MACHINE_NAMES.length + (options.spares ?? 0);
@@ -81,7 +83,13 @@ export async function editDisk(lab: Lab, name: MachineName, script: string): Pro
   ]);
 }
 
-async function installDisk(lab: Lab, name: MachineName, options: MachinesOptions): Promise<void> {
+/** Gives a machine that is off a new disk, and runs a script on it. */
+export async function installDisk(
+  lab: Lab,
+  name: MachineName,
+  options: Pick<MachinesOptions, "image" | "secondDisk"> & { readonly script: string },
+): Promise<void> {
+  if (findHost(lab, name).pid() !== null) throw new Error(`${name} is on`);
   for (const [path, text] of Object.entries(listIdentityFiles(lab, name))) {
     const staged = `${lab.share}/${name}${path}`;
     Deno.mkdirSync(dirname(staged), { recursive: true });
@@ -92,7 +100,7 @@ async function installDisk(lab: Lab, name: MachineName, options: MachinesOptions
     await must("truncate", "-s", options.secondDisk, findHost(lab, name).secondDisk);
   }
   await must("cp", "--sparse=always", options.image.disk, findHost(lab, name).disk);
-  await editDisk(lab, name, `cp -rT /mnt/${name} /\n${options.scripts[name]}\n${MARK_UPDATED}`);
+  await editDisk(lab, name, `cp -rT /mnt/${name} /\n${options.script}\n${MARK_UPDATED}`);
 }
 
 /** Returns the files in which the machines differ, by their paths. */
