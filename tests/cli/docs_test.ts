@@ -23,6 +23,9 @@ interface Shown {
   readonly words: readonly string[];
 }
 
+/** A line of `status` about what pentad is doing. A command never ends in a full stop. */
+const PRINTED_SENTENCE = /^ *pentad [a-z]+ [^#]*\w\.$/;
+
 /** The commands in code blocks, and those that stand alone between backticks. */
 function shownIn(page: string): Shown[] {
   const found: Shown[] = [];
@@ -30,6 +33,7 @@ function shownIn(page: string): Shown[] {
   let continued = "";
   for (const [at, line] of Deno.readTextFileSync(`${ROOT}${page}`).split("\n").entries()) {
     if (line.startsWith("```")) isCode = !isCode;
+    else if (isCode && PRINTED_SENTENCE.test(line)) continue;
     else if (isCode && line.endsWith("\\")) continued += line.slice(0, -1);
     else {
       const texts = isCode
