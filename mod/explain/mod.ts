@@ -7,7 +7,7 @@ export {
   listSituations,
   sentencesOf,
 } from "./briefing/briefing.ts";
-export { findHost, listNamedServices, type NamedService } from "./briefing/named_services.ts";
+export { listServiceStates } from "./briefing/service_states.ts";
 export { createTranslation, NOTHING_TO_DO } from "./briefing/wording.ts";
 export { isForOthers, isTelling, isTrouble } from "./causes.ts";
 export { allCodes, meaningOf } from "./codes.ts";

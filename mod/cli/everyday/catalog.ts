@@ -14,8 +14,8 @@ import {
   kindIn,
   listNamedServices,
   type NamedService,
-  selectService,
-} from "./names.ts";
+} from "../../explain/services/names.ts";
+import { selectService } from "./names.ts";
 
 export interface Catalog {
   readonly status: StatusDocument;

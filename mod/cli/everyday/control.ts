@@ -22,7 +22,8 @@ import { requestSwitchover } from "../commands/ha/switchover.ts";
 import { safeText } from "../output/print.ts";
 import { FIND_NODE, withRemedy } from "../remedy.ts";
 import type { FoundService } from "./catalog.ts";
-import { isDatabase, type NamedService, summarizeService } from "./names.ts";
+import { type NamedService, summarizeService } from "../../explain/services/names.ts";
+import { isDatabase } from "./names.ts";
 import { documentService } from "./show.ts";
 import { describeResult, describeState, isHeld, viewService } from "./wording.ts";
 

@@ -57,7 +57,8 @@ async function resolveId(cli: Cli, name: string): Promise<string> {
 /** A word that such a command knows keeps its meaning, also if a resource has the same name. */
 async function translateName(cli: Cli, word: string): Promise<string> {
   const { readCatalog } = await import("./catalog.ts");
-  const { isGuest, matchService } = await import("./names.ts");
+  const { matchService } = await import("./names.ts");
+  const { isGuest } = await import("../../explain/services/names.ts");
   const { plans, services } = await readCatalog(cli);
   if (plans.some(({ service }) => [service.name, service.units[0]].includes(word))) return word;
 

@@ -11,7 +11,7 @@ import { addressOf } from "../commands/ha/orders.ts";
 import { enterServer } from "../commands/ha/shell.ts";
 import { withRemedy } from "../remedy.ts";
 import type { FoundService } from "./catalog.ts";
-import { dropKind, kindIn, listMembers } from "./names.ts";
+import { dropKind, kindIn, listMembers } from "../../explain/services/names.ts";
 import { describeState, viewService } from "./wording.ts";
 
 export interface ShellRequest {

@@ -1,19 +1,23 @@
 /** `pentad list` and `pentad status NAME`. They ask only this node. @module */
 import { EXIT } from "../../base/problem/problem.ts";
-import { protectionText, type Warning, warningsOf } from "../../explain/mod.ts";
+import {
+  explainWarnings,
+  listSituations,
+  protectionText,
+  type Warning,
+  warningsOf,
+} from "../../explain/mod.ts";
 import type { Protection, StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
+import { printSituations } from "../output/briefing.ts";
 import { safeText } from "../output/print.ts";
 import { findService, readCatalog } from "./catalog.ts";
-import { describeKind, listMembers, type NamedService, summarizeService } from "./names.ts";
-import { describeResult, gradeState, viewService } from "./wording.ts";
+import { listMembers, type NamedService, summarizeService } from "../../explain/services/names.ts";
+import { describeKind } from "./names.ts";
+import { describeResult, gradeState, nameProtection, viewService } from "./wording.ts";
 
 /** The verdicts that need an administrator's attention. */
 const EXPOSED: readonly string[] = ["ha.unprotected", "ha.not-running"];
-const PROTECTED_WORDS: Readonly<Record<string, string>> = {
-  "ha.protected": "yes",
-  "ha.protection-unknown": "unknown",
-};
 
 export async function printServiceList(cli: Cli): Promise<void> {
   const { print } = cli;
@@ -29,7 +33,7 @@ export async function printServiceList(cli: Cli): Promise<void> {
       print.state(state, gradeState(state)),
       node ?? "–",
       safeText(address ?? "–"),
-      protection === null || state === "stopped" ? "–" : PROTECTED_WORDS[protection.code] ?? "no",
+      nameProtection(state, protection),
     ]),
   );
   if (status.cluster === null) {
@@ -65,6 +69,10 @@ export async function printServiceStatus(cli: Cli, word: string, clear = ""): Pr
   print.line(print.paint(safeText(describeResult(shown)), gradeState(shown.state)));
   for (const [label, text] of Object.entries(facts)) {
     if (text) print.line(`  ${label.padEnd(12)}${safeText(text)}`);
+  }
+  if (print.format === "table" && warnings.length > 0) {
+    print.line("");
+    return printSituations(print, listSituations(explainWarnings(warnings, status)));
   }
   for (const { grade, what, fix } of warnings) {
     print.line(print.paint(`! ${safeText(what)}`, grade));

@@ -1,9 +1,14 @@
 /** The state of a service in a user's words. Pure. @module */
 import { findHold } from "../../base/problem/running_faults.ts";
-import type { ResourceStatus, StatusDocument } from "../../node/view.ts";
+import type { Protection, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { type Grade, gradeOf } from "../output/print.ts";
 import { nodesOf } from "../output/resources.ts";
-import { isGuest, listMembers, type NamedService, summarizeService } from "./names.ts";
+import {
+  isGuest,
+  listMembers,
+  type NamedService,
+  summarizeService,
+} from "../../explain/services/names.ts";
 
 /** What the everyday commands show of a service; also their JSON. */
 export interface ServiceSummary {
@@ -64,6 +69,13 @@ export function describeResult(summary: ServiceSummary): string {
   if (state === "stopped") return `${name} is stopped, until you run pentad start ${name}.`;
   const place = state === "running" && address !== null ? `, at ${address}` : "";
   return `${describeState(summary)}${place}.`;
+}
+
+/** Answers the question whether a service in this state is protected. */
+export function nameProtection(state: string, protection: Protection | null): string {
+  if (protection === null || state === "stopped") return "–";
+  if (protection.code === "ha.protection-unknown") return "unknown";
+  return protection.code === "ha.protected" ? "yes" : "no";
 }
 
 export function gradeState(state: string): Grade {

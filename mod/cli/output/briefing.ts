@@ -1,18 +1,15 @@
 /** The status as a terminal gets it: three answers first, then the services and the hosts. Pure. @module */
-import { findHold } from "../../base/problem/running_faults.ts";
 import { formatBytes } from "../../base/size.ts";
+import { briefingOf, NOTHING_TO_DO, sentencesOf } from "../../explain/mod.ts";
 import {
-  briefingOf,
-  findHost,
   listNamedServices,
   type NamedService,
-  NOTHING_TO_DO,
-  sentencesOf,
-} from "../../explain/mod.ts";
+  summarizeService,
+} from "../../explain/services/names.ts";
 import type { NodeStatus, Situation, StatusDocument } from "../../node/view.ts";
+import { gradeState, nameProtection, viewService } from "../everyday/wording.ts";
 import { type Grade, type Printer, safeText } from "./print.ts";
-import { witnessState } from "./protection.ts";
-import { nodesOf } from "./resources.ts";
+import { describeWatchdog, witnessState } from "./protection.ts";
 import { tabulateEvidence } from "./services.ts";
 import { type Table, withVersions } from "./versions.ts";
 
@@ -21,19 +18,6 @@ const COLOURS: Readonly<Record<Situation["grade"], Grade | null>> = {
   warn: "warn",
   note: null,
   good: "good",
-};
-
-/** The states of the HA manager, in a user's words. */
-const STATE_WORDS: Readonly<Record<string, readonly [string, Grade]>> = {
-  started: ["running", "good"],
-  request_start: ["starting", "warn"],
-  request_stop: ["stopping", "warn"],
-  relocate: ["moving", "warn"],
-  migrate: ["moving", "warn"],
-  fence: ["waiting", "warn"],
-  recovery: ["waiting", "bad"],
-  freeze: ["waiting", "warn"],
-  error: ["failed", "bad"],
 };
 
 /** Prints the situations and what they are about. The five streams are left to `--full`. */
@@ -72,29 +56,18 @@ export function printSituations(print: Printer, situations: readonly Situation[]
 }
 
 function tabulateServices(print: Printer, status: StatusDocument): Table {
-  const rows = listNamedServices(status).map((service) => [
-    safeText(service.name),
-    formatState(print, service),
-    nodesOf(service.whole) ?? findHost(service) ?? "–",
-    formatProtection(service),
-    safeText(service.members.find(({ id }) => /^(ip|server):/.test(id))?.endpoint ?? "–"),
-    formatUsage(service, status),
-  ]);
-  return withoutEmptyColumns([["SERVICE", "STATE", "HOST", "PROTECTED", "ADDRESS", "DISK"], rows]);
-}
-
-function formatState(print: Printer, { whole, members }: NamedService): string {
-  if (members.some(({ detail }) => findHold(detail) !== undefined)) return print.state("held");
-  const state = whole.standstill ?? whole.state;
-  const [word, grade] = STATE_WORDS[state] ?? [state, undefined];
-  return print.state(word, grade);
-}
-
-function formatProtection({ whole }: NamedService): string {
-  const code = whole.protection?.code ?? "ha.unmanaged";
-  if (code === "ha.unmanaged") return "–";
-  if (code === "ha.protection-unknown") return "unknown";
-  return code === "ha.protected" ? "yes" : "no";
+  const rows = listNamedServices(status).map((service) => {
+    const { name, state, node, address } = viewService(service, status);
+    return [
+      safeText(name),
+      print.state(state, gradeState(state)),
+      node ?? "–",
+      safeText(address ?? "–"),
+      nameProtection(state, summarizeService(service, status).protection ?? null),
+      formatUsage(service, status),
+    ];
+  });
+  return withoutEmptyColumns([["SERVICE", "STATE", "HOST", "ADDRESS", "PROTECTED", "DISK"], rows]);
 }
 
 function formatUsage(
@@ -115,11 +88,20 @@ function withoutEmptyColumns([head, rows]: Table): Table {
 
 function tabulateHosts(print: Printer, status: StatusDocument): Table {
   const describe = ({ name, self }: NodeStatus) => self ? `${name} (this host)` : name;
-  const own = status.nodes.map((node) => [describe(node), print.state(node.state)]);
-  const [head, rows] = withVersions([["HOST", "STATE"], own], status.nodes);
+  const own = status.nodes.map((node) => {
+    return [describe(node), print.state(node.state), safeText(nameWatchdog(node, status))];
+  });
+  const [head, rows] = withVersions([["HOST", "STATE", "WATCHDOG"], own], status.nodes);
   if (status.witness === undefined) return [head, rows];
 
   return [head, [...rows, ["the witness", print.state(witnessState(status))]]];
+}
+
+/** Only a host itself knows on which watchdog the proof of its death rests. */
+function nameWatchdog({ self, armed }: NodeStatus, status: StatusDocument): string {
+  if (armed === null) return "–";
+  if (!armed) return "off";
+  return self ? describeWatchdog(status) : "on";
 }
 
 function tabulateOperations({ operations = [] }: StatusDocument): Table {

@@ -47,3 +47,13 @@ export function protectionRows({ protection, readiness = [] }: ResourceStatus): 
     ...rest.map((each) => ["not ready", `${each.reason} on ${each.node}; ${each.remedy}`]),
   ].map((row) => row.map(safeText));
 }
+
+/** Names what the proof of this node's death rests on. */
+export function describeWatchdog({ watchdog, watchdog_proof: proof }: StatusDocument): string {
+  // The kernel's software watchdog identifies itself as "Software Watchdog", but users know it by
+  // its module name, softdog.
+  if (watchdog === "Software Watchdog") return "softdog (software)";
+  if (proof === undefined) return watchdog;
+  if (proof.basis === "softdog") return `softdog, with ${watchdog} beside it`;
+  return `${watchdog} (${proof.basis === "measured" ? "measured" : "not measured"})`;
+}

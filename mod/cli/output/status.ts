@@ -13,7 +13,7 @@ import type {
 } from "../../node/view.ts";
 import { printBriefing } from "./briefing.ts";
 import { type Printer, safeText } from "./print.ts";
-import { answerLine, WITNESS_HEAD, witnessRows } from "./protection.ts";
+import { answerLine, describeWatchdog, WITNESS_HEAD, witnessRows } from "./protection.ts";
 import { RESOURCE_HEAD, resourceRows } from "./resources.ts";
 import { tabulateEvidence } from "./services.ts";
 import { type Table, withVersions } from "./versions.ts";
@@ -24,7 +24,7 @@ import {
   currentText,
   deathText,
   foldMoves,
-  listNamedServices,
+  listServiceStates,
   notesOf,
   warningsOf,
   workText,
@@ -130,7 +130,7 @@ function lastIncident(status: StatusDocument, isFolded: boolean): string | null 
     ...(moved === "" ? [] : [`taken over: ${isFolded ? foldMoves(moved, status) : moved}`]),
     ...(firstMs - lastMs < LONG_MS ? [] : [`latest event ${formatMillis(lastMs)} ago`]),
   ].join("; ");
-  const told = isFolded ? createTranslation(listNamedServices(status))(what) : what;
+  const told = isFolded ? createTranslation(listServiceStates(status))(what) : what;
   // The cause belongs to the beginning, and may be long gone when the last event happens.
   return `last incident: ${formatMillis(firstMs)} ago, ${safeText(told)}`;
 }
@@ -277,14 +277,4 @@ function armedText(print: Printer, status: StatusDocument): string {
     return print.paint(status.guard.state === "lapsed" ? "lease expired" : "not armed yet", "warn");
   }
   return print.paint(`disarmed: ${safeText(status.watchdog)}`, "bad");
-}
-
-/** Names what the proof of this node's death rests on. */
-function describeWatchdog({ watchdog, watchdog_proof: proof }: StatusDocument): string {
-  // The kernel's software watchdog identifies itself as "Software Watchdog", but users know it by
-  // its module name, softdog.
-  if (watchdog === "Software Watchdog") return "softdog (software)";
-  if (proof === undefined) return watchdog;
-  if (proof.basis === "softdog") return `softdog, with ${watchdog} beside it`;
-  return `${watchdog} (${proof.basis === "measured" ? "measured" : "not measured"})`;
 }

@@ -2,7 +2,7 @@
 import type { NodeStatus, Situation, StatusDocument } from "../../node/view.ts";
 import { isThere } from "../../node/votes.ts";
 import type { Warning } from "../warning.ts";
-import type { NamedService } from "./named_services.ts";
+import type { ServiceState } from "./service_states.ts";
 import { mentions } from "./wording.ts";
 
 /** A warning or a note. */
@@ -17,7 +17,7 @@ export interface Account {
 /** A status, with the services that should run. */
 export interface Scene {
   readonly status: StatusDocument;
-  readonly services: readonly NamedService[];
+  readonly services: readonly ServiceState[];
 }
 
 /** A member that is away, or a former one. */
@@ -82,7 +82,7 @@ export function followsFromWitness({ code, cause }: Remark): boolean {
 export function isAboutService(
   { code, what }: Remark,
   codes: readonly string[],
-  services: readonly NamedService[],
+  services: readonly ServiceState[],
 ): boolean {
   if (!codes.includes(code)) return false;
   return services.some(({ name, members }) =>

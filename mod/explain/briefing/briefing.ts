@@ -22,7 +22,7 @@ import {
   tellOfRemovedHosts,
   tellOfWitness,
 } from "./degradation.ts";
-import { listNamedServices } from "./named_services.ts";
+import { listServiceStates } from "./service_states.ts";
 import { tellOfFailures, tellOfHostLoss, tellOfStarts } from "./outages.ts";
 import { createTranslation, toSentence } from "./wording.ts";
 
@@ -81,7 +81,7 @@ export function sentencesOf({ facts, activity, steps }: Situation): string[] {
 
 function listAccounts(status: StatusDocument): Account[] {
   if (!isRunningMember(status)) return [];
-  const services = listNamedServices(status).filter(({ whole }) => whole.wanted === "started");
+  const services = listServiceStates(status).filter(({ whole }) => whole.wanted === "started");
   const scene: Scene = { status, services };
 
   // A missing part is told once: by what waits for it, or else by itself.
@@ -119,7 +119,7 @@ type Wording = (remark: Remark & Pick<Situation, "grade">) => Situation;
 
 /** Returns a function that turns a warning or a note into sentences. */
 function createWording(status: StatusDocument): Wording {
-  const services = listNamedServices(status);
+  const services = listServiceStates(status);
   const translate = createTranslation(services);
   const names = [...services, ...status.nodes].map(({ name }) => name);
   const say = (clause: string) => toSentence(translate(clause), names);

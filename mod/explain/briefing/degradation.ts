@@ -19,7 +19,7 @@ import {
   type Remark,
   type Scene,
 } from "./account.ts";
-import { findHost, isServing, type NamedService } from "./named_services.ts";
+import { findHost, isServing, type ServiceState } from "./service_states.ts";
 import {
   describeAbsence,
   formatRoughly,
@@ -81,7 +81,7 @@ function describeSurvivors({ status, services }: Scene): string[] {
 }
 
 /** Returns a clause such as `shop runs on nodeB`. */
-function describeRunning(services: readonly NamedService[]): string {
+function describeRunning(services: readonly ServiceState[]): string {
   const { names, agree } = subjectOf(services);
   const hosts = [...new Set(services.flatMap((service) => findHost(service) ?? []))].toSorted();
   const where = hosts.length === 0 ? "" : ` on ${subjectOf(hosts.map((name) => ({ name }))).names}`;

@@ -15,7 +15,7 @@ import {
   type Remark,
   type Scene,
 } from "./account.ts";
-import { findHost, isServing, type NamedService } from "./named_services.ts";
+import { findHost, isServing, type ServiceState } from "./service_states.ts";
 import { describeAbsence, formatRoughly, subjectOf, toSentence } from "./wording.ts";
 
 /** The warnings that repeat, for one resource, that its service is down. */
@@ -51,7 +51,7 @@ export function tellOfHostLoss(scene: Scene): Account[] {
   const paused = scene.services.filter(({ whole }) => whole.standstill !== undefined);
   const missing = [...hosts, ...status.ha.out.map((name) => ({ name }))];
   const accounts: Account[] = [];
-  const add = (services: readonly NamedService[], situation: Situation) => {
+  const add = (services: readonly ServiceState[], situation: Situation) => {
     const covers = (remark: Remark) =>
       isAboutService(remark, DOWN, services) || followsFromAbsence(remark, missing, status) ||
       followsFromWitness(remark) || CONSEQUENCES.includes(remark.code);
@@ -83,7 +83,7 @@ function isAskingWitness(status: StatusDocument): boolean {
   );
 }
 
-function isLeaving(service: NamedService, host: NodeStatus, status: StatusDocument): boolean {
+function isLeaving(service: ServiceState, host: NodeStatus, status: StatusDocument): boolean {
   if (!status.quorate && !isAskingWitness(status)) return false;
   return service.members.some(({ node, state, protection }) =>
     node === host.name && protection?.stranded === undefined &&
@@ -92,7 +92,7 @@ function isLeaving(service: NamedService, host: NodeStatus, status: StatusDocume
 }
 
 function describeFailover(
-  services: readonly NamedService[],
+  services: readonly ServiceState[],
   host: NodeStatus,
   status: StatusDocument,
 ): Situation {
@@ -114,7 +114,7 @@ function describeFailover(
 }
 
 /** The time until the last member of a service may leave its host; infinite if that is unknown. */
-function measureWait({ members }: NamedService, host: NodeStatus): Millis {
+function measureWait({ members }: ServiceState, host: NodeStatus): Millis {
   const hostMs = host.proofs?.find(({ proof }) => proof !== "storage")?.in_ms ?? host.dead_in_ms;
   const waits = members.filter(({ node }) => node === host.name).map(({ id }) => {
     const ownMs = host.own_proofs?.find((proof) => proof.id === id)?.in_ms ?? Infinity;
@@ -124,7 +124,7 @@ function measureWait({ members }: NamedService, host: NodeStatus): Millis {
 }
 
 function describePause(
-  services: readonly NamedService[],
+  services: readonly ServiceState[],
   hosts: readonly NodeStatus[],
   status: StatusDocument,
 ): Situation {
@@ -146,7 +146,7 @@ function describePause(
 }
 
 function describeWait(
-  services: readonly NamedService[],
+  services: readonly ServiceState[],
   wait: NodeWait,
   status: StatusDocument,
 ): Situation {
@@ -222,7 +222,7 @@ export function tellOfStarts({ services, status }: Scene): Account[] {
     present.includes(findHost(service) ?? "") &&
     !service.members.some(hasFailed)
   );
-  const describe = (service: NamedService) =>
+  const describe = (service: ServiceState) =>
     service.whole.state === "request_start"
       ? `starting on ${findHost(service)}`
       : `moving away from ${findHost(service)}`;

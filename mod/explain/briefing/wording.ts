@@ -2,7 +2,7 @@
 import { firstOf } from "../../base/text/first_of.ts";
 import { formatMillis, type Millis } from "../../base/time.ts";
 import type { NodeStatus } from "../../node/view.ts";
-import type { NamedService } from "./named_services.ts";
+import type { ServiceState } from "./service_states.ts";
 
 /** What a reader is told if no situation has a step. */
 export const NOTHING_TO_DO = "You do not need to do anything.";
@@ -63,10 +63,10 @@ export function mentions(text: string, name: string): boolean {
 }
 
 /** Returns a function that puts the users' names and the everyday commands into a message. */
-export function createTranslation(services: readonly NamedService[]): (text: string) => string {
+export function createTranslation(services: readonly ServiceState[]): (text: string) => string {
   // One member of several keeps its ID, which says which part of the service is meant.
   const names = new Map(
-    services.filter(({ id, members }) => members.length === 1 || id.startsWith("group:"))
+    services.filter(({ id, members }) => members.length === 1 || /^(group|vm|ct):/.test(id))
       .map(({ id, name }) => [id, name]),
   );
   return (text) =>

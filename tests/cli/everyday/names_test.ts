@@ -1,6 +1,7 @@
 /** Which service a word means, and that a word which means none or several changes nothing. */
 import assert from "node:assert/strict";
-import { describeKind, listNamedServices, selectService } from "../../../mod/cli/everyday/names.ts";
+import { listNamedServices } from "../../../mod/explain/services/names.ts";
+import { describeKind, selectService } from "../../../mod/cli/everyday/names.ts";
 import type { ResourceStatus } from "../../../mod/node/view.ts";
 import { done, json, withDaemon } from "../world.ts";
 

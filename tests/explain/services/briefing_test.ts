@@ -4,7 +4,7 @@ import {
   briefingOf,
   createTranslation,
   explainWarnings,
-  listNamedServices,
+  listServiceStates,
   listSituations,
   sentencesOf,
   warningsOf,
@@ -98,12 +98,12 @@ Deno.test("the time of a failover is that of the service's own fence, if that is
 Deno.test("a service goes by its short name, unless another one has the same", () => {
   const ids = ["exec:web", "ip:web", "exec:mail", "vm:100", "exec:db", "ip:db"];
   const groups = [{ id: "group:shop", members: ["exec:db", "ip:db"] }];
-  const services = listNamedServices({ resources: ids.map(resource), groups });
-  assert.deepEqual(services.map(({ name }) => name), [
-    "shop",
+  const services = listServiceStates({ resources: ids.map(resource), groups });
+  assert.deepEqual(services.map(({ name }) => name).sort(), [
     "exec:web",
     "ip:web",
     "mail",
+    "shop",
     "vm:100",
   ]);
 

@@ -1,6 +1,6 @@
 /** The first screen: the verdict, what needs attention, the services, and what they stand on. @module */
 import { counted } from "../../../base/text/counted.ts";
-import { listNamedServices } from "../../../explain/briefing/named_services.ts";
+import { listServiceStates } from "../../../explain/briefing/service_states.ts";
 import { createTranslation } from "../../../explain/briefing/wording.ts";
 import { foldMoves } from "../../../explain/services/folding.ts";
 import { isThere } from "../../../node/votes.ts";
@@ -82,7 +82,7 @@ function LastIncident() {
   const { status } = useConsole();
   const { incident } = status;
   if (incident === undefined) return null;
-  const translate = createTranslation(listNamedServices(status));
+  const translate = createTranslation(listServiceStates(status));
   const moved = translate(foldMoves(incident.moved, status));
   const link = <a class="button" href={hrefOf("incidents")}>Show the timeline</a>;
   return (

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { listNamedServices } from "../../../explain/briefing/named_services.ts";
+import { listServiceStates } from "../../../explain/briefing/service_states.ts";
 import type { StatusDocument } from "../../../node/view.ts";
 import type { Task } from "../changes/task.ts";
 import { addHostTask, ARM_TASK, replaceCopyTask, WITNESS_TASK } from "../changes/tasks/cluster.ts";
@@ -44,7 +44,7 @@ function ofService(words: readonly string[], status: StatusDocument): Remedy | n
   if (noun !== "ha" && !EVERYDAY.includes(noun)) return null;
 
   const [verb, given = "", node] = noun === "ha" ? words.slice(1) : words;
-  const id = listNamedServices(status).find((each) => each.name === given)?.id ?? given;
+  const id = listServiceStates(status).find((each) => each.name === given)?.id ?? given;
   const service = serviceNamed(status, id);
   if (service === undefined) return null;
   const shown = nameOf(given);
