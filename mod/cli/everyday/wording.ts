@@ -1,5 +1,6 @@
 /** The state of a service in a user's words. Pure. @module */
 import { findHold } from "../../base/problem/running_faults.ts";
+import { findNodeWait } from "../../explain/mod.ts";
 import type { Protection, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { type Grade, gradeOf } from "../output/print.ts";
 import { nodesOf } from "../output/resources.ts";
@@ -38,7 +39,7 @@ const LEAVING: readonly string[] = ["moving", "failing over"];
 export function viewService(service: NamedService, status: StatusDocument): ServiceSummary {
   const whole = summarizeService(service, status);
   const members = listMembers(service, status);
-  const state = isHeld(service, status) ? "held" : nameState(whole);
+  const state = isHeld(service, status) ? "held" : nameWait(service, nameState(whole), status);
   // A group has no node of its own until one of its members runs.
   const node = nodesOf(whole) ?? members.find((each) => each.node !== null)?.node ?? null;
   const endpoint = members.find(({ id }) => /^(ip|server):/.test(id))?.endpoint;
@@ -79,8 +80,15 @@ export function nameProtection(state: string, protection: Protection | null): st
 }
 
 export function gradeState(state: string): Grade {
-  if (state === "held") return "warn";
+  if (state === "held" || state === "failing over") return "warn";
   return gradeOf(Object.keys(STATE_WORDS).find((key) => STATE_WORDS[key] === state) ?? state);
+}
+
+/** A start or a failover that needs an administrator is not under way. */
+function nameWait({ members }: NamedService, state: string, status: StatusDocument): string {
+  if (state !== "starting" && state !== "failing over") return state;
+  if (!findNodeWait(status)?.resources.some(({ id }) => members.includes(id))) return state;
+  return status.quorate ? "waiting" : "unknown";
 }
 
 function nameState({ state, wanted, node, standstill }: ResourceStatus): string {

@@ -11,6 +11,7 @@
  */
 import type { Situation, StatusDocument } from "../../node/view.ts";
 import { foldWarnings } from "../services/folding.ts";
+import { FEATURES_LIMITED } from "../states/limits.ts";
 import type { Warning } from "../warning.ts";
 import { notesOf, warningsOf } from "../warnings.ts";
 import type { Account, Remark, Scene } from "./account.ts";
@@ -43,7 +44,11 @@ export function briefingOf(status: StatusDocument): Briefing {
 
   const warnings = foldWarnings(warningsOf(status).filter(isUntold), status);
   const found = [...accounts.map(({ situation }) => situation), ...warnings.map(word)];
-  const notes = notesOf(status).filter(isUntold).map((note) => word({ ...note, grade: "note" }));
+  const notes = notesOf(status).filter(isUntold).map((note) => {
+    // The situation above has the step that makes the features work again.
+    const isRepeated = note.code === FEATURES_LIMITED && found.length > 0;
+    return word({ ...note, grade: "note", fix: isRepeated ? "" : note.fix });
+  });
   const situations = found.length === 0 ? [describeCalm(status, word)] : sortByUrgency(found);
   return { situations, notes };
 }

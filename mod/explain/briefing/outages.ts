@@ -4,6 +4,7 @@ import type { Millis } from "../../base/time.ts";
 import type { NodeStatus, ResourceStatus, Situation, StatusDocument } from "../../node/view.ts";
 import { findNodeWait, type NodeWait } from "../services/waiting.ts";
 import { awaitedBy } from "../starts.ts";
+import { FEATURES_LIMITED } from "../states/limits.ts";
 import {
   type Account,
   followsFromAbsence,
@@ -54,7 +55,9 @@ export function tellOfHostLoss(scene: Scene): Account[] {
   const add = (services: readonly ServiceState[], situation: Situation) => {
     const covers = (remark: Remark) =>
       isAboutService(remark, DOWN, services) || followsFromAbsence(remark, missing, status) ||
-      followsFromWitness(remark) || CONSEQUENCES.includes(remark.code);
+      followsFromWitness(remark) || CONSEQUENCES.includes(remark.code) ||
+      // That note speaks of the next takeover, but would be read as being about this one.
+      (remark.code === FEATURES_LIMITED && situation.cause === "failover");
     accounts.push({ situation, covers });
   };
 
@@ -141,7 +144,11 @@ function describePause(
     facts: [`${names} ${verb}, because ${describeAbsence(hosts)}.`],
     activity: `pentad lets ${agree("it", "them")} go on as soon as it is certain that ${others} ` +
       "has not taken over. No confirmed write is lost.",
-    steps: isBrief ? [] : [`Bring ${helpers} back, or repair this host's network.`],
+    steps: isBrief ? [] : [
+      `Bring ${helpers} back, or repair this host's network.`,
+      `If that will never be possible, switch ${others} off, and run pentad config force-single ` +
+      "--accept-risk=data-loss",
+    ],
   };
 }
 
