@@ -21,9 +21,9 @@ import {
 const NAME = "in each state, each feature of the daemon does what the table and status say";
 const MISSING = await qemuMissing() ?? await copyHostsMissing();
 
-async function visitState(state: PairState): Promise<readonly string[]> {
+async function visitState(state: PairState, onOpen: () => void): Promise<readonly string[]> {
   await using pair = new LocalPair(state, { hasGuest: true });
-  await pair.open();
+  await pair.open().finally(onOpen);
   await pair.enter();
   const { said } = await pair.command("status");
   console.log(`${state}:\n${said.match(/^[!-] .*/gm)?.join("\n") ?? "no advice"}`);
@@ -38,7 +38,15 @@ async function visitState(state: PairState): Promise<readonly string[]> {
 }
 
 Deno.test({ name: NAME, ignore: isSkipped(NAME, MISSING) }, async () => {
-  const visits = selectStates(Object.keys(PAIR_STATES) as PairState[]).map(visitState);
-  await Promise.all(visits.map((visit) => visit.catch(console.log)));
+  // The pairs are formed in turn, because fourteen daemons that start at once starve each other.
+  const visits = [];
+  for (const state of selectStates(Object.keys(PAIR_STATES) as PairState[])) {
+    const opened = Promise.withResolvers<void>();
+    const visit = visitState(state, opened.resolve);
+    visits.push(visit);
+    await Promise.race([opened.promise, visit.catch(console.log)]);
+  }
+
+  await Promise.allSettled(visits);
   assert.deepEqual((await Promise.all(visits)).flat(), []);
 });
