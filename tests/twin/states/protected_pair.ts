@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { timingOf } from "../../../mod/base/timing.ts";
 import type { PairState } from "../../../mod/explain/states/feature_table.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { ANSWERS } from "../../../mod/storage/mod.ts";
@@ -99,7 +100,7 @@ export class ProtectedPair {
         await this.bed.shell("client", "systemctl stop pentad-witness");
         return await this.#until("the majority is gone", ({ quorate }) => !quorate);
       case "never-witnessed":
-        await this.bed.shell("nodeA", "pentad storage witness remove");
+        await this.#removeWitness();
         await this.#loseStandby();
         return await this.#until("the majority is gone", ({ quorate }) => !quorate);
       case "disarmed":
@@ -154,6 +155,20 @@ export class ProtectedPair {
     });
     await bed.shell("nodeA", "pentad ha relocate group:shop nodeA --wait 120");
     await bed.expectAllOn("nodeA");
+  }
+
+  /** Until heartbeats have confirmed the new votes, a node that loses its peer pauses its services. */
+  async #removeWitness(): Promise<void> {
+    await this.bed.shell("nodeA", "pentad storage witness remove");
+    await until("nodeB counts two votes", COMMAND_LIMIT_S, async () => {
+      return (await this.bed.readStatus("nodeB"))?.votes.expected === 2;
+    });
+
+    const confirmedAt = Date.now() + 3 * timingOf("standard").beatMs;
+    await this.#until("further heartbeats have arrived", ({ at, nodes }) => {
+      const silentMs = nodes.find(({ self }) => !self)?.silent_ms ?? Infinity;
+      return Date.parse(at) - silentMs > confirmedAt;
+    });
   }
 
   /** The stand-in for DRBD notices nothing, so this does what DRBD does when its peer is gone. */

@@ -19,7 +19,7 @@ function countRuns({ bed }: ProtectedPair, name: string): number {
 }
 
 function askShop({ bed }: ProtectedPair, path: string): Promise<string> {
-  return bed.shell("nodeA", `curl -sS localhost:${SHOP_PORT}${path}`);
+  return bed.shell("nodeA", `curl -sSm 20 localhost:${SHOP_PORT}${path}`);
 }
 
 async function isAdvised(pair: ProtectedPair, text: string): Promise<boolean> {
