@@ -123,7 +123,7 @@ export const FEATURES = {
     title: "scheduled drills",
     needs: "resources",
     operations: ["drill rehearse"],
-    cells: { ...WITH_STANDBY, "disarmed": "waits", "moving": "waits" },
+    cells: { ...WITH_STANDBY, "no-witness": "waits", "disarmed": "waits", "moving": "waits" },
   },
   "boot-tests": {
     title: "boot tests",
