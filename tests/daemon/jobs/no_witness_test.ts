@@ -19,8 +19,10 @@ Deno.test("a job runs while the standby is off, also under a new daemon, and nev
   await a.until("the majority is gone", ({ quorate }) => !quorate, PATIENCE_MS);
   await pair.awaitRun(a);
 
+  const service = await a.sleepers("98765");
   await a.crash();
   await a.start();
+  assert.deepEqual(a.pids("98765"), service, "the new daemon must start within the lease");
   pair.setJobFailing(true);
   await pair.awaitRun(a);
   assert.match((await a.cli("status")).stdout, /the job backup of shop has failed on nodeA/);
