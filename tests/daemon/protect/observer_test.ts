@@ -55,6 +55,7 @@ for (const [version, provideRoot] of [[12, provideFormerRoot], [13, provideDebia
         expectDataAtRest,
         expectHomesForHelpers,
         expectLargeConfiguration,
+        expectFailuresToShow,
       ]
     ) {
       await test.step(step.name, () => step(host));
@@ -298,6 +299,40 @@ async function expectLargeConfiguration(host: InspectedHost): Promise<void> {
   const directories = [{ path: "/etc/sites", role: "configuration" }] as const;
   const survey = await host.call("survey", { ...OUTLINE, directories }, NOTHING_OBSERVED);
   assert.deepEqual(listPaths(survey), ["doubt unread:/etc/sites/huge", "unreplicated /srv/last"]);
+}
+
+/** A program that fails prints nothing, which must not pass for a host without packages or ports. */
+async function expectFailuresToShow(host: InspectedHost): Promise<void> {
+  const survey = () => host.call("survey", OUTLINE, NOTHING_OBSERVED);
+  await host.sh("cd /var/lib/dpkg; mv status status.whole; echo damaged > status");
+  await assert.rejects(survey, /dpkg-query --show has exited with 2/);
+  await host.sh("cd /var/lib/dpkg; mv status.whole status");
+  await survey();
+
+  await host.sh("mount --bind /usr/bin/false $(command -v ss)");
+  await assert.rejects(host.call("check", [{ kind: "port", name: "tcp/*:21" }], "h1"), /ss has/);
+  await host.sh("umount $(command -v ss)");
+  assert.equal((await host.call("check", [{ kind: "port", name: "tcp/*:21" }], "h1")).length, 1);
+
+  const wants = "/etc/systemd/system/multi-user.target.wants";
+  await host.sh(`printf '%s\\n' [Service] ExecStart=true [Install] WantedBy=multi-user.target \\
+    > /etc/systemd/system/held.service; systemctl enable -q held; mount -o bind,ro ${wants} ${wants}`);
+  const lists = { directories: [], mountPoints: [], dropIns: {}, packages: [] };
+  const settings = { ...lists, name: "held", units: ["held.service"], address: null };
+  const prepare = async () =>
+    (await host.call("prepareStandby", settings, "h1", "/run/ledger")).map(({ key }) => key);
+  assert.deepEqual(await prepare(), ["enabled:held.service"]);
+  await host.sh(`umount ${wants}`);
+  assert.deepEqual(await prepare(), []);
+
+  // A second architecture makes a package's bare name ambiguous.
+  await host.sh(`cd /var/lib/dpkg; for arch in amd64 i386; do
+    printf '%s\\n' 'Package: held' 'Status: install ok installed' "Architecture: $arch" \\
+      'Multi-Arch: same' 'Version: 1' 'Maintainer: a' 'Description: a' '' >> status
+    printf '%s\\n' /etc/systemd/system/held.service /var/lib/held > info/held:$arch.list
+  done; install -d -o nobody /var/lib/held`);
+  const { candidates } = await host.call("survey", outlineUnit("held"), NOTHING_OBSERVED);
+  assert.deepEqual(candidates, [{ path: "/var/lib/held", role: "data" }]);
 }
 
 /** The service's user owns its configuration, so it can name any directory there, or link to it. */

@@ -4,15 +4,27 @@ import { resultOf } from "../system/command.ts";
 
 export const DPKG_STATUS = "/var/lib/dpkg/status";
 const BOUNDS = { limitMs: 60_000, bytesMax: 16 * 1024 ** 2, env: { LC_ALL: "C" } } as const;
+/** dpkg-query exits with this if it does not know one of the paths or packages. */
+const NOT_FOUND = 1;
 const PATHS_PER_CALL = 500;
 const REMEMBERED_MAX = 20_000;
-const FIELDS = ["db:Status-Status", "Package", "Version", "source:Package", "Depends", "Conffiles"];
+const FIELDS = [
+  "db:Status-Status",
+  "Package",
+  "Version",
+  "source:Package",
+  "Depends",
+  "binary:Package",
+  "Conffiles",
+];
 const FORMAT = `--showformat=${FIELDS.map((name) => `\${${name}}`).join("\\t")}\\r`;
 
 export interface Package {
   readonly name: string;
   readonly version: string;
   readonly source: string;
+  /** Its name for dpkg, once for each architecture in which it is installed. */
+  readonly instances: readonly string[];
   readonly depends: readonly string[];
   /** The MD5 sum that each configuration file has in the package. */
   readonly conffiles: ReadonlyMap<string, string>;
@@ -53,13 +65,15 @@ export class Packages {
   /** Returns null on a host without dpkg. */
   async listInstalled(): Promise<ReadonlyMap<string, Package> | null> {
     if (!await this.#refresh()) return null;
-    return this.#installed ??= new Map(
-      parsePackages(await queryDpkg("--show", FORMAT)).map((each) => [each.name, each]),
-    );
+    return this.#installed ??= indexPackages(parsePackages(await queryDpkg("--show", FORMAT)));
   }
 
   async listFiles(names: readonly string[]): Promise<readonly string[]> {
-    const text = names.length === 0 ? "" : await this.#query("--listfiles", "--", ...names);
+    if (names.length === 0) return [];
+    // dpkg refuses the bare name of a package that is installed for several architectures.
+    const installed = await this.listInstalled();
+    const instances = names.flatMap((name) => installed?.get(name)?.instances ?? []);
+    const text = instances.length === 0 ? "" : await this.#query("--listfiles", "--", ...instances);
     return text.split("\n").filter((line) => line.startsWith("/"));
   }
 
@@ -85,8 +99,20 @@ export class Packages {
   }
 }
 
+/** Throws if dpkg cannot tell, because an empty answer would mean that a service has no packages. */
 async function queryDpkg(...words: readonly string[]): Promise<string> {
-  return (await resultOf(["dpkg-query", ...words], BOUNDS)).out;
+  const { code, out, err } = await resultOf(["dpkg-query", ...words], BOUNDS);
+  if (code === 0 || code === NOT_FOUND) return out;
+  throw new Error(`dpkg-query ${words[0]} has exited with ${code}: ${err.trim()}`);
+}
+
+function indexPackages(all: readonly Package[]): ReadonlyMap<string, Package> {
+  const index = new Map<string, Package>();
+  for (const each of all) {
+    const others = index.get(each.name)?.instances ?? [];
+    index.set(each.name, { ...each, instances: [...others, ...each.instances] });
+  }
+  return index;
 }
 
 /** Debian may list a file of /usr/lib as one of /lib, or the reverse. */
@@ -97,15 +123,17 @@ function spell(path: string): readonly string[] {
 
 function parsePackages(text: string): Package[] {
   return text.split("\r").flatMap((entry) => {
-    const [state, name = "", version = "", source = "", depends = "", files = ""] = entry.split(
-      "\t",
-    );
+    const [state, name = "", version = "", source = "", depends = "", instance = "", files = ""] =
+      entry.split(
+        "\t",
+      );
     if (version === "" || state === "config-files") return [];
     const sums = files.matchAll(/^ (\/.*) ([0-9a-f]{32})/gm);
     return [{
       name,
       version,
       source,
+      instances: [instance],
       depends: depends.split(/[,|]/).flatMap((each) => /[^\s:(]+/.exec(each)?.[0] ?? []),
       conffiles: new Map(sums.map(([, path = "", sum = ""]) => [path, sum])),
     }];

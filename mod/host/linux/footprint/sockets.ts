@@ -4,7 +4,7 @@ import type { Outline } from "../../../base/requirements/inspector_calls.ts";
 import { isWildcard } from "../../../base/requirements/ports.ts";
 import type { Requirement } from "../../../base/requirements/requirement.ts";
 import { readProcessFile } from "../data/processes.ts";
-import { runForLines } from "./units.ts";
+import { requireLines } from "./units.ts";
 
 /** Each host has its own of these, and a service finds the same there. */
 const HOST_SERVICE =
@@ -24,7 +24,7 @@ export interface Listener {
 
 /** To find the processes, ss reads the descriptors of all. */
 export async function listListeners({ withPids = false } = {}): Promise<readonly Listener[]> {
-  return (await runForLines("ss", "-Hlnetux", ...withPids ? ["-p"] : [])).map((line) => {
+  return (await requireLines("ss", "-Hlnetux", ...withPids ? ["-p"] : [])).map((line) => {
     const [kind = "", , queue, , local = "", inode = ""] = line.split(/\s+/);
     const pids = [...line.matchAll(/,pid=(\d+),/g)].map(([, pid]) => Number(pid));
     const common = { pids, queued: Number(queue), group: / cgroup:(\S+)/.exec(line)?.[1] ?? "" };
@@ -64,8 +64,8 @@ export function isPortTaken(listeners: readonly Listener[], name: string): boole
 /** Returns the local TCP ports and Unix sockets to which these sockets are connected. */
 export async function listEndpoints(inodes: ReadonlySet<string>): Promise<readonly string[]> {
   const filter = "( dst 127.0.0.0/8 or dst [::1] )";
-  const tcp = await runForLines("ss", "-Hnet", "state", "established", filter);
-  const unix = (await runForLines("ss", "-Hnx")).map((line) => line.split(/\s+/));
+  const tcp = await requireLines("ss", "-Hnet", "state", "established", filter);
+  const unix = (await requireLines("ss", "-Hnx")).map((line) => line.split(/\s+/));
   return [
     ...tcp.filter((line) => inodes.has(findInode(line)))
       .flatMap((line) => line.trim().split(/\s+/)[3]?.split(":").at(-1) ?? []),

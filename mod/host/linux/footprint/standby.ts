@@ -58,16 +58,31 @@ export async function prepareStandby(
     await replaceFile(path, text, 0o644);
     await runForLines("systemctl", "daemon-reload");
   }
-  const enabled = (await showUnits(units)).filter((unit) => unit("UnitFileState")[0] === "enabled");
-  if (enabled.length > 0) await runForLines("sh", "-c", HOLD_UNITS, "sh", ...enabled.map(nameUnit));
+  const findings = await holdUnits(units);
   const notice =
     `${name} runs on ${host}, so its files are there. Nothing written here would be used.\n` +
     "pentad has made this directory immutable; chattr -R -i undoes that.\n";
-  const findings: HostFinding[] = [];
   for (const path of settings.mountPoints) findings.push(...await checkMountPoint(path));
   for (const path of directories) findings.push(...await guardDirectory(path, notice));
   if (hasMail) findings.push(...await keepMail(root, address?.split("/")[0] ?? host));
   return findings;
+}
+
+/** Stops and disables the units that are enabled, and reports those that stay enabled all the same. */
+async function holdUnits(units: readonly string[]): Promise<HostFinding[]> {
+  const enabled = await listEnabled(units);
+  if (enabled.length > 0) await runForLines("sh", "-c", HOLD_UNITS, "sh", ...enabled);
+  return (await listEnabled(enabled)).map((unit) => ({
+    kind: "advice",
+    key: `enabled:${unit}`,
+    what: `${unit} cannot be disabled, so the next boot would start it a second time`,
+    remedy: `run systemctl disable ${shellWord(unit)} there, and remove what prevents that`,
+  }));
+}
+
+async function listEnabled(units: readonly string[]): Promise<string[]> {
+  const shown = await showUnits(units);
+  return shown.filter((unit) => unit("UnitFileState")[0] === "enabled").map(nameUnit);
 }
 
 /** Reports a user's link before a takeover fails at it. */

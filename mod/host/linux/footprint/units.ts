@@ -11,6 +11,13 @@ export async function runForLines(...command: readonly string[]): Promise<string
   return (await resultOf(command, BOUNDS)).out.split("\n").filter((line) => line !== "");
 }
 
+/** Returns the lines that a program prints. Throws if it fails, because no lines would be an answer too. */
+export async function requireLines(...command: readonly string[]): Promise<string[]> {
+  const { code, out, err } = await resultOf(command, BOUNDS);
+  if (code !== 0) throw new Error(`${command[0]} has exited with ${code}: ${err.trim()}`);
+  return out.split("\n").filter((line) => line !== "");
+}
+
 /** Returns the units in the order of their names. */
 export async function showUnits(names: readonly string[]): Promise<readonly Shown[]> {
   if (names.length === 0) return [];
