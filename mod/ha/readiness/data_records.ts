@@ -43,7 +43,10 @@ export class DataRecords {
   /** Called for a path that passes {@link isDataRecordPath}; `bytes` is null if it was removed. */
   note(path: string, bytes: Uint8Array | null): void {
     const [disk, copy, database] = [diskAt(path), scheduledAt(path), databaseAt(path)];
-    if (isSkewRecordPath(path)) keep(this.#skews, path, parseSkewRecord(bytes));
+    if (isSkewRecordPath(path)) {
+      // Only its removal ends a bar. While its file is damaged, the last valid version holds.
+      keep(this.#skews, path, bytes && (parseSkewRecord(bytes) ?? this.#skews.get(path) ?? null));
+    }
     if (disk !== null) keep(this.#disks, disk, bytes && parseDisk(bytes));
     if (copy !== null) keep(this.#scheduled, copy, bytes && parseScheduled(bytes));
     if (database !== null) {
