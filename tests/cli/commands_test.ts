@@ -11,7 +11,7 @@ Deno.test("init, join, join ticket new and leave report what was done and what t
   await withDaemon(async ({ node, cli }) => {
     const made = done(await cli(["init", "prod", "--profile", "fast", "--disk", "/dev/sdb"]));
     assert.equal(made.out, "");
-    assert.match(made.err, /^cluster "prod" was created\nnext: pentad join ticket new/);
+    assert.match(made.err, /^cluster "prod" was created\nnext: pentad deploy HOST\n/);
     assert.deepEqual(json(await cli(["init", "prod", "--json"])), DONE);
     const ticket = done(await cli(["join", "ticket", "new", "--minutes", "5"]));
     assert.equal(ticket.out, "pentad-ticket-abc\n");

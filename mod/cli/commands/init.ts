@@ -3,7 +3,6 @@ import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-ty
 import { INITIAL_PROFILES } from "../../base/timing.ts";
 import type { Cli } from "../cli.ts";
 import { membership, unlessPresent } from "../client/if_missing.ts";
-import { THIRD_VOTE } from "../../explain/mod.ts";
 
 export function initCommand(cli: Cli): CommandUnknownOpts {
   return new Command("init")
@@ -37,12 +36,9 @@ export function initCommand(cli: Cli): CommandUnknownOpts {
         const answer = await cli.client.change("POST", "/v1/init", { json, limitMs: cli.waitMs });
         if (cli.print.format === "json") return cli.print.json(answer);
         cli.print.note(`cluster "${name}" was created`);
-        cli.print.note(
-          "next: pentad join ticket new; then pass the ticket to the other node: pentad join " +
-            "--ticket -",
-        );
-        cli.print.note("or, if root on the other node can log in here over SSH: pentad join HOST");
-        if (first === null) cli.print.note(`once there are two nodes, ${THIRD_VOTE}`);
+        const witness = first === null ? " --witness root@WITNESS" : "";
+        cli.print.note(`next: pentad deploy HOST${witness}`);
+        cli.print.note("or, without SSH: pentad join ticket new, and there pentad join --ticket -");
       })
     );
 }

@@ -22,6 +22,7 @@ import {
   type WantedWitness,
   type WitnessOptions,
 } from "../witness/option.ts";
+import { type DeployStep as Step, listPlainHostSteps } from "./plain_host.ts";
 import { confirmPlan } from "./plan_question.ts";
 import { Replacement } from "./replacement.ts";
 import { LOGIN_STEPS } from "./steps.ts";
@@ -51,11 +52,6 @@ export interface DeployOrder extends JoinOrder, WitnessOptions {
 const LOOK_MS = 500;
 /** Lifetime of the join ticket in minutes; short, because the ticket is used immediately. */
 const TICKET_MINUTES = 5;
-interface Step {
-  readonly name: string;
-  readonly does: string;
-  run(): Promise<string>;
-}
 
 /** The steps that a cluster which serves Proxmox VE adds to a deployment. */
 type ProxmoxSteps = Readonly<
@@ -211,6 +207,8 @@ class FarHost {
       run: () => this.#daemon(),
     };
     const { equip } = this.#proxmox;
+    // Proxmox VE brings most of the packages, and has its own steps for the rest and for the keys.
+    const plain = isHandedOver() ? { before: [], after: [] } : listPlainHostSteps(this.#work);
     const join = [
       ...this.#proxmox.beforeJoin,
       {
@@ -220,9 +218,10 @@ class FarHost {
       },
       { name: "voter", does: "wait until the host is a voter", run: () => this.#voter() },
       ...this.#proxmox.afterJoin,
+      ...plain.after,
     ];
     const replacement = this.#replacement;
-    if (replacement === null) return [install, daemon, ...equip, ...join];
+    if (replacement === null) return [...plain.before, install, daemon, ...equip, ...join];
     const prepare = {
       name: "databases",
       does: "configure its database servers like those of this host",
@@ -243,7 +242,7 @@ class FarHost {
       does: "report what it lacks for the protected services",
       run: () => replacement.untilInspected(),
     };
-    return [install, daemon, ...equip, prepare, replace, ...join, fill, inspect];
+    return [...plain.before, install, daemon, ...equip, prepare, replace, ...join, fill, inspect];
   }
 
   #run(words: readonly string[], input?: Uint8Array): Promise<string> {

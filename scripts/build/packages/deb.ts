@@ -1,6 +1,7 @@
 /** Builds a Debian package: deb(5). The same input always produces the same bytes. @module */
 import { tar, type TarFile } from "../../../mod/cli/bundle/tar.ts";
 import { concat, encodeText } from "../../../mod/base/codec/bytes.ts";
+import { HOST_PACKAGES } from "../../../mod/base/platform/host_packages.ts";
 import { formatProblem } from "../../../mod/base/problem/problem.ts";
 import { CLUSTER_OVERRIDE, HAND_OVER_MARK } from "../../../mod/host/linux/fs/pmxcfs.ts";
 import {
@@ -22,8 +23,7 @@ export const RECOMMENDED = [
   // drbd-utils recommends mailx, for which apt would start Exim or Postfix on a host without a
   // sendmail. This one has no daemon and asks no questions. It must come first.
   "esmtp-run | mail-transport-agent",
-  ...["drbd-utils", "e2fsprogs", "iproute2", "kmod", "openssh-client", "openssh-server", "psmisc"],
-  ...["rsync", "systemd-container"],
+  ...Object.keys(HOST_PACKAGES),
 ];
 
 /** Debian's names of the architectures. */

@@ -31,6 +31,8 @@ Deno.test(
       assert.equal(made.code, 0, made.err);
 
       await hosts.letIn(0, 1);
+      // deploy installs the packages that this machine lacks, and must not look for a mirror here.
+      await machines.must(1, "mount", "-t", "tmpfs", "none", "/etc/apt");
       const fingerprint = ["--fingerprint", await hosts.fingerprint(1)];
       const named = ["--name", "nodeB", "--address", hosts.address(1)];
       const deploy = (...more: readonly string[]) =>
@@ -55,6 +57,7 @@ Deno.test(
         assert.equal(joined.code, 0, joined.err);
         assert.match(joined.err, note);
         assert.match(joined.err, /voter: "nodeB" is now a voter/);
+        assert.match(joined.err, /trust: root on each of the two hosts can log in to the other/);
       }
 
       // Now the new machine joins on its own. At first it has its own cluster, so it is refused.
@@ -92,7 +95,6 @@ Deno.test(
         machines.must(at, "sh", "-ec", MOUNT_BTRFS, `${folder}/${crypto.randomUUID()}.img`);
       for (const at of [0, 1]) await mountBtrfs(at);
       await machines.must(0, "sh", "-ec", "btrfs subvolume create /mnt/logs; date >/mnt/logs/day");
-      await machines.must(1, PENTAD, "join", "trust", "--members");
       const copied = ["--every", "1h", "--from", "/mnt/logs", "--on", "nodeA,nodeB"];
       await machines.must(0, PENTAD, "disk", "add", "logs", ...copied);
 

@@ -4,8 +4,8 @@
  *
  * What differs from a reader's machines:
  *
- * - They reach no mirror. The packages that pentad recommends are installed already, and apt finds nginx
- *   in a local repository.
+ * - They reach no mirror. nodeA has the packages that pentad recommends already. nodeB lacks those that a
+ *   minimal Debian lacks, and apt finds them and nginx in a local repository.
  * - The package has the executable that unpacks itself, and no licence texts.
  * - Each host has a second interface, for the test's terminal. `scripts/lab/debian/image.ts` masks the
  *   timers and a few other units.
@@ -29,6 +29,24 @@ import { LabNode } from "../lab_node.ts";
 
 const README = Deno.readTextFileSync(new URL("../../../README.md", import.meta.url));
 const LINES = README.split("```")[1]?.trim().split("\n") ?? [];
+
+const NOT_IN_MINIMAL = ["drbd-utils", "psmisc", "rsync", "systemd-container"];
+/** Packs the installed files of those packages for the local repository, and removes them. */
+const UNINSTALL = `cd /srv/packages
+for name in ${NOT_IN_MINIMAL.join(" ")}; do
+  mkdir -p /tmp/$name/DEBIAN
+  dpkg -L $name | tar -c --no-recursion --ignore-failed-read -T - 2>/dev/null | tar -xC /tmp/$name
+  for part in conffiles preinst postinst prerm postrm triggers; do
+    for file in /var/lib/dpkg/info/$name.$part /var/lib/dpkg/info/$name:*.$part; do
+      [ ! -e $file ] || cp $file /tmp/$name/DEBIAN/$part
+    done
+  done
+  dpkg -s $name | sed '/^Status:/d; /^Conffiles:/d; /^ \\//d' > /tmp/$name/DEBIAN/control
+  dpkg-deb -Znone --build /tmp/$name $name.deb; rm -r /tmp/$name
+  { dpkg-deb --field $name.deb; stat --printf 'Filename: ./%n\\nSize: %s\\n' $name.deb
+    printf 'SHA256: %.64s\\n\\n' "$(sha256sum $name.deb)"; } >> Packages
+done
+dpkg --purge ${NOT_IN_MINIMAL.join(" ")}`;
 
 export type ReadersNodes = readonly [nodeA: LabNode, nodeB: LabNode];
 
@@ -68,10 +86,8 @@ export function findInlineCommand(start: string): string {
 /** Types the lines that form the cluster, and returns the two that follow. */
 export async function formCluster(lab: Lab): Promise<{ protect: string; drill: string }> {
   let screen = "";
-  for (const line of LINES.slice(0, -2)) {
-    const ticket = /^pentad-witness-\S+$/m.exec(screen)?.[0] ?? "TICKET";
-    screen = await typeLine(lab, line.replace("TICKET", ticket));
-  }
+  for (const line of LINES.slice(0, -2)) screen = await typeLine(lab, line);
+  assert.ok(screen.includes(`packages: installed ${NOT_IN_MINIMAL.join(", ")}`), screen);
 
   const [protect = "", drill = ""] = LINES.slice(-2);
   assert.match(protect, /^nodeA# pentad protect server:office /);
@@ -133,7 +149,7 @@ export async function waitUntilEmpty(node: LabNode): Promise<void> {
   }, BEGIN_SECONDS);
 }
 
-/** Boots the machines as README finds them: each has a copy of pentad in root's home. */
+/** Boots the machines as README finds them: only nodeA has pentad, and may log in to the others. */
 async function bootReadersMachines(prepareNodeA: string): Promise<Lab> {
   const work = Deno.makeTempDirSync({ prefix: "pentad-readme-" });
   const deb = `pentad_${manifest.version}_amd64.deb`;
@@ -141,11 +157,11 @@ async function bootReadersMachines(prepareNodeA: string): Promise<Lab> {
     return await bootMachines({
       image: await provideMinimalImage(),
       spares: 1,
-      files: { [deb]: await buildPackage(work), pentad: `${work}/pentad` },
+      files: { [deb]: await buildPackage(work) },
       scripts: {
-        nodeA: `cp /mnt/${deb} .\n${prepareNodeA}`,
-        nodeB: `cp /mnt/${deb} .`,
-        witness: "cp /mnt/pentad .",
+        nodeA: `cp /mnt/${deb} .; install -m 600 /mnt/keys/lab .ssh/id_ed25519\n${prepareNodeA}`,
+        nodeB: `rm .ssh/id_ed25519*\n${UNINSTALL}`,
+        witness: "",
       },
     });
   } finally {

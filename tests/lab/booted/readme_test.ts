@@ -38,6 +38,9 @@ testAsReader({
   assert.match(await typeLine(lab, protect), /office survives the loss of any one host/);
   await expectServing("server");
 
+  // deploy has let each host log in to the other.
+  assert.match(await typeLine(lab, "nodeB# pentad shell office -- pidof redis-server"), /^\d+$/m);
+
   await bootAfterReset(a, typeLine(lab, drill));
   await expectServing("server");
   await assertRunsOnlyOn(b, a);
