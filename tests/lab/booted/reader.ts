@@ -1,5 +1,5 @@
 /**
- * Follows README's first block, word for word, at root's terminals on machines that boot a minimal
+ * Follows README's commands for plain hosts, word for word, at root's terminals on machines that boot a minimal
  * Debian 13, with the Debian package and the default settings.
  *
  * What differs from a reader's machines:
@@ -28,7 +28,7 @@ import { BEGIN_SECONDS } from "../forming.ts";
 import { LabNode } from "../lab_node.ts";
 
 const README = Deno.readTextFileSync(new URL("../../../README.md", import.meta.url));
-const LINES = README.split("```")[1]?.trim().split("\n") ?? [];
+const LINES = README.match(/^node[AB]# .*/gm) ?? [];
 
 const NOT_IN_MINIMAL = ["drbd-utils", "psmisc", "rsync", "systemd-container"];
 /** Packs the installed files of those packages for the local repository, and removes them. */

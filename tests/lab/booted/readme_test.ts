@@ -1,5 +1,5 @@
 /**
- * README's first block protects a fourth machine as a whole server. A power cut and README's
+ * README's way in for plain hosts protects a fourth machine as a whole server. A power cut and README's
  * `unprotect` follow, all under writes. `reader.ts` lists what differs from a reader's machines.
  */
 import assert from "node:assert/strict";
