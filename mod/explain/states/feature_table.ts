@@ -235,7 +235,7 @@ export const FEATURES = {
     title: "changes of the timing profile",
     needs: null,
     operations: ["heartbeat profile"],
-    cells: { ...WITH_MAJORITY, "no-standby": "refuses" },
+    cells: { ...WITH_MAJORITY, "no-standby": "refuses", "moving": "refuses" },
   },
 } as const satisfies Readonly<Record<string, Feature>>;
 

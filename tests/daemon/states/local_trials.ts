@@ -154,20 +154,6 @@ export const COMMAND_TRIALS = {
     );
   },
 
-  async "start-stop"(pair, cell) {
-    const before = pair.listStarts().length;
-    const isStopped = async () => findShop(await pair.readStatus())?.state === "stopped";
-    const stop = await cell.command(() => pair.command("ha", "stop", SHOP), isStopped, 10);
-    const start = await cell.command(
-      () => pair.command("ha", "start", SHOP),
-      () => pair.listStarts().length > before,
-      10,
-    );
-    assert.equal(start, stop);
-    if (start === "works") await pair.untilShopRuns();
-    return start;
-  },
-
   async "moves"(pair, cell) {
     const outcome = await cell.command(
       (waitS) => pair.command("ha", "relocate", SHOP, "nodeB", "--wait", waitS),
@@ -196,6 +182,21 @@ export const COMMAND_TRIALS = {
     const outcome = await cell.command((waitS) => change("fast", waitS), isFast);
     if (outcome === "works") assert.equal((await change("standard", "120")).code, 0);
     return outcome;
+  },
+
+  // This comes last, because a stop that has to wait turns a move into another state.
+  async "start-stop"(pair, cell) {
+    const before = pair.listStarts().length;
+    const isStopped = async () => findShop(await pair.readStatus())?.state === "stopped";
+    const stop = await cell.command(() => pair.command("ha", "stop", SHOP), isStopped, 10);
+    const start = await cell.command(
+      () => pair.command("ha", "start", SHOP),
+      () => pair.listStarts().length > before,
+      10,
+    );
+    assert.equal(start, stop);
+    if (start === "works") await pair.untilShopRuns();
+    return start;
   },
 } satisfies Trials;
 
