@@ -35,6 +35,8 @@ interface Scene {
   readonly settings?: Readonly<Record<string, unknown>>;
   /** The build that the guest starts with; the peer always has the one under test. */
   readonly build?: "tested" | "released";
+  /** True if the guest measures its watchdog before it joins. A member would simulate for minutes. */
+  readonly isDrilled?: boolean;
 }
 
 interface Built {
@@ -55,14 +57,24 @@ async function build(): Promise<Built> {
   return { image, command };
 }
 
+async function startGuest(pair: EmulatedPair, given: Scene): Promise<void> {
+  await pair.configure(given.settings);
+  await pair.host.must(given.before ?? "true");
+  await pair.startDaemon(given.build ?? "tested");
+}
+
 function scene(name: string, given: Scene, play: (pair: EmulatedPair) => Promise<void>): void {
   Deno.test({ name, ignore, sanitizeOps: false, sanitizeResources: false }, async () => {
     const pair = await EmulatedPair.make({ ...await (built ??= build()), ...given });
     try {
       await pair.boot();
-      await pair.configure(given.settings);
-      await pair.host.must(given.before ?? "true");
-      await pair.startDaemon(given.build ?? "tested");
+      await startGuest(pair, given);
+      if (given.isDrilled) {
+        await pair.host.type("pentad drill watchdog --yes");
+        await pair.host.booted(2);
+        pair.host.resets.length = 0;
+        await startGuest(pair, given);
+      }
       await pair.form();
       await play(pair);
     } catch (error) {
@@ -151,22 +163,12 @@ scene(
 
 scene(
   "without softdog, the hardware counts once a drill has measured it",
-  { chipResets: true, before: NO_MORE_MODULES },
+  { chipResets: true, before: NO_MORE_MODULES, isDrilled: true },
   async (pair) => {
-    const { host, peer } = pair;
-    assert.equal((await pair.guestStatus()).armed, false);
-    assert.match((await host.run("pentad drill watchdog --yes")).out, /ha\.drill-unsafe/);
-
-    await peer.run("node", "drain", "guest");
-    await host.type("pentad drill watchdog --yes");
-    await host.booted(2);
-    await pair.configure();
-    await host.must(NO_MORE_MODULES);
-    await pair.startDaemon("tested");
-    await pair.until("the guest is armed", ({ nodes }) => nodes.every(({ armed }) => armed));
     const { watchdog_proof: proof } = await pair.guestStatus();
     console.log(proof?.text);
     assert.equal(proof?.basis, "measured");
+    await assertResetBeforeTakeover(pair);
   },
 );
 
