@@ -28,6 +28,9 @@ import { readSettingsFile } from "../settings_file.ts";
 /** If one of these ended the command, the record would end before the reset. */
 const ENDINGS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGTSTP"] as const;
 
+/** The result includes the error of the measurement, so the drill aims at a reset this much earlier. */
+const MEASURING_MS = 1000;
+
 /** The options of the drill. `path` is the settings file. */
 export interface WatchdogDrillOptions {
   readonly path: string;
@@ -104,7 +107,8 @@ function planDrill({ state }: Settings, status: StatusDocument): WatchdogDrillPl
     );
   }
 
-  const unmeasured = { identity: device.identity ?? "", timeoutMs, measurement: null };
+  const aimMs = timeoutMs - MEASURING_MS;
+  const unmeasured = { identity: device.identity ?? "", timeoutMs: aimMs, measurement: null };
   const seconds = cautiousSeconds({ ...unmeasured, measurement: readMeasurement(state) }) ??
     cautiousSeconds(unmeasured);
   if (seconds === null) {
