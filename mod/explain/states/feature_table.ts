@@ -170,7 +170,12 @@ export const FEATURES = {
     title: "moves",
     needs: "resources",
     operations: ["deferred move", "ha switchover", "node drain"],
-    cells: { ...WITH_MAJORITY, "no-standby": "refuses", "disarmed": "refuses", "moving": "waits" },
+    cells: {
+      ...WITH_MAJORITY,
+      "no-standby": "refuses",
+      "disarmed": "refuses",
+      "moving": "refuses",
+    },
   },
   "job-run": {
     title: "job run commands",
