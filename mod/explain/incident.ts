@@ -30,6 +30,33 @@ const AFTERMATH_MS = 15_000;
 /** Longest time between a failure and the takeover that it causes, with any profile. */
 const TAKEOVER_MS = 90_000;
 
+/** The clocks of two nodes, which both report events, may differ by this much. */
+const SKEW_MS = 5000;
+
+/** Codes of the faults that are noticed within {@link AFTERMATH_MS}. */
+const SUDDEN_FAULTS = [
+  "heartbeat.silent",
+  "heartbeat.no-carrier",
+  "config.no-leader",
+  "config.no-majority",
+  "node.died",
+  "node.power",
+];
+
+/** Codes of the failures of a service that do nothing to its host. */
+const SERVICE_FAILURES = [
+  "ha.start-failed",
+  "ha.monitor-failed",
+  "ha.check-failed",
+  "ha.check-failing",
+  "ha.crash-loop",
+  "ha.gave-up",
+  "ha.invalid",
+];
+
+/** The problems that end no daemon, unless they also cost it its lease, which is a further event. */
+const HARMLESS_TO_HOST = /^(heartbeat\.(silent|link-.*)|config\.no-.*|node\.(stalled|died))$/;
+
 /** An event with the time when it happened, in milliseconds since 1970. */
 export interface TimedEvent extends PastEvent {
   readonly ms: number;
@@ -63,7 +90,30 @@ export function incidentsIn(all: readonly PastEvent[]): readonly Incident[] {
     if (isTrouble && isNew) groups.push(new Group(event.ms));
     if ((isTrouble || isNear) && isTelling(event.code)) groups.at(-1)?.add(event, isTrouble);
   }
-  return groups.map((group) => incidentOf(group.events));
+  return groups.flatMap((group) => splitAtCause(group.events));
+}
+
+/** A cause never lies after its effect, so the problems before it are an incident of their own. */
+function splitAtCause(events: readonly TimedEvent[]): Incident[] {
+  const incident = incidentOf(events);
+  const onset = earliestOnsetOf(incident.cause);
+  const earlier = events.filter(({ ms }) => ms < onset);
+  const trouble = earlier.filter((event) => troubleIn(event) !== null);
+  const isRelated = trouble.some((event) => mayLeadTo(event, incident.cause));
+  if (trouble.length === 0 || isRelated) return [incident];
+  return [...splitAtCause(earlier), incidentOf(events.slice(earlier.length))];
+}
+
+/** True if a problem may be the first step towards a fault, as a failed stop leads to a reset. */
+function mayLeadTo({ code }: TimedEvent, fault: TimedEvent): boolean {
+  if (fault.code === STALLED || SERVICE_FAILURES.includes(code ?? "")) return false;
+  return fault.code !== "node.died" || !HARMLESS_TO_HOST.test(code ?? "");
+}
+
+/** The earliest time at which a fault can have begun; -Infinity if it may go unnoticed for long. */
+function earliestOnsetOf(event: TimedEvent): number {
+  if (event.code === STALLED) return stallBegan(event) - SKEW_MS;
+  return SUDDEN_FAULTS.includes(event.code ?? "") ? event.ms - AFTERMATH_MS : -Infinity;
 }
 
 /** The reports that a node is silent which no heartbeat soon contradicted, while no other was. */
@@ -74,7 +124,8 @@ function deathsIn(events: readonly TimedEvent[]): ReadonlySet<TimedEvent> {
     const node = String(event.args.node);
     const silence = silent.get(node);
     if (event.code === "heartbeat.silent" && silence === undefined) {
-      if (silent.size === 0) deaths.add(event);
+      // A member's final report may call this node silent, which no later event takes back.
+      if ([...silent.values()].every((other) => other.node !== event.node)) deaths.add(event);
       silent.set(node, event);
     } else if (event.code === "heartbeat.heard" && silence !== undefined) {
       if (event.ms - silence.ms <= AFTERMATH_MS) deaths.delete(silence);
@@ -116,6 +167,8 @@ class Group {
   /** The time of the latest problem. */
   troubledAt: number;
   readonly #began: number;
+  /** The time of the latest problem that was more than a failure of a service. */
+  #faultAt: number;
   /** The codes of all problems so far. */
   readonly #codes = new Set<string>();
   /** The links that are still down. */
@@ -123,7 +176,7 @@ class Group {
   #returnedAt = Infinity;
 
   constructor(began: number) {
-    this.#began = this.troubledAt = began;
+    this.#began = this.#faultAt = this.troubledAt = began;
   }
 
   add(event: TimedEvent, isTrouble: boolean): void {
@@ -132,6 +185,7 @@ class Group {
     if (isTrouble) {
       this.troubledAt = ms;
       this.#codes.add(code ?? "");
+      if (!SERVICE_FAILURES.includes(code ?? "")) this.#faultAt = ms;
     }
     // A lost carrier needs no tracking of its own: the links that it takes down are reported too.
     const link = `${args.node} ${args.link}`;
@@ -148,6 +202,8 @@ class Group {
     // Nothing in the cluster makes a state disk fail. Early on, such a failure is the incident's
     // cause; later, it is a second fault.
     if (UNWRITABLE.includes(code) && ms - this.#began > CAUSE_MS) return true;
+    // The same holds for a witness or a shared disk, once the other faults are over.
+    if (code === "storage.disk-lost" && ms - this.#faultAt > CAUSE_MS) return true;
     // Low disk space explains nothing but a disk that becomes full.
     if (this.#isOnly([LOW_DISK])) return !UNWRITABLE.includes(code);
     const isOver = this.#down.size === 0 && ms - this.#returnedAt > AFTERMATH_MS;
@@ -220,7 +276,11 @@ const STALL_NOTICED_MS = 1000;
  * True if the event did not cause the incident. That holds for low disk space beside any other
  * problem, and for a daemon stall beside a problem that it does not explain.
  */
-function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
+function isAside(
+  event: TimedEvent,
+  early: readonly TimedEvent[],
+  all: readonly TimedEvent[],
+): boolean {
   if (event.code === LOW_DISK) return early.some(({ code }) => code !== LOW_DISK);
   if (event.code !== STALLED) return false;
   const others = early.filter(({ code }) => code !== STALLED && code !== LOW_DISK);
@@ -229,6 +289,7 @@ function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
   if (others.some(({ code, ms }) => LOSSES.includes(code ?? "") && ms < began)) return true;
   const during = others.filter(({ ms }) => ms >= began && ms <= event.ms + STALL_NOTICED_MS);
   if (during.some((other) => isLossOf(event.node, other))) return false;
+  if (during.some((other) => isFalseSilence(other, event, all))) return false;
   const hasTimeout = during.some(({ code }) => TIMEOUTS.includes(code ?? ""));
   return !hasTimeout || others.some(({ code }) => isFault(code));
 }
@@ -237,6 +298,20 @@ function isAside(event: TimedEvent, early: readonly TimedEvent[]): boolean {
 function isLossOf(node: string | null, event: TimedEvent): boolean {
   if (event.code === "heartbeat.silent") return event.args.node === node;
   return event.node === node && LOSSES.includes(event.code ?? "");
+}
+
+/**
+ * True if a node called another one silent only because it was stalled itself: the stall took up
+ * most of the silence, and the other node was heard right afterwards.
+ */
+function isFalseSilence(event: TimedEvent, stall: TimedEvent, all: readonly TimedEvent[]): boolean {
+  if (event.code !== "heartbeat.silent" || event.node !== stall.node) return false;
+  const isMostlyStall = stall.ms - stallBegan(stall) > Number(event.args.ms) / 2;
+  return isMostlyStall &&
+    all.some(({ code, args, ms }) =>
+      code === "heartbeat.heard" && args.node === event.args.node && ms >= event.ms &&
+      ms - event.ms <= AFTERMATH_MS
+    );
 }
 
 /** True if the code names a fault of a host, a disk or the network, rather than one of its effects. */
@@ -321,7 +396,8 @@ function incidentOf(events: readonly TimedEvent[]): Incident {
   const trouble = events.filter((event) => troubleIn(event) !== null);
   const early = beforeTakeover(events, trouble) ?? firstOf(trouble);
   const serious = early.filter((event) =>
-    !isAside(event, early) && !isFromLoss(event, early, events) && !isHarmless(event, early, events)
+    !isAside(event, early, events) && !isFromLoss(event, early, events) &&
+    !isHarmless(event, early, events)
   );
   const first = serious.filter((event) => !serious.some((other) => isEffectOf(event, other)));
   // If two events are equally likely to be the root cause, prefer the one that this node observed

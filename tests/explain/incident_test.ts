@@ -342,3 +342,48 @@ Deno.test("a node and the witness that are lost together point to the network", 
   assert.match(explain("witness:192.0.2.3:5407/1e"), /with nodeB and the witness at the same time/);
   assert.doesNotMatch(explain("/dev/sdb"), /network/);
 });
+
+/** Gives each stall among these events a length. */
+function stalledFor(length: string, all: readonly TimedEvent[]): TimedEvent[] {
+  const text = `heartbeats were delayed by ${length}: the process was stopped`;
+  return all.map((event) => event.code === "node.stalled" ? { ...event, text } : event);
+}
+
+Deno.test("a cause never lies after its effect", () => {
+  const [failed, stalled, died] = ["ha.monitor-failed", "node.stalled", "node.died"];
+  const stall = stalledFor("4.0 s", events([0, failed], [49, "config.no-leader"], [52, stalled]));
+  assert.deepEqual(causes(stall), [failed, stalled]);
+  for (const fault of ["heartbeat.silent", "config.no-leader", died]) {
+    assert.deepEqual(causes(events([0, failed], [40, fault])), [failed, fault]);
+    assert.deepEqual(causes(events([0, failed], [6, fault])), [fault], "it was noticed late");
+  }
+  assert.deepEqual(causes(events([0, "config.no-leader"], [40, died])), ["config.no-leader", died]);
+  assert.deepEqual(causes(events([0, "ha.guard-lapsed"], [40, died])), [died], "it was reset");
+});
+
+Deno.test("a witness that is lost after another fault is over is an incident of its own", () => {
+  const [silent, lost] = ["heartbeat.silent", "storage.disk-lost"];
+  assert.deepEqual(causes(events([0, silent], [90, lost])), [silent, lost]);
+  assert.equal(causes(events([0, silent], [50, "ha.guard-lapsed"], [90, lost])).length, 1);
+});
+
+Deno.test("a member's old report that this node was silent hides no later death", () => {
+  const all = events(
+    [0, "heartbeat.silent", { node: "nodeB" }],
+    [1000, "config.no-leader"],
+    [1090, "heartbeat.silent", { node: "nodeA" }],
+  ).map((event) => event.ms === 0 ? { ...event, node: "nodeA" } : event);
+  assert.deepEqual(incidentsIn(all).map(({ events }) => events[0]?.ms), [0, 1_000_000, 1_090_000]);
+});
+
+Deno.test("a node that was stalled does not blame the node that it failed to hear", () => {
+  const silence: Parameters<typeof events> = [
+    [10, "node.stalled"],
+    [10.01, "heartbeat.silent", { node: "nodeB", ms: 7891 }],
+    [10.03, "heartbeat.link-one-way", LINK],
+  ];
+  const back = events(...silence, [10.1, "heartbeat.heard", { node: "nodeB" }]);
+  assert.deepEqual(causes(stalledFor("6.8 s", back)), ["node.stalled"]);
+  assert.deepEqual(causes(stalledFor("618 ms", back)), ["heartbeat.silent"], "it was too short");
+  assert.deepEqual(causes(stalledFor("6.8 s", events(...silence))), ["heartbeat.silent"]);
+});
