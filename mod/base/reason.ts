@@ -110,7 +110,7 @@ export const REASONS = {
   "ha.guard-lapsed":
     "no majority has received this node's heartbeats for {ms} ms; nothing may run on it now",
   "ha.guard-storage-lost":
-    "this node is no longer registered on the shared disk; nothing may run on it now",
+    "this node is no longer registered on the witness or shared disk; nothing may run on it now",
   "ha.paused": "{ids} will resume when this node is back in contact, unless another has taken over",
   "ha.resumed": "no other node has taken over {ids}",
   "ha.resume-failed": "the paused resources could not resume yet: {why}",

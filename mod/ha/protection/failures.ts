@@ -20,6 +20,7 @@ export function failureGap(grounds: Grounds, id: ResourceId, { name }: Member): 
     cause: "failed",
     reason: `it has failed on ${name}`,
     remedy: `find the cause with pentad ha logs ${id} --node ${name}; once it is fixed, ` +
-      `run pentad ha ${retry}, and let it run there for a minute`,
+      `run pentad ha ${retry}, and let it run there for a minute; ` +
+      "each host on which it has failed must run it once for that long",
   };
 }

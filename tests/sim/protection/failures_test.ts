@@ -86,6 +86,7 @@ for (const [name, repair] of Object.entries(REPAIRS)) {
     stage.breakOn("nodeA", WEB);
     stage.run(STEADY_MS + 15_000);
     assert.deepEqual(causes(), ["failed", "failed"]);
+    assert.match(verdictOn(stage, WEB).remedy, /each host on which it has failed must run it once/);
     stage.node("nodeA").host.processes.refuse(WEB, false);
     repair(stage);
     stage.run(5000);
