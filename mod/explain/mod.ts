@@ -4,12 +4,13 @@ export {
   briefingOf,
   type ExplainedWarning,
   explainWarnings,
+  isSerious,
   listSituations,
   sentencesOf,
 } from "./briefing/briefing.ts";
 export { listServiceStates } from "./briefing/service_states.ts";
 export { createTranslation, NOTHING_TO_DO } from "./briefing/wording.ts";
-export { isForOthers, isTelling, isTrouble } from "./causes.ts";
+export { depthOf, isForOthers, isTelling, isTrouble } from "./causes.ts";
 export { allCodes, meaningOf } from "./codes.ts";
 export { deathText } from "./database_warnings.ts";
 export { currentText, FLAW_TEXTS, formatWork, workText } from "./disk_warnings.ts";

@@ -24,10 +24,10 @@ export interface News {
   readonly node: string;
   /** When the message was written: RFC 3339, UTC. */
   readonly at: string;
-  /** The new warnings, which are listed before all others. */
+  /** The new warnings, which are listed before others that are equally urgent. */
   readonly fresh: readonly ExplainedWarning[];
   readonly others: readonly ExplainedWarning[];
-  /** The newest incident on record; null if there is none. */
+  /** The incident behind the most urgent new warning; null if there is none. */
   readonly incident: Incident | null;
   /** The node that is currently undergoing a drill; null if none is. */
   readonly drill: string | null;
@@ -53,9 +53,15 @@ export function messageOf(news: News): Message {
   const calm = occasion === "over" ? "all is well again" : "all is well";
   const headline = first === undefined ? calm : `${still}${first.facts[0]?.replace(/\.$/, "")}`;
 
-  const lines = first === undefined ? [headline] : told(first);
-  if (occasion === "new" && incident !== null) lines.push(...describeIncident(incident));
-  if (others.length > 0) lines.push("also:", "", ...others.flatMap(told));
+  // The incident follows the situation that it explains, which may not be the most urgent one.
+  const [explained] = occasion === "new" ? listSituations(fresh) : [];
+  const tell = (situation: Situation) =>
+    incident !== null && situation.facts[0] === explained?.facts[0]
+      ? [...told(situation), ...describeIncident(incident)]
+      : told(situation);
+
+  const lines = first === undefined ? [headline] : tell(first);
+  if (others.length > 0) lines.push("also:", "", ...others.flatMap(tell));
   lines.push("more: pentad explain", `sent by ${node} in cluster ${cluster} at ${at}`);
 
   // A failure during a drill may be unrelated to the drill, so the drill is mentioned in the

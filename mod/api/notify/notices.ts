@@ -5,7 +5,7 @@
  *
  * @module
  */
-import type { ExplainedWarning, Incident, Warning } from "../../explain/mod.ts";
+import { type ExplainedWarning, isSerious, type Warning } from "../../explain/mod.ts";
 import type { ResourceStatus } from "../../node/view.ts";
 
 /** A problem that needs attention, and when it began. */
@@ -38,7 +38,7 @@ export type Occasion = "new" | "over" | "daily" | "quiet";
 /** A message that is due. */
 export interface Due {
   readonly occasion: Occasion;
-  /** The conditions that are new to the target; the message lists them first. */
+  /** The conditions that are new to the target. */
   readonly fresh: readonly Condition[];
   /** The conditions that were reported earlier and still need attention. */
   readonly others: readonly Condition[];
@@ -90,9 +90,16 @@ export function failedWhileRetried(resource: ResourceStatus): ResourceStatus {
   return { ...failed, state: "error", reason: `retry ${retries} is in progress` };
 }
 
+/** What a node remembers of a condition. */
+interface Observed extends Omit<Condition, "lasts"> {
+  readonly seen: number;
+  /** Since when its situation has made a mere warning serious; null if it does not. */
+  readonly escalatedAt: number | null;
+}
+
 /** Tracks the conditions that need attention from one poll to the next. */
 export class Conditions {
-  #known: ReadonlyMap<string, Omit<Condition, "lasts"> & { readonly seen: number }> = new Map();
+  #known: ReadonlyMap<string, Observed> = new Map();
 
   /**
    * Takes the current warnings, and returns the conditions that are active or have only just
@@ -106,11 +113,17 @@ export class Conditions {
       const key = keyOf(warning);
       // If the clock has been set back, make sure that the start time is not in the future.
       const since = Math.min(this.#known.get(key)?.since ?? now, now);
-      known.set(key, { ...warning, key, since, seen: now });
+      const isEscalated = warning.grade !== "bad" && isSerious(warning);
+      const escalatedAt = isEscalated ? Math.min(known.get(key)?.escalatedAt ?? now, now) : null;
+      known.set(key, { ...warning, key, since, seen: now, escalatedAt });
     }
     this.#known = known;
-    return [...known.values()].map(({ seen, ...condition }) => {
-      return { ...condition, lasts: seen - condition.since >= delayOf(condition) };
+    return [...known.values()].map(({ seen, escalatedAt, ...condition }) => {
+      // An old warning must not turn an outage of a few seconds into a serious message.
+      const dueAt = escalatedAt === null
+        ? condition.since + delayOf(condition)
+        : escalatedAt + LASTS_MS.bad;
+      return { ...condition, lasts: seen >= dueAt };
     });
   }
 }
@@ -155,7 +168,7 @@ export function dueFor(
   const others = conditions.filter((each) => !fresh.includes(each));
   const [day = "", time = ""] = local.split(" ");
   const sent = { open: keys, at: now, day: told.day };
-  const isUrgent = told.open.length === 0 || fresh.some(({ grade }) => grade === "bad");
+  const isUrgent = told.open.length === 0 || fresh.some(isSerious);
   if (fresh.length > 0 && (isUrgent || Math.abs(now - told.at) >= REST_MS)) {
     return { occasion: "new", fresh, others, told: sent };
   }
@@ -172,24 +185,4 @@ export function dueFor(
   return open.join() === told.open.join()
     ? null
     : { occasion: "quiet", fresh: [], others, told: { ...told, open } };
-}
-
-/**
- * A problem is attributed to an incident only if it began within this time of the incident's last
- * event. The limit is generous because a new manager treats existing problems as having begun when
- * it took over.
- */
-const RELATED_MS = 600_000;
-
-/**
- * Returns the latest incident as the likely cause of `conditions`; null if there is none, or if it
- * ended more than {@link RELATED_MS} before the first condition began.
- */
-export function incidentBehind(
-  conditions: readonly Condition[],
-  incidents: readonly Incident[],
-): Incident | null {
-  const since = Math.min(...conditions.map((each) => each.since));
-  const last = incidents.at(-1);
-  return (last?.events.at(-1)?.ms ?? -Infinity) >= since - RELATED_MS ? last ?? null : null;
 }

@@ -14,11 +14,11 @@ import { DRILL_FILE, isUnderWay, parseDrill } from "../../base/cluster/drill.ts"
 import {
   doubtsOfProtection,
   explainWarnings,
-  focusedOn,
   foldIncident,
   foldWarnings,
   type Incident,
   incidentsIn,
+  isSerious,
   isThere,
   warningsOf,
 } from "../../explain/mod.ts";
@@ -26,6 +26,7 @@ import type { ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { readItems } from "../http/listing.ts";
 import type { RunningNode } from "../node/running_node.ts";
 import { writeWhole } from "../transact.ts";
+import { incidentBehind } from "./attribution.ts";
 import { digestOf, FAILURES_FILE, faultsOf, recordDeliveries } from "./failures.ts";
 import { type Letter, messageOf, type News } from "./messages.ts";
 import {
@@ -33,7 +34,6 @@ import {
   type Due,
   dueFor,
   failedWhileRetried,
-  incidentBehind,
   NOTHING_TOLD,
   type Told,
 } from "./notices.ts";
@@ -143,7 +143,7 @@ export class Notifier {
     const outcomes = new Map<Target, string | null>();
     await Promise.all(targets.map(async (target) => {
       const before = this.#unrecorded.get(target.name) ?? known.get(target.name) ?? NOTHING_TOLD;
-      const own = conditions.filter(({ grade }) => grade === "bad" || !target.onlyBad);
+      const own = target.onlyBad ? conditions.filter(isSerious) : conditions;
       const due = dueFor(own, before, { now, local, daily: target.daily });
       const isSent = due !== null &&
         await this.#deliver(target, { due, status, version, drill, outcomes });
@@ -205,11 +205,7 @@ export class Notifier {
     const ask = { from: 0, to: Date.now(), below: Number.MAX_SAFE_INTEGER, limit: INCIDENT_EVENTS };
     const { events } = await this.#node.pastEvents(ask);
     const incident = incidentBehind(fresh, incidentsIn(events));
-    // Find the affected resource: a warning about a resource begins with its ID, such as
-    // `exec:web`.
-    const [resource] = /^\w+:[\w.-]+/.exec(fresh[0]?.what ?? "") ?? [];
-    return incident &&
-      foldIncident(resource === undefined ? incident : focusedOn(incident, resource), status);
+    return incident && foldIncident(incident, status);
   }
 
   /**

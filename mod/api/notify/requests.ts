@@ -8,6 +8,7 @@
 import { encodeText } from "../../base/codec/bytes.ts";
 import type { WebhookTarget } from "../../operations/files/notification_targets.ts";
 import type { WebhookFormat, WebhookService } from "../../operations/files/webhook_formats.ts";
+import { isSerious } from "../../explain/mod.ts";
 import type { Letter, News } from "./messages.ts";
 
 /** A POST request. */
@@ -152,7 +153,7 @@ function pagerduty(url: URL, letter: Letter, { token }: WebhookService): readonl
 function gradeOf({ fresh, others }: News): "bad" | "warn" | "none" {
   const all = [...fresh, ...others];
   if (all.length === 0) return "none";
-  return all.some(({ grade }) => grade === "bad") ? "bad" : "warn";
+  return all.some(isSerious) ? "bad" : "warn";
 }
 
 function json(url: URL, body: unknown, more: WebhookRequest["headers"] = {}): WebhookRequest {

@@ -29,6 +29,12 @@ import { createTranslation, toSentence } from "./wording.ts";
 
 const TIME = / \d[\d.]* (?:ms|s|m|h)\b/g;
 
+/**
+ * These warnings say that a service is down. Unless an account explains one as a passing state, such
+ * as a failover, its situation is serious. The warning keeps its own grade, which programs rely on.
+ */
+const OUTAGES = ["ha.fence", "ha.recovery", "ha.held", "ha.frozen", "ha.waits"];
+
 /** What to tell a user about a cluster. */
 export interface Briefing {
   /** The most urgent one comes first. There is at least one. */
@@ -70,13 +76,21 @@ export function explainWarnings(
   });
 }
 
-/** Returns each cause of these warnings once, although its times may differ between them. */
+/** True if a warning, or the situation that it follows from, cannot wait. */
+export function isSerious({ grade, situation }: ExplainedWarning): boolean {
+  return grade === "bad" || situation?.grade === "bad";
+}
+
+/**
+ * Returns each cause of these warnings once, although its times may differ between them. The most
+ * urgent one comes first.
+ */
 export function listSituations(warnings: readonly ExplainedWarning[]): Situation[] {
   const situations = warnings.map(({ situation, grade, code, what, fix }) =>
     situation ?? { grade, cause: code, facts: [what], activity: "", steps: [fix] }
   );
   const alike = Map.groupBy(situations, ({ facts: [headline = ""] }) => headline.replace(TIME, ""));
-  return [...alike.values()].flatMap((each) => each.slice(0, 1));
+  return sortByUrgency([...alike.values()].flatMap((each) => each.slice(0, 1)));
 }
 
 /** The sentences of a situation, in the order in which they are read. */
@@ -129,7 +143,7 @@ function createWording(status: StatusDocument): Wording {
   const names = [...services, ...status.nodes].map(({ name }) => name);
   const say = (clause: string) => toSentence(translate(clause), names);
   return ({ grade, code, what, fix }) => ({
-    grade,
+    grade: grade === "warn" && OUTAGES.includes(code) ? "bad" : grade,
     cause: code,
     facts: [say(what)],
     activity: "",

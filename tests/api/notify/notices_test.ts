@@ -4,13 +4,12 @@ import {
   Conditions,
   dueFor,
   failedWhileRetried,
-  incidentBehind,
   NOTHING_TOLD,
   type Told,
 } from "../../../mod/api/notify/notices.ts";
 import { readTargets } from "../../../mod/operations/files/notification_targets.ts";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
-import { incidentsIn, type TimedEvent, type Warning } from "../../../mod/explain/mod.ts";
+import type { ExplainedWarning, Warning } from "../../../mod/explain/mod.ts";
 import type { ResourceStatus } from "../../../mod/node/view.ts";
 
 const SECOND = 1000;
@@ -25,7 +24,7 @@ const LOST: Warning = { grade: "bad", code: "config.no-quorum", what: "no quorum
  * times.
  */
 function played(
-  warnings: (second: number) => readonly Warning[],
+  warnings: (second: number) => readonly ExplainedWarning[],
   seconds: number,
   daily: string | null = null,
 ): string[] {
@@ -166,17 +165,13 @@ Deno.test("setting the clock back does not delay messages", () => {
   assert.equal(dueFor(due, told, time)?.occasion, "new");
 });
 
-Deno.test("an old incident is not given as the cause of a new problem", () => {
-  const ms = 1_000_000 * SECOND;
-  const event: TimedEvent = {
-    ...{ ms, at: new Date(ms).toISOString(), seq: 1, node: null, stream: "heartbeat", args: {} },
-    ...{ code: "heartbeat.silent", text: "nodeB is DOWN" },
-  };
-  const incidents = incidentsIn([event]);
-  const condition = (since: number) => [{ ...DOWN, key: "", since, lasts: true }];
-  assert.equal(incidentBehind(condition(ms + 70 * SECOND), incidents), incidents[0]);
-  assert.equal(incidentBehind(condition(ms + 86_400 * SECOND), incidents), null);
-  assert.equal(incidentBehind(condition(ms), []), null);
+Deno.test("a warning counts as serious once its situation has been serious for 15 s", () => {
+  const situation = { grade: "bad", cause: "waiting", facts: [], activity: "", steps: [] } as const;
+  const during = (from: number, to: number) => (second: number) =>
+    second >= from && second < to ? [{ ...DOWN, situation }] : [DOWN];
+  assert.deepEqual(played(during(0, 100), 100), ["15 new heartbeat.silent"]);
+  assert.deepEqual(played(during(30, 100), 100), ["45 new heartbeat.silent"]);
+  assert.deepEqual(played(during(30, 40), 100), ["60 new heartbeat.silent"]);
 });
 
 Deno.test("readTargets() parses handwritten files and reports their errors", () => {

@@ -80,3 +80,31 @@ Deno.test("the notifier lists the resources only if they may have changed", asyn
   }
   assert.deepEqual(listedAt, ["first", "second", null, null]);
 });
+
+Deno.test("a target with only=bad hears of a service that is down, but not of a mere risk", async () => {
+  const folder = Deno.makeTempDirSync({ prefix: "pentad-notify-" });
+  const node = new FakeNode();
+  const [overview, realNow] = [node.overview(), Date.now];
+  node.overview = () => ({ ...overview, dc: overview.node?.name ?? null, low_space: ["nodeA"] });
+  node.resourcesStamp = () => null;
+  node.put(NOTIFICATIONS_FILE, `script: pager\n\tcommand tee -a ${folder}/sent\n\tonly bad\n`);
+  Deno.writeTextFileSync(`${folder}/sent`, "");
+  const notifier = new Notifier(node);
+  notifier.close();
+  let now = realNow();
+  const sentAfter = async (seconds: number) => {
+    for (const end = now + 1000 * seconds; now < end; now += 5000) await notifier.look();
+    return Deno.readTextFileSync(`${folder}/sent`);
+  };
+
+  Date.now = () => now;
+  try {
+    assert.equal(await sentAfter(90), "");
+    const web = { id: "exec:web", wanted: "started", node: null, reason: "", detail: "" } as const;
+    node.document.resources = [{ ...web, state: "recovery" }];
+    assert.match(await sentAfter(20), /web is in state recovery/);
+  } finally {
+    Date.now = realNow;
+    Deno.removeSync(folder, { recursive: true });
+  }
+});

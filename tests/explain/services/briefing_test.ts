@@ -1,9 +1,11 @@
 /** The rules of a briefing. Its sentences for real clusters are in `tests/cli/screens/`. */
 import assert from "node:assert/strict";
+import { HELD } from "../../../mod/base/problem/running_faults.ts";
 import {
   briefingOf,
   createTranslation,
   explainWarnings,
+  isSerious,
   listServiceStates,
   listSituations,
   sentencesOf,
@@ -161,4 +163,23 @@ Deno.test("a witness that was lost before a new pair could reach it is to be rep
   assert.match(lost?.at(-1) ?? "", /run pentad witness set root@HOST$/);
   assert.deepEqual(others, []);
   assert.doesNotMatch(tellWith("ok").join(), /witness set/, "a new witness gets its vote soon");
+});
+
+Deno.test("a service that is down is serious, unless a failover is under way", () => {
+  const judge = (status: StatusDocument, code: string) =>
+    explainWarnings(warningsOf(status), status).filter((each) => each.code === code)
+      .map((each) => [each.grade, isSerious(each)]);
+  assert.deepEqual(judge(duringFailover(), "ha.fence"), [["warn", false]]);
+  assert.deepEqual(judge(duringFailover({ proofs: [] }), "ha.fence"), [["warn", true]]);
+
+  const outages: Record<string, Partial<ResourceStatus>> = {
+    "ha.recovery": { state: "recovery" },
+    "ha.waits": { state: "stopped" },
+    "ha.held": { detail: HELD },
+  };
+  for (const [code, change] of Object.entries(outages)) {
+    const resources = [{ ...resource("exec:web"), ...change }];
+    const status = { ...withVerdict(PROTECTED, "nodeA"), resources };
+    assert.deepEqual(judge(status, code), [["warn", true]], code);
+  }
 });
