@@ -1,7 +1,8 @@
 /**
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage | resync |
- * place [lab] | protect | server | observation | volumes [writes] | proxmox | console | soak [minutes]]`:
+ * place [lab] | protect | replication | server | observation | volumes [writes] | proxmox |
+ * console | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -26,6 +27,7 @@
  * pentad of those hosts; --ssh, --reference, --storage, --first-id and --yes are as in `deno task compare`.
  * `place`: flushed writes to a disk in a file; with `lab`, PostgreSQL's commits in a whole server on
  * DRBD, beside a plain server. It needs root.
+ * `replication`: PostgreSQL and Redis with a replica, beside a single server; it needs root.
  * `observation`: what it costs a service to be observed; it needs root, systemd, nginx and wrk.
  *
  * `outage`: the outage that a client sees, beside keepalived, Patroni and Pacemaker; it needs root.
@@ -78,6 +80,7 @@ import { benchMount } from "./bench/mount.ts";
 import { benchPowerCuts } from "./bench/power_cuts/mod.ts";
 import { benchProtect } from "./bench/protect.ts";
 import { benchProxmox } from "./bench/proxmox/mod.ts";
+import { benchReplication } from "./bench/replication/mod.ts";
 import { benchRest } from "./bench/rest.ts";
 import { benchServer } from "./bench/server.ts";
 import { benchSoak } from "./bench/soak/mod.ts";
@@ -120,6 +123,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   disks: () => benchDisks({ lab: words[1] === "lab" }),
   witness: benchWitness,
   protect: benchProtect,
+  replication: benchReplication,
   resync: benchResync,
   server: benchServer,
   place: () => words[1] === "lab" ? benchServerCommits() : benchFilePlace(),
@@ -139,6 +143,7 @@ const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];
 if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "outage" || words[0] === "soak") await alone();
+else if (words[0] === "replication") await withLoad(alone);
 else if (
   ["power-cuts", "resync", "volumes", "proxmox", "server", "place", "in-place"].includes(
     words[0] ?? "",
