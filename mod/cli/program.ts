@@ -19,6 +19,14 @@ import { lookupFor, withRemedy } from "./remedy.ts";
 
 /** Maximum value of `--wait` in seconds: one day. */
 const WAIT_SECONDS_MAX = 86_400;
+/** Subcommands that users type without the command above them, each with that command. */
+const PARENT_COMMANDS: ReadonlyMap<string, string> = new Map([
+  ["reload", "ha"],
+  ["arm", "ha"],
+  ["disarm", "ha"],
+  ["drain", "node"],
+  ["maintenance", "node"],
+]);
 
 /**
  * Builds the command tree: all commands or, if the command line `words` is given, only the command
@@ -107,6 +115,13 @@ async function ofProxmox(cli: Cli, argv: readonly string[]): Promise<readonly st
 function settle(command: CommandUnknownOpts, cli: Cli): void {
   command.exitOverride((error) => {
     if (error.code === "commander.missingArgument") throw missingArgument(command, error);
+    const [word = ""] = command.args;
+    const parent = command.parent === null ? PARENT_COMMANDS.get(word) : undefined;
+    if (error.code === "commander.unknownCommand" && parent !== undefined) {
+      const why = `unknown command "${word}", did you mean "${parent} ${word}"?`;
+      throw new ProblemError("cli.usage", why);
+    }
+
     // Pacemaker calls a relocation a move.
     const meansRelocate = error.code === "commander.unknownCommand" && command.args[0] === "move" &&
       command.commands.some((child) => child.name() === "relocate");

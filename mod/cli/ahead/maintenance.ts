@@ -6,7 +6,7 @@
  */
 import { firstOf } from "../../base/text/first_of.ts";
 import { migratesLive } from "../../ha/kinds.ts";
-import type { ResourceStatus } from "../../node/view.ts";
+import type { ResourceStatus, StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { tellDependents } from "./ordering.ts";
 
@@ -20,11 +20,27 @@ type Resource = Pick<ResourceStatus, "id" | "node" | "home" | "state" | "wanted"
 
 /**
  * Before a node is drained: lists the resources on other nodes that restart, because they depend on
- * a resource on this node.
+ * a resource on this node. Warns if its own resources have nowhere to go.
  */
 export async function tellEmptied(cli: Cli, node: string): Promise<void> {
   const here = (await resourcesOf(cli)).filter((each) => each.node === node);
   await tellDependents(cli, here.map(({ id }) => id), "moves");
+  await warnIfLastNode(cli, node, here.filter((each) => !isIdle(each)));
+}
+
+/** Warns if maintenance keeps the other nodes from taking these resources. */
+async function warnIfLastNode(cli: Cli, node: string, running: readonly Resource[]): Promise<void> {
+  if (running.length === 0) return;
+  const { nodes } = await cli.client.get<StatusDocument>("/v1/status");
+  const others = nodes.filter(({ name }) => name !== node);
+  const drained = others.find(({ state }) => state === "maintenance");
+  if (drained === undefined || others.some(({ state }) => state === "online")) return;
+
+  const names = firstOf(running.map(({ id }) => id), NAMED_MAX);
+  cli.print.note(
+    `warning: ${names} cannot leave "${node}", because "${drained.name}" is in maintenance, and no ` +
+      `other node is online; to make room, run pentad node maintenance ${drained.name} off`,
+  );
 }
 
 /**

@@ -5,9 +5,22 @@ import type { Cli } from "../cli.ts";
 import { silentLines } from "../output/outlook.ts";
 import { safeText } from "../output/print.ts";
 import { nodesOf } from "../output/resources.ts";
+import { withRemedy } from "../remedy.ts";
+import { describeDetail } from "./last_failure.ts";
 
 /** Polling interval while waiting for an HA change to take effect. */
 const LOOK_MS = 200;
+/** How a sentence names those of the manager's states that do not fit after "is". */
+const STATE_PHRASES: Readonly<Record<string, string>> = {
+  error: "has failed",
+  request_start: "is starting",
+  request_stop: "is stopping",
+  relocate: "is being moved",
+  migrate: "is being migrated",
+  fence: "is waiting for a failover",
+  recovery: "is waiting for a node",
+  freeze: "is frozen",
+};
 
 /** The result of one check of whether a command has had its intended effect. */
 export type Look =
@@ -17,7 +30,7 @@ export type Look =
    */
   | { readonly done: string }
   /** The awaited state will not be reached unless an administrator acts; `failed` says why. */
-  | { readonly failed: string }
+  | { readonly failed: string; readonly remedy?: string }
   /** The awaited state has not been reached yet; `now` describes the current state. */
   | { readonly now: string };
 
@@ -36,7 +49,9 @@ export async function untilDone(
   for (;;) {
     const seen = await look();
     if ("done" in seen) return seen.done === "" ? undefined : cli.print.note(seen.done);
-    if ("failed" in seen) throw new ProblemError("ha.not-reached", seen.failed);
+    if ("failed" in seen) {
+      throw withRemedy(new ProblemError("ha.not-reached", seen.failed), seen.remedy);
+    }
     if (performance.now() > end) {
       throw new ProblemError("node.timeout", await withOutlook(cli, seen.now));
     }
@@ -81,7 +96,7 @@ export async function lookAtState(cli: Cli, path: string, runs?: boolean): Promi
   if (!("now" in look)) return look;
   const { ha } = await cli.client.get<StatusDocument>("/v1/status");
   if (ha.mode !== "disarmed") return look;
-  return { failed: disarmed(look.now) };
+  return disarmed(look.now);
 }
 
 /** The status lags behind a change of `instances`; returns null once it has caught up. */
@@ -110,9 +125,13 @@ export async function untilMode(cli: Cli, wanted: "armed" | "disarmed"): Promise
   });
 }
 
-/** Explains why a command has no effect while HA is disarmed. */
-export function disarmed(now: string): string {
-  return `HA is disarmed, so nothing happens until you run pentad ha arm: ${now}`;
+/** Explains that a stored request has no effect yet, because HA is disarmed. */
+export function disarmed(now: string): Look {
+  return {
+    failed: "HA is disarmed, so nothing happens until you run pentad ha arm. Your request stays, " +
+      `and takes effect then. For now, ${now}`,
+    remedy: "run pentad ha arm when your maintenance is over; you need not repeat this command",
+  };
 }
 
 /**
@@ -129,15 +148,17 @@ export function lookAt(
   resource: ResourceStatus,
   goal: { readonly runs: boolean; readonly node?: string },
 ): Look {
-  const { id, state, wanted, reason, detail, running_s: runningS, instances = [] } = resource;
+  const { id, state, wanted, reason, running_s: runningS, instances = [] } = resource;
   const late = instances.find((each) => ["request_start", "request_stop"].includes(each.state));
   if (state === "started" && late !== undefined) {
-    return { now: `${id} is ${late.state} on ${late.node}` };
+    return { now: `${id} ${phraseState(late.state)} on ${late.node}` };
   }
   const node = nodesOf(resource);
   const at = node === null ? "" : ` on ${node}`;
-  const why = [reason, detail].filter((each) => each !== "").map(safeText).join("; ");
-  const how = `${id} is ${state}${at}${why === "" ? "" : ` (${why})`}`;
+  const why = [reason, describeDetail(resource)].filter((each) => each !== "").map(safeText).join(
+    "; ",
+  );
+  const how = `${id} ${phraseState(state)}${at}${why === "" ? "" : ` (${why})`}`;
   const there = goal.node === undefined || goal.node === node;
   if (goal.runs) {
     if (state === "started" && there) {
@@ -155,4 +176,8 @@ export function lookAt(
     return { done: `"${id}" is stopped${goal.node === undefined ? "" : at}` };
   }
   return { now: how };
+}
+
+function phraseState(state: string): string {
+  return STATE_PHRASES[state] ?? `is ${state}`;
 }

@@ -8,6 +8,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { migratesLive } from "../../ha/kinds.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
+import { describeDetail } from "../client/last_failure.ts";
 import { type Look, lookAtState, untilDone } from "../client/outcome.ts";
 import { tellProtection } from "../client/protection.ts";
 import { restartResource } from "../commands/ha/control.ts";
@@ -135,7 +136,8 @@ async function changeState(
   cli.waitByDefault(WAIT_SECONDS);
   for (const id of parts) await requestState(cli, id, { state, isDry, printsJson: true });
   const isAlready = viewService(service, status).state === (runs ? "running" : "stopped");
-  if (!isAlready) cli.print.note(`${runs ? "Starting" : "Stopping"} ${service.name}.`);
+  const isUnderWay = !isAlready && status.ha.mode !== "disarmed";
+  if (isUnderWay) cli.print.note(`${runs ? "Starting" : "Stopping"} ${service.name}.`);
 
   if (runs) await untilTried(cli, service.name, service.members);
   await awaitState(cli, service, parts, runs);
@@ -172,8 +174,8 @@ async function awaitLook(cli: Cli, service: NamedService, look: () => Promise<Lo
 
     const status = await cli.client.get<StatusDocument>("/v1/status");
     const summary = viewService(service, status);
-    const { reason, detail } = summarizeService(service, status);
-    const cause = summary.state === "waiting" ? reason : detail;
+    const whole = summarizeService(service, status);
+    const cause = summary.state === "waiting" ? whole.reason : describeDetail(whole);
     return { now: describeState(summary) + (cause === "" ? "" : ` (${safeText(cause)})`) };
   });
 }

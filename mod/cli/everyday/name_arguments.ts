@@ -5,6 +5,9 @@
  * @module
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { spelledIn } from "../../base/text/node_names.ts";
+import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 
 /** The commands whose first argument is the ID of an existing resource or group. */
@@ -14,6 +17,9 @@ const TAKES_ID =
 const TAKES_MORE = /^(unprotect|drill boot|ha update|service (unmanage|manage|paths))$/;
 /** The commands that look their argument up themselves. */
 const TAKES_NAME = /^(status|start|stop|restart|logs|shell|move|explain|ha shell)$/;
+/** The commands that compare their argument `node` with the names in the daemon's answers. */
+const TAKES_NODE =
+  /^(move|ha (relocate|migrate|switchover)|node (maintenance|drain|confirm-dead))$/;
 /** The options of `ha` commands whose values are IDs, separated by commas. */
 const ID_OPTIONS = ["members", "addMembers", "removeMembers", "resources", "follows"];
 /** Matches what could be a name, and is no ID. */
@@ -36,6 +42,7 @@ export async function resolveNames(
     if (TAKES_ID.test(chain)) words[0] = await resolveId(cli, first);
     if (TAKES_MORE.test(chain)) words[0] = await translateName(cli, first);
   }
+  await respellNodes(cli, command, chain);
   if (!chain.startsWith("ha ")) return;
 
   for (const key of ID_OPTIONS) {
@@ -46,6 +53,37 @@ export async function resolveNames(
       ids.push(BARE_NAME.test(word.trim()) ? await resolveId(cli, word.trim()) : word);
     }
     command.setOptionValue(key, ids.join());
+  }
+}
+
+/**
+ * Gives a typed node name the cluster's spelling. The daemon accepts any letter case, so a command
+ * would otherwise wait for a node that no answer names.
+ */
+async function respellNodes(cli: Cli, command: CommandUnknownOpts, chain: string): Promise<void> {
+  const notOn: unknown = chain === "explain" ? command.getOptionValue("notOn") : undefined;
+  if (typeof notOn === "string") {
+    command.setOptionValue("notOn", spelledIn(await listNodeNames(cli), notOn) ?? notOn);
+  }
+  if (!TAKES_NODE.test(chain)) return;
+
+  const at = command.registeredArguments.findIndex((each) => each.name() === "node");
+  const words: unknown[] = command.processedArgs;
+  const typed = words[at];
+  if (typed === undefined) return;
+
+  const names = await listNodeNames(cli);
+  const respell = (word: unknown) => spelledIn(names, String(word)) ?? word;
+  words[at] = Array.isArray(typed) ? typed.map(respell) : respell(typed);
+}
+
+/** Returns no names if the daemon gives no answer. The command then reports that itself. */
+async function listNodeNames(cli: Cli): Promise<string[]> {
+  try {
+    return (await cli.client.get<StatusDocument>("/v1/status")).nodes.map(({ name }) => name);
+  } catch (error) {
+    if (error instanceof ProblemError) return [];
+    throw error;
   }
 }
 

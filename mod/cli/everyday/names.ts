@@ -43,12 +43,26 @@ export function selectService(services: readonly NamedService[], word: string): 
   const found = matchService(services, word);
   if (found !== null) return found;
 
-  const begun = services.filter(({ words }) => words.some((each) => each.startsWith(word)));
-  const near = nearest(word, services.map(({ name }) => name));
-  const candidates = begun.length > 0 ? begun.map(({ name }) => name) : [near ?? []].flat();
+  const candidates = suggestNames(services, word);
   const hint = candidates.length === 0 ? "" : `; did you mean ${formatCandidates(candidates)}?`;
   const why = `there is no service or resource named "${word.slice(0, 80)}"${hint}`;
   throw new ProblemError("ha.no-such-resource", why);
+}
+
+/** Returns the names that `word` may stand for, in any letter case and with a unit's suffix. */
+function suggestNames(services: readonly NamedService[], word: string): string[] {
+  const plain = word.toLowerCase().replace(/(?<=.)\.service$/, "");
+  const namesWith = (fits: (known: string) => boolean) =>
+    services.filter(({ words }) => words.some((each) => fits(each.toLowerCase())))
+      .map(({ name }) => name);
+
+  const same = namesWith((known) => known === plain);
+  if (same.length > 0) return same;
+  const begun = namesWith((known) => known.startsWith(plain));
+  if (begun.length > 0) return begun;
+
+  const names = services.map(({ name }) => name);
+  return [nearest(word, names) ?? nearest(plain, names) ?? []].flat();
 }
 
 /** Says what a service is, such as `server` or `database`. */

@@ -1,23 +1,16 @@
 /** `pentad list` and `pentad status NAME`. They ask only this node. @module */
 import { EXIT } from "../../base/problem/problem.ts";
-import {
-  explainWarnings,
-  listSituations,
-  protectionText,
-  type Warning,
-  warningsOf,
-} from "../../explain/mod.ts";
+import { protectionText } from "../../explain/mod.ts";
 import type { Protection, StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
+import { isPastFailure } from "../client/last_failure.ts";
 import { printSituations } from "../output/briefing.ts";
 import { safeText } from "../output/print.ts";
 import { findService, readCatalog } from "./catalog.ts";
-import { listMembers, type NamedService, summarizeService } from "../../explain/services/names.ts";
+import { type NamedService, summarizeService } from "../../explain/services/names.ts";
+import { selectConcerns } from "./concerns.ts";
 import { describeKind } from "./names.ts";
 import { describeResult, gradeState, nameProtection, viewService } from "./wording.ts";
-
-/** The verdicts that need an administrator's attention. */
-const EXPOSED: readonly string[] = ["ha.unprotected", "ha.not-running"];
 
 export async function printServiceList(cli: Cli): Promise<void> {
   const { print } = cli;
@@ -48,21 +41,21 @@ export async function printServiceStatus(cli: Cli, word: string, clear = ""): Pr
   const { print } = cli;
   const { status, service } = await findService(cli, word);
   const shown = documentService(service, status);
-  const warnings = selectWarnings(service, status);
+  const { warnings, situations } = selectConcerns(service, status);
   cli.exit = warnings.length === 0 ? EXIT.ok : EXIT.degraded;
   if (!status.quorate) cli.exit = EXIT.noQuorum;
   if (print.format === "json") {
     return print.json({ schema: "pentad.service/1", ...shown, warnings });
   }
 
-  const { reason, detail } = summarizeService(service, status);
+  const whole = summarizeService(service, status);
   const isCalm = shown.state === "running" || shown.state === "stopped";
   const facts = {
     kind: `${shown.kind} (${service.id})`,
     host: shown.node,
     address: shown.address,
-    reason: isCalm ? null : reason,
-    detail,
+    reason: isCalm ? null : whole.reason,
+    [isPastFailure(whole) ? "last error" : "detail"]: whole.detail,
     protection: shown.state === "running" && shown.protection && protectionText(shown.protection),
   };
   cli.io.out(clear);
@@ -72,7 +65,7 @@ export async function printServiceStatus(cli: Cli, word: string, clear = ""): Pr
   }
   if (print.format === "table" && warnings.length > 0) {
     print.line("");
-    return printSituations(print, listSituations(explainWarnings(warnings, status)));
+    return printSituations(print, situations);
   }
   for (const { grade, what, fix } of warnings) {
     print.line(print.paint(`! ${safeText(what)}`, grade));
@@ -85,24 +78,4 @@ export function documentService(service: NamedService, status: StatusDocument) {
   const protection: Protection | null = summarizeService(service, status).protection ?? null;
   const kind = describeKind(service, status);
   return { ...viewService(service, status), kind, members: service.members, protection };
-}
-
-/**
- * Returns the warnings that name the service or one of its parts. If the cause of its exposure lies
- * elsewhere, such as in a silent node, its verdict stands in for that warning.
- */
-export function selectWarnings(service: NamedService, status: StatusDocument): Warning[] {
-  const disks = listMembers(service, status).flatMap(({ disks = [] }) => disks);
-  const names = new Set([service.id, ...service.words, ...service.members, ...disks]);
-  // A guest's number also occurs in durations and sizes.
-  const isName = (word: string) => names.has(word) && !/^\d+$/.test(word);
-  const own = warningsOf(status).filter(({ what }) =>
-    what.match(/\w(?:[\w.:@-]*\w)?/g)?.some(isName)
-  );
-  const { protection } = summarizeService(service, status);
-  if (own.length > 0 || protection === undefined || !EXPOSED.includes(protection.code)) return own;
-
-  const { code, cause, remedy: fix } = protection;
-  const what = `${service.name} is ${protectionText(protection)}`;
-  return [{ grade: "warn", code, cause, what, fix }];
 }

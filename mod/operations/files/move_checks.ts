@@ -28,7 +28,8 @@ interface Placement {
 export function mustAcceptResources({ name, state }: NodeStatus): void {
   // This node cannot reach an `isolated` one, but the manager may still be in contact with it.
   if (state === "online" || state === "isolated") return;
-  throw new ProblemError("ha.node-unfit", `"${name}" is ${state}`);
+  const how = state === "maintenance" ? "in maintenance" : state;
+  throw new ProblemError("ha.node-unfit", `"${name}" is ${how}`);
 }
 
 /** Throws if `node` lacks something that the resource or its group needs, before anything stops. */

@@ -42,7 +42,7 @@ Deno.test("ha start, stop and relocate send a request; with --wait they wait and
     );
     const up = await cli(["ha", "set", "exec:web", "--comment", "x", "--wait", "9"]);
     assert.equal(up.code, 1);
-    assert.match(up.err, /exec:web is error on nodeA \(it failed everywhere\)/);
+    assert.match(up.err, /exec:web has failed on nodeA \(it failed everywhere\)/);
     assert.ok(up.err.includes("ha.not-reached"));
     // A start that was already requested becomes a retry, in one step: there is no need to disable
     // the resource first.

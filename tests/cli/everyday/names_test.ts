@@ -79,6 +79,8 @@ Deno.test("an ambiguous name, a prefix and a typing mistake are refused with the
     off: /named "off"; did you mean "office"\?/,
     10: /did you mean "101" or "102" or "mail"\?/,
     offise: /did you mean "office"\?/,
+    OFFICE: /named "OFFICE"; did you mean "office"\?/,
+    "shop.service": /named "shop.service"; did you mean "shop"\?/,
     nothing: /named "nothing"$/,
   };
   for (const [word, why] of Object.entries(refusals)) {

@@ -334,7 +334,7 @@ async function gone(cli: Cli, id: string): Promise<void> {
     if (left === undefined) return { done: `"${id}" was stopped and removed` };
     const look = lookAt(left, { runs: false });
     const now = "done" in look ? look.done : "now" in look ? look.now : look.failed;
-    return ha.mode === "disarmed" ? { failed: disarmed(now) } : { now };
+    return ha.mode === "disarmed" ? disarmed(now) : { now };
   });
 }
 

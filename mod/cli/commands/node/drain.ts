@@ -104,7 +104,7 @@ export async function untilMaintained(cli: Cli, node: string, on: boolean): Prom
     // When waiting for a node to enter maintenance, accept any state but `online`: a silent node
     // gets no resources either, and enters maintenance when it is back.
     const reached = on ? state !== "online" : state !== "maintenance";
-    if (!reached) return { now: `"${node}" is still ${state}` };
+    if (!reached) return { now: `"${node}" is still ${on ? state : "in maintenance"}` };
     const how = state === "maintenance" ? "" : `: it is ${state}`;
     return { done: on ? `"${node}" no longer accepts resources${how}` : `"${node}" is ${state}` };
   });
