@@ -77,7 +77,7 @@ Deno.test("ha add, show, list and set work on a group", async () => {
       /\ngroup:shop +started ✓ +nodeA +started +all 3 members running *\n {2}exec:a +st/,
     );
     assert.match(list, /\n {2}exec:c .*\nexec:d /);
-    const status = (await cli(["status"], HUMAN)).out;
+    const status = (await cli(["status", "--full"], HUMAN)).out;
     assert.match(status, /\ngroup:shop +started/);
     const plain = done(await cli(["ha", "list"])).out;
     assert.match(plain, /\nexec:a\tstarted/, "scripts find each resource by its ID");
