@@ -13,6 +13,7 @@ import {
   findHold,
   HELD,
   LATE_CHECK,
+  LEFT_DOWN,
   LOCAL_DATA,
   NO_DISK_FOLLOWS,
   OUTDATED,
@@ -630,6 +631,15 @@ function warnOfSilence({ id, state, node, detail }: ResourceStatus): Warning[] {
     const fix =
       `on ${node}, run pentad ha shell ${id}, and there systemctl --failed or journalctl -b`;
     return [{ grade: "warn", code: "ha.server-degraded", what: `${id}: ${detail}`, fix }];
+  }
+  if (detail.includes(LEFT_DOWN)) {
+    const what = `${id} is not running on ${node}: ${detail}`;
+    return [{
+      grade: "bad",
+      code: "ha.down",
+      what,
+      fix: "run pentad ha arm, which starts it again",
+    }];
   }
   if (findHold(detail) !== undefined) {
     const byHand = detail.includes(HELD) ? `start it again with systemctl on ${node}, or ` : "";

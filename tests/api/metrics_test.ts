@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { createApp } from "../../mod/api/app.ts";
 import { linesOf } from "../../mod/api/metrics/exposition.ts";
+import { HELD, LEFT_DOWN } from "../../mod/base/problem/running_faults.ts";
 import { alertRules } from "../../mod/cli/monitoring/alert_rules.ts";
 import { dashboard } from "../../mod/cli/monitoring/dashboard.ts";
 import type { StatusDocument } from "../../mod/node/view.ts";
@@ -50,6 +51,19 @@ Deno.test("a node that is isolated, in error or not a member still has metrics",
   has(await metricsOf(status), 'pentad_failed{code="node.disk-full"} 1');
   status.cluster = status.node = null;
   has(await metricsOf(status), "pentad_member 0");
+});
+
+Deno.test("a resource that pentad leaves down does not count as running", async () => {
+  const status = healthy();
+  const [first] = status.resources;
+  assert.ok(first);
+  const measure = (detail: string) => metricsOf({ ...status, resources: [{ ...first, detail }] });
+  const running = `pentad_ha_resource_running{resource="${first.id}"}`;
+
+  has(await measure(""), `${running} 1`);
+  has(await measure(HELD), `${running} 0`);
+  const warning = 'pentad_warnings{code="ha.down",grade="bad"} 1';
+  has(await measure(`${LEFT_DOWN}: exit status 1`), `${running} 0`, warning);
 });
 
 Deno.test("user-supplied text stays within one label, whatever it contains", () => {

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { findHold } from "../../base/problem/running_faults.ts";
 import type { DiskUsage } from "../../base/requirements/inspector_calls.ts";
 import { PROFILE_NAMES, timingOf } from "../../base/timing.ts";
 import { warningsOf } from "../../explain/mod.ts";
@@ -189,7 +190,8 @@ export function resourceMetrics(resources: readonly ResourceStatus[]): readonly 
     ]),
     gauge("pentad_ha_resource_running", "Whether a resource that should be running is running", [
       ...resources.filter(({ wanted }) => wanted === "started").map((each): Sample => {
-        return [{ resource: each.id }, flag(each.state === "started" && !each.standstill)];
+        const isDown = each.standstill !== undefined || findHold(each.detail) !== undefined;
+        return [{ resource: each.id }, flag(each.state === "started" && !isDown)];
       }),
     ]),
     gauge("pentad_ha_resource_protected", "Whether a resource survives the loss of its host", [

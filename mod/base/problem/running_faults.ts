@@ -32,6 +32,8 @@ export const LATE_CHECK = "its check passed only once its dependents ran, which 
 export const HELD = "it has been down since a systemctl stop or restart";
 /** Reports that a whole server is held like such a unit. */
 export const POWERED_OFF = "it has been powered off";
+/** Prefix of a report that a resource has failed while HA is disarmed; the failure follows. */
+export const LEFT_DOWN = "it has failed, and stays down while HA is disarmed";
 /** Prefix of a report that something is wrong inside a whole server. */
 export const DEGRADED = "the server is degraded";
 /** Prefix of a report that clients are waiting in vain; the port follows. */
@@ -53,7 +55,7 @@ export const FS_UNREPAIRED = "e2fsck needs your consent to repair";
 /** Reports that a resource is frozen, because its node's lease has ended. */
 export const PAUSED = "it is paused until its node knows that nobody has taken over";
 
-/** Returns the report in a resource's detail that says that its administrator has stopped it. */
+/** Returns the report in a resource's detail that says that it is down, and is left so. */
 export function findHold(detail: string): string | undefined {
-  return [HELD, POWERED_OFF].find((report) => detail.includes(report));
+  return [HELD, POWERED_OFF, LEFT_DOWN].find((report) => detail.includes(report));
 }

@@ -149,7 +149,7 @@ const PVECM: Readonly<Record<string, Translation>> = {
     if (command === "remove") return ["storage", "witness", "remove"];
     return refuse(
       "the third vote is a witness: on the third host, run pentad witness install and pentad " +
-        "witness ticket; then, on a node, run pentad storage witness set TICKET",
+        "witness ticket; then, on a node, run pentad witness set TICKET",
     );
   },
   expected: () =>

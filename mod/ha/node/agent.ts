@@ -9,7 +9,7 @@ import type { OwnNetwork } from "../../base/cluster/own_network.ts";
 import { clipText } from "../../base/codec/bytes.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import { type Reason, reason } from "../../base/reason.ts";
-import { OUTDATED, PAUSED, UNCHECKED } from "../../base/problem/running_faults.ts";
+import { LEFT_DOWN, OUTDATED, PAUSED, UNCHECKED } from "../../base/problem/running_faults.ts";
 import { pausing } from "../../base/slices.ts";
 import { after, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import { addressesExpire } from "../../base/timing.ts";
@@ -483,7 +483,7 @@ export class Agent {
       if (local.passed !== null && local.passed !== local.check) local.trial = null;
       if (!isUnchecked) local.passed = local.check;
       if (health.why !== undefined) local.why = health.why;
-      else if (local.why.startsWith(UNCHECKED)) local.why = "";
+      else if (local.why.startsWith(UNCHECKED) || local.why.startsWith(LEFT_DOWN)) local.why = "";
       if (this.#context.now - local.since >= STEADY_MS) local.tries = 0;
       return;
     }
@@ -492,7 +492,9 @@ export class Agent {
     }
     const failure = health.state === "failed" ? health : { why: "it is no longer running" };
     if (this.#mayStillPass(local, resource, health)) return;
-    if (this.#isLeft(local.id, definitions)) return this.#leave(local, failure.why);
+    if (this.#isLeft(local.id, definitions)) {
+      return this.#leaveDown(local, failure.why, definitions);
+    }
     if (health.state === "stopped" && health.isOrderly && local.isUp) {
       return this.#onShutDown(local, resource);
     }
@@ -583,7 +585,7 @@ export class Agent {
     const local = this.#locals.get(id);
     if (local === undefined || local.state !== "running" || local.op !== null) return;
     local.isLeftDown = true;
-    if (this.#isLeft(id, definitions)) return this.#leave(local, why);
+    if (this.#isLeft(id, definitions)) return this.#leaveDown(local, why, definitions);
     this.#sayFailed(id, why);
     this.#onFailure(local, { why }, definitions.resources.get(id));
   }
@@ -966,10 +968,16 @@ export class Agent {
    * Leaves a failed resource as it is until HA is armed, or the resource is no longer ignored. Logs
    * the failure once.
    */
-  #leave(local: Local, why: string): void {
-    if (local.why === why) return;
-    local.why = why;
+  #leave(local: Local, why: string, report = why): void {
+    if (local.why === report) return;
+    local.why = report;
     this.#sayFailed(local.id, why);
+  }
+
+  /** The manager still records the resource as started, so the report must say that it is down. */
+  #leaveDown(local: Local, why: string, { resources }: Definitions): void {
+    const isWanted = resources.get(local.id)?.wanted === "started";
+    this.#leave(local, why, isWanted ? `${LEFT_DOWN}: ${why}` : why);
   }
 
   #hold(local: Local, why: string): void {

@@ -6,7 +6,7 @@
  */
 import { nameOf } from "../../base/cluster/cluster.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
-import { findHold } from "../../base/problem/running_faults.ts";
+import { findHold, LEFT_DOWN } from "../../base/problem/running_faults.ts";
 import { firstOf } from "../../base/text/first_of.ts";
 import { checkObstacles } from "../checks/gate.ts";
 import { isUnread } from "../files/resources.ts";
@@ -216,7 +216,8 @@ function idleGap({ shown }: Grounds, id: ResourceId): Gap {
   const state = shown(id)?.state;
   const hold = findHold(shown(id)?.detail ?? "");
   if (state === "started" && hold !== undefined) {
-    return { cause: "held", reason: hold, remedy: `run pentad ha restart ${id}` };
+    const remedy = hold === LEFT_DOWN ? "run pentad ha arm" : `run pentad ha restart ${id}`;
+    return { cause: "held", reason: hold, remedy };
   }
   const reason = state === undefined ? `${id} has no node yet` : `${id} is in state ${state}`;
   return { cause: state ?? "unknown", reason, remedy: `see pentad ha log ${id}` };

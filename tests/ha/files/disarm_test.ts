@@ -3,6 +3,7 @@ import { COMMANDS_FILE } from "../../../mod/base/tree_paths.ts";
 import assert from "node:assert/strict";
 import { decodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../../mod/base/id.ts";
+import { findHold, LEFT_DOWN } from "../../../mod/base/problem/running_faults.ts";
 import { NEVER } from "../../../mod/base/time.ts";
 import { DISARM_FILE, modeIn, printMode } from "../../../mod/ha/files/mode.ts";
 import { plan } from "../../../mod/ha/manager/plan.ts";
@@ -198,13 +199,35 @@ Deno.test("removing the file or the decisions by hand does not make a silent nod
 Deno.test("a resource that fails while HA is disarmed is left alone", () => {
   const desk = disarmed();
   const node = owner(desk);
+  node.running.delete(WEB);
   desk.feed(node, { kind: "exited", id: WEB, how: "exit status 1" });
-  desk.run(LONG);
-  assert.equal(owner(desk), node);
+  desk.run(1000);
   assert.match(
     desk.node(0).core.view().resources[0]?.detail ?? "",
     /its main process is no longer running/,
   );
+  desk.run(LONG);
+  assert.deepEqual(desk.nodes.flatMap(({ running }) => [...running]), []);
+});
+
+Deno.test("a resource that has failed while HA is disarmed is reported as down until it runs", () => {
+  for (const repair of ["by hand", "by arming"]) {
+    const desk = disarmed();
+    const node = owner(desk);
+    const findReport = () => findHold(desk.node(0).core.view().resources[0]?.detail ?? "");
+    assert.equal(findReport(), undefined);
+
+    node.running.delete(WEB);
+    desk.feed(node, { kind: "exited", id: WEB, how: "exit status 1" });
+    desk.run(LONG);
+    assert.equal(findReport(), LEFT_DOWN);
+
+    if (repair === "by hand") node.running.add(WEB);
+    else order(desk, "arm");
+    desk.run(12_000);
+    assert.equal(owner(desk), node);
+    assert.equal(findReport(), undefined, repair);
+  }
 });
 
 Deno.test("a guard is suspended only after the cluster has recorded that no node relies on it", () => {
