@@ -73,6 +73,9 @@ export class FencingNotifier {
   }
 
   #report(reports: readonly FenceReport[]): void {
+    // The timer also fires while the node still reads its database, and has no state yet.
+    if (reports.length === 0) return;
+
     const { config } = this.#parts.runtime.node;
     const state = this.#state;
     for (const { node, isFenced, status } of reports) {
