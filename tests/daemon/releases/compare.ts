@@ -3,6 +3,8 @@ import type { Outcome } from "./replay.ts";
 
 /** Sizes are measured once in a while, and are absent until then. */
 const MEASURED = /\.size\.\w+$/;
+/** `ha add` has these only if the manager has seen the new resource before the command answers. */
+const JUDGED = /^\.(protection\.|readiness\[)/;
 
 /** Returns what a script that was written for the release would miss. Additions do not count. */
 export function compareOutcome(released: Outcome, now: Outcome): string[] {
@@ -10,8 +12,8 @@ export function compareOutcome(released: Outcome, now: Outcome): string[] {
     .filter(([name, value]) => now.results[name] !== value)
     .map(([name, value]) => `${name} ${value} → ${now.results[name] ?? "none"}`);
   const fields = splitFields(now);
-  const missing = splitFields(released).filter(({ path }) => !MEASURED.test(path)).filter((old) =>
-    !fields.some((each) => fits(old, each))
+  const missing = splitFields(released).filter((old) =>
+    !dependsOnMoment(released.step, old) && !fields.some((each) => fits(old, each))
   );
   if (missing.length === 0) return changed;
   const what = fields.length === 0 ? "all fields" : missing.map(({ path }) => path).join(" ");
@@ -21,6 +23,10 @@ export function compareOutcome(released: Outcome, now: Outcome): string[] {
 interface Field {
   readonly path: string;
   readonly type: string;
+}
+
+function dependsOnMoment(step: string, { path }: Field): boolean {
+  return MEASURED.test(path) || (step.startsWith("pentad ha add ") && JUDGED.test(path));
 }
 
 function splitFields({ fields }: Outcome): Field[] {
