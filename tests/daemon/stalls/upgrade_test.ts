@@ -74,11 +74,17 @@ async function formPair(machines: ServedMachines): Promise<void> {
     witnessTicket.split(/\s/).at(-1) ?? "",
   );
 
-  for (const name of NAMES) {
-    const options = ["--command", SERVICE, "--wait", "60"];
-    await machines.must(0, PENTAD, "ha", "add", `exec:of-${name}`, ...options);
-  }
+  for (const name of NAMES) await addPinnedService(machines, name);
   assert.equal((await machines.api(0, "PUT", "/v1/config/load?type=directory"))?.status, 201);
+}
+
+/** Without a rule, the hosts' load or a lost lease could put both services on one node. */
+async function addPinnedService(machines: ServedMachines, node: string): Promise<void> {
+  const id = `exec:of-${node}`;
+  const rule = ["node-affinity", `on-${node}`, "--resources", id, "--nodes", node, "--strict", "1"];
+  await machines.must(0, PENTAD, "ha", "add", id, "--command", SERVICE, "--state", "stopped");
+  await machines.must(0, PENTAD, "ha", "rules", "add", ...rule);
+  await machines.must(0, PENTAD, "ha", "start", id, "--wait", "60");
 }
 
 async function upgradeUnderStalls(machines: ServedMachines, next: string, prng: Prng) {
