@@ -55,7 +55,7 @@ function hasNoWriter(entry: Descriptor, gate: OpenGate): boolean {
 
 function isLeaseGranted(fd: number): boolean {
   const { fcntl } = libc();
-  // The kernel signals whoever holds a lease that is in the way. SIGIO would end this process.
+  // The kernel signals a lease's holder when a writer opens the file. SIGIO would end this process.
   if (fcntl(fd, HERE.F_SETSIG, HERE.SIGURG) !== 0) return false;
   if (fcntl(fd, HERE.F_SETLEASE, HERE.F_RDLCK) !== 0) return false;
   fcntl(fd, HERE.F_SETLEASE, HERE.F_UNLCK);
