@@ -32,8 +32,15 @@ Deno.test("messageOf(): an outage leads, and a cause follows the problem that it
     { at, seq: 1, node: null, stream: "ha", args: {}, code: "ha.crash-loop", text: "db crashed" },
   ]);
   const news: News = {
-    ...{ occasion: "new", cluster: "prod", clusterId: "1", node: "nodeA", at, drill: null },
-    ...{ fresh: [risk, outage], others: [], incident: null },
+    occasion: "new",
+    cluster: "prod",
+    clusterId: "1",
+    node: "nodeA",
+    at,
+    drill: null,
+    fresh: [risk, outage],
+    others: [],
+    incident: null,
   };
   assert.equal(messageOf(news).subject, "[pentad prod] web is down");
   const { text } = messageOf({ ...news, fresh: [risk], others: [outage], incident });

@@ -156,7 +156,12 @@ Deno.test("the watchdog's finding says what the proof of death rests on", () => 
   const drill = (resetMs: number | null) => ({
     "/proc/sys/kernel/random/boot_id": "second\n",
     "/state/watchdog-drill.json": JSON.stringify({
-      ...{ version: 1, identity: "iTCO_wdt", seconds: 5, board: "  ", boot: "first", resetMs },
+      version: 1,
+      identity: "iTCO_wdt",
+      seconds: 5,
+      board: "  ",
+      boot: "first",
+      resetMs,
     }),
   });
   const table: readonly (readonly [Record<string, string>, Partial<HostMeans>, RegExp])[] = [

@@ -28,12 +28,21 @@ const STATUS = {
   ],
   groups: [{ id: "group:office", members: OFFICE }, { id: "group:shop", members: SHOP }],
   services: [{
-    ...{ name: "office", resource: "group:office", members: OFFICE },
-    ...{ directories: [], inspected_by: [], findings: [] },
+    name: "office",
+    resource: "group:office",
+    members: OFFICE,
+    directories: [],
+    inspected_by: [],
+    findings: [],
   }],
   databases: [{
-    ...{ name: "redis", writer: "nodeA", nodes: [], current: [] },
-    ...{ since: "", kept_apart: [], faults: [] },
+    name: "redis",
+    writer: "nodeA",
+    nodes: [],
+    current: [],
+    since: "",
+    kept_apart: [],
+    faults: [],
   }],
 };
 const SERVICES = listNamedServices(

@@ -87,8 +87,14 @@ class Host implements WatchdogSystem {
     const find = (name: string) => this.#all.find(({ identity }) => identity === name);
     const open = new OpenWatchdogs(({ name }) => find(name)?.open() ?? null);
     const armed = await armWatchdogs({
-      ...{ softdog, isProbe, open, run: "", state: "", timeoutMs: 10_000 },
-      ...{ holder: this.holder, system: this },
+      softdog,
+      isProbe,
+      open,
+      run: "",
+      state: "",
+      timeoutMs: 10_000,
+      holder: this.holder,
+      system: this,
     });
     const running = this.#all.filter(({ isRunning }) => isRunning)
       .map(({ identity, seconds }) => `${identity} ${seconds}`);

@@ -14,7 +14,10 @@ const SHUTDOWN = { how: "freeze", boot: bootId("0123456789abcdef") } as const;
 function makeStatus(entry: Partial<NodeEntry>, hasWaitingGuest = false): ManagerStatus {
   const usual = { maintenance: false, armed: true, confirmed: false, unguarded: false };
   const node: NodeEntry = {
-    ...{ state: "online", proof: null, shutdown: null, why: null },
+    state: "online",
+    proof: null,
+    shutdown: null,
+    why: null,
     ...usual,
     ...entry,
   };
