@@ -1,5 +1,6 @@
 /** Makes way for the host that replaces a dead member. The command line and the console share this. @module */
 import { type ProblemCode, ProblemError } from "../../base/problem/problem.ts";
+import { sleep } from "../../host/waiting.ts";
 import type { HostNeed, ReplaceRequest } from "../node/membership_node.ts";
 import type { Call } from "../route.ts";
 import { mustBeConfirmable } from "../routes/node_orders.ts";
@@ -42,6 +43,6 @@ export async function confirmAndReplace(
       if (!isTransient || performance.now() > end) throw error;
     }
     // deno-lint-ignore no-await-in-loop
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    await sleep(RETRY_MS);
   }
 }

@@ -55,6 +55,11 @@ export const FS_UNREPAIRED = "e2fsck needs your consent to repair";
 /** Reports that a resource is frozen, because its node's lease has ended. */
 export const PAUSED = "it is paused until its node knows that nobody has taken over";
 
+/** True for a report that the next successful check makes outdated. */
+export function endsWithPassedCheck(report: string): boolean {
+  return report.startsWith(UNCHECKED) || report.startsWith(LEFT_DOWN);
+}
+
 /** Returns the report in a resource's detail that says that it is down, and is left so. */
 export function findHold(detail: string): string | undefined {
   return [HELD, POWERED_OFF, LEFT_DOWN].find((report) => detail.includes(report));

@@ -15,6 +15,7 @@ import {
 import { HOST_PACKAGES } from "../../base/platform/host_packages.ts";
 import { messageOf } from "../../base/problem/message_of.ts";
 import type { Ssh } from "../../host/linux/net/ssh.ts";
+import { sleep } from "../../host/waiting.ts";
 import { type Description, ownAddresses, readDescription } from "../../join/mod.ts";
 import { linked, ownTrust, trust } from "./trust.ts";
 import type { JoinWork } from "./work.ts";
@@ -114,6 +115,6 @@ async function exchangeKeys(work: JoinWork): Promise<string> {
 async function awaitMount(work: JoinWork): Promise<void> {
   for (const end = performance.now() + MOUNT_MS; performance.now() < end;) {
     if (readDescription(await work.far(["join", "describe"]))?.mount !== null) return;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await sleep(LOOK_MS);
   }
 }

@@ -9,7 +9,13 @@ import type { OwnNetwork } from "../../base/cluster/own_network.ts";
 import { clipText } from "../../base/codec/bytes.ts";
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import { type Reason, reason } from "../../base/reason.ts";
-import { LEFT_DOWN, OUTDATED, PAUSED, UNCHECKED } from "../../base/problem/running_faults.ts";
+import {
+  endsWithPassedCheck,
+  LEFT_DOWN,
+  OUTDATED,
+  PAUSED,
+  UNCHECKED,
+} from "../../base/problem/running_faults.ts";
 import { pausing } from "../../base/slices.ts";
 import { after, type Instant, type Millis, NEVER } from "../../base/time.ts";
 import { addressesExpire } from "../../base/timing.ts";
@@ -483,7 +489,7 @@ export class Agent {
       if (local.passed !== null && local.passed !== local.check) local.trial = null;
       if (!isUnchecked) local.passed = local.check;
       if (health.why !== undefined) local.why = health.why;
-      else if (local.why.startsWith(UNCHECKED) || local.why.startsWith(LEFT_DOWN)) local.why = "";
+      else if (endsWithPassedCheck(local.why)) local.why = "";
       if (this.#context.now - local.since >= STEADY_MS) local.tries = 0;
       return;
     }

@@ -5,7 +5,7 @@
  * @module
  */
 import type { ResourceId } from "../../base/id.ts";
-import { LEFT_DOWN, UNCHECKED } from "../../base/problem/running_faults.ts";
+import { endsWithPassedCheck } from "../../base/problem/running_faults.ts";
 import { type Instant, type Millis, NEVER } from "../../base/time.ts";
 import type { ProcessHealth } from "../../host/ports.ts";
 import type { Local } from "./local_resource.ts";
@@ -70,8 +70,7 @@ export class MonitorTimes {
     const local = this.localOf(tag);
     if (local === undefined || health.state !== "running" || !isPassing(local)) return false;
     const { why = local.why } = health;
-    const isOutdated = why.startsWith(UNCHECKED) || why.startsWith(LEFT_DOWN);
-    return why === local.why && !isOutdated && now < local.monitorAt;
+    return why === local.why && !endsWithPassedCheck(why) && now < local.monitorAt;
   }
 }
 

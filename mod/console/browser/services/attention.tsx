@@ -7,6 +7,7 @@ import { useConsole } from "../shell/context.ts";
 import { hrefOf } from "../shell/route.ts";
 import { Card } from "../ui/card.tsx";
 import { Icon } from "../ui/icon.tsx";
+import { ShowAllButton } from "../ui/show_all.tsx";
 import { Instruction } from "../ui/text.tsx";
 import { remediesIn } from "./remedies.ts";
 
@@ -24,13 +25,7 @@ export function Attention(props: { readonly advice: readonly Advice[]; readonly 
   const alike = Map.groupBy(sorted, ({ code, fix }, at) => showsAll ? at : `${code} ${fix}`);
   const shown = [...alike.values()].slice(0, showsAll ? undefined : SHOWN_MAX);
   const toggle = (showsAll || shown.length < advice.length) && (
-    <button
-      type="button"
-      class="button"
-      onClick={() => setShowsAll(!showsAll)}
-    >
-      {showsAll ? "Show fewer" : `Show all ${advice.length}`}
-    </button>
+    <ShowAllButton count={advice.length} showsAll={showsAll} onChange={setShowsAll} />
   );
   return (
     <Card title={title} actions={toggle} isFlush>

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import type { Situation } from "../../../node/view.ts";
 import { Card } from "../ui/card.tsx";
 import { Icon } from "../ui/icon.tsx";
+import { ShowAllButton } from "../ui/show_all.tsx";
 import { Instruction } from "../ui/text.tsx";
 import { Remedies } from "./attention.tsx";
 
@@ -16,13 +17,7 @@ export function Situations(
   const [showsAll, setShowsAll] = useState(false);
   if (situations.length === 0) return null;
   const toggle = situations.length > SHOWN_MAX && (
-    <button
-      type="button"
-      class="button"
-      onClick={() => setShowsAll(!showsAll)}
-    >
-      {showsAll ? "Show fewer" : `Show all ${situations.length}`}
-    </button>
+    <ShowAllButton count={situations.length} showsAll={showsAll} onChange={setShowsAll} />
   );
   return (
     <Card title={title} actions={toggle} isFlush>

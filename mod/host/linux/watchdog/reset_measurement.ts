@@ -11,6 +11,7 @@ import type { ResetMeasurement } from "../../../base/platform/watchdog_proof.ts"
 import type { Millis } from "../../../base/time.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import type { WatchdogFile } from "../../ffi/watchdog.ts";
+import { sleep } from "../../waiting.ts";
 import { withoutLease } from "../fs/lease_thread.ts";
 import { readableText, readableValue } from "../fs/readable.ts";
 
@@ -97,7 +98,7 @@ export async function awaitReset(
       last = now;
       // The reset may come at any time until the next record is on the disk, two steps from now.
       await writeRecord(output, { ...known, resetMs: Math.ceil(now - began + 2 * longest) });
-      await new Promise((wake) => setTimeout(wake, STEP_MS));
+      await sleep(STEP_MS);
     }
   } finally {
     await writeRecord(output, outcome);
