@@ -25,6 +25,12 @@ export interface SourceTraits {
   readonly inheritsSettings: boolean;
 }
 
+/** Checks the traits that a restored server has brought along in its backup. */
+export const SOURCE_TRAITS = z.extend(RECORDED, {
+  mounts: z.array(z.string().check(z.refine(isLiteralPath))).check(z.maxLength(DEVICES_MAX)),
+  inheritsSettings: z.boolean(),
+});
+
 /** The traits of a server that has no source. */
 export const NO_TRAITS: SourceTraits = {
   mounts: [],

@@ -20,7 +20,7 @@ import { NOTE, TRY_AGAIN } from "../../../base/shell/data_worker.ts";
 import { DataWorkerError } from "../data/worker_call.ts";
 import { describeSide, loadSourceFacts, readFacts } from "./facts.ts";
 import { findRunningGuest } from "./proxmox/container.ts";
-import { findRunningServer, type ServerRunner } from "./run/container.ts";
+import { findRunningServer, readOutput, type ServerRunner } from "./run/container.ts";
 import { findReservedAttributes } from "./run/reserved_attributes.ts";
 import { withTrialBoot } from "./run/trial.ts";
 import { readServerState } from "./source/server_state.ts";
@@ -132,11 +132,7 @@ async function awaitWorkload(run: ServerRunner, expectation: Expectation): Promi
 async function lookInside(run: ServerRunner, expectation: Expectation): Promise<Look> {
   const { boot, workload, waived, stage, subjects, source, context } = expectation;
   const isOpen = ({ key }: Difference) => !isWaived(key, waived);
-  const read = async (command: readonly string[]) => {
-    const { code, out, err } = await run(command);
-    if (code !== 0) throw new Error(err.trim() || `${command[0]} exited with ${code}`);
-    return out;
-  };
+  const read = (command: readonly string[]) => readOutput(run, command);
 
   try {
     await run(AWAIT_BOOT);

@@ -47,7 +47,8 @@ function copyExtendedAttributes(file: Descriptor, copy: Descriptor): void {
   }
 }
 
-function listNames(file: Descriptor): readonly string[] {
+/** Returns the names of the extended attributes that another file system can have too. */
+export function listNames(file: Descriptor): readonly string[] {
   const list = () => libc().listxattr(file.pinned, buffer, BigInt(buffer.length));
   const length = file.call(list, "list the attributes of", { expected: [EOPNOTSUPP] });
   if (length <= 0) return [];

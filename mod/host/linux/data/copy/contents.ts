@@ -66,7 +66,7 @@ export function* readChunks({ file, status }: Original): Generator<Range> {
 }
 
 /** Yields the parts of a range that are no holes. */
-function* findData(file: Descriptor, [at, end]: Range): Generator<Range> {
+export function* findData(file: Descriptor, [at, end]: Range): Generator<Range> {
   if (at < end && !isTruthfulAboutHoles(file)) return yield [at, end];
 
   while (at < end) {
@@ -84,7 +84,7 @@ function isTruthfulAboutHoles(file: Descriptor): boolean {
 }
 
 /** Makes a range a hole, or else fills it with zeros. */
-function clear(copy: Descriptor, range: Range): void {
+export function clear(copy: Descriptor, range: Range): void {
   for (const [start, end] of findData(copy, range)) {
     const punch = () => libc().fallocate(copy.fd, PUNCH_HOLE, BigInt(start), BigInt(end - start));
     if (copy.call(punch, "write", { expected: [EOPNOTSUPP] }) === 0) continue;

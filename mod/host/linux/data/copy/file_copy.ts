@@ -51,6 +51,7 @@ function createSpecial({ file, status }: Original, { directory, name }: Place): 
   return directory.openEntry(name) ?? directory.reportMissing(name);
 }
 
-function encodeDevice(majorAndMinor: bigint): number {
+/** Returns the number that mknod(2) takes for the device of a {@link FileStatus}. */
+export function encodeDevice(majorAndMinor: bigint): number {
   return Number(makeDevice(majorAndMinor & 0xffffffffn, majorAndMinor >> 32n));
 }

@@ -39,12 +39,18 @@ export async function withRoot(
     using rootfs = await openDirectory(path);
     if (use.endsWith("out")) await mustBeSameServer(boot, rootfs);
     if (use === "trial") {
-      await installFiles(rootfs, listGuestFiles(boot, await loadTraits(boot), true));
+      await installFiles(
+        rootfs,
+        listGuestFiles(boot, await loadTraits({ root: boot.root, boot }), true),
+      );
     }
     await work();
     if (use !== "live-out") await mustBeStopped(boot.vmid);
     if (use === "last-in") {
-      await installFiles(rootfs, listGuestFiles(boot, await loadTraits(boot), false));
+      await installFiles(
+        rootfs,
+        listGuestFiles(boot, await loadTraits({ root: boot.root, boot }), false),
+      );
     }
     hasNextPass = !use.startsWith("last");
   } finally {

@@ -135,7 +135,7 @@ async function writeSharedFiles(
   folder: string,
   allowance: Allowance,
 ): Promise<void> {
-  const traits = await loadTraits(server);
+  const traits = await loadTraits({ root: server.root, boot: server });
   await Deno.remove(folder, { recursive: true }).catch(nullIfAbsent);
   for (const [name, text] of listRuntimeFiles(server, traits)) {
     const path = `${folder}/systemd/${name}`;
@@ -186,6 +186,13 @@ export async function findRunningServer(name: string): Promise<ServerRunner | nu
 /** Returns how to run commands in the container of a unit. */
 export function makeRunner(unit: string): ServerRunner {
   return (command) => resultOf(enterCommand(unit, command), COMMAND_BOUNDS);
+}
+
+/** Returns the output of a command in a server; throws its complaint if it fails. */
+export async function readOutput(run: ServerRunner, command: readonly string[]): Promise<string> {
+  const { code, out, err } = await run(command);
+  if (code !== 0) throw new Error(err.trim() || `${command[0]} exited with ${code}`);
+  return out;
 }
 
 /** Throws if a trial boot was interrupted. After a power cut, nothing shows what it has written. */

@@ -1,16 +1,21 @@
 /** Reads a source's traits from the machine, and later from its record. @module */
-import type { ServerBoot } from "../../../../base/server/boot.ts";
 import {
   DEVICE_PATH,
   DEVICES_MAX,
   NO_TRAITS,
   parseTraits,
   type RecordedTraits,
+  SOURCE_TRAITS,
   type SourceTraits,
   TASK_LIMIT,
 } from "../../../../base/server/source/traits.ts";
+import type { ServerFiles } from "../../../../base/server/source/verbs.ts";
+import { isThere, smallText } from "../../fs/files.ts";
 import { Enrollment } from "./enrollment.ts";
 import type { Machine } from "./machine.ts";
+
+/** A restored server has no record of a source, so this file on its disk has the traits. */
+export const RESTORED_TRAITS = "traits.json";
 
 /** Asks a machine for its traits. `fileSystems` are the mount points of those that are copied. */
 export async function readTraits(
@@ -31,10 +36,12 @@ export async function readTraits(
  * Returns the traits of a server's source. A damaged record must not keep the server down, so the
  * server then boots without them. `unprotect` reports the damage.
  */
-export async function loadTraits(boot: ServerBoot): Promise<SourceTraits> {
+export async function loadTraits(files: ServerFiles): Promise<SourceTraits> {
   try {
-    const enrollment = await Enrollment.open({ root: boot.root, boot });
-    return enrollment.exists ? parseTraits(enrollment.record) : NO_TRAITS;
+    const enrollment = await Enrollment.open(files);
+    if (enrollment.exists) return parseTraits(enrollment.record);
+    const restored = `${files.root}/${RESTORED_TRAITS}`;
+    return isThere(restored) ? SOURCE_TRAITS.parse(JSON.parse(smallText(restored))) : NO_TRAITS;
   } catch {
     return { ...NO_TRAITS, inheritsSettings: true };
   }

@@ -1,0 +1,87 @@
+/** Collects from the cluster's files what a new pair must know about a service. Pure. @module */
+import {
+  DEFINITION_FORMAT,
+  NAMES_MAX,
+  PLAIN_WORD,
+  type ProgramDefinition,
+  type ServerDefinition,
+  type ServiceDefinition,
+} from "../../base/recovery/definition.ts";
+import { NO_TRAITS } from "../../base/server/source/traits.ts";
+import { readServerExpectations } from "../../ha/agents/server/expectations.ts";
+import { CHECKS_FILE, parseSections, propertiesOf, readChecks } from "../../ha/mod.ts";
+import type { Draft } from "../draft.ts";
+import { resourceIn } from "../files/definitions.ts";
+import { listServiceEntries } from "../protect/cluster_file.ts";
+import { partsOfService } from "../protect/group/members.ts";
+import { readRequirements } from "../protect/outline.ts";
+import { isServer, type Plan } from "../protect/plan.ts";
+
+/** Returns the definition for a backup. The host that makes the backup adds what it sees itself. */
+export function describeForBackup(plan: Plan, files: Draft): ServiceDefinition {
+  const { name, resource } = plan.service;
+  const kind = isServer(plan.request)
+    ? { server: describeServer(plan, files) }
+    : { program: describeProgram(plan, files) };
+  return {
+    version: DEFINITION_FORMAT,
+    name,
+    disk: { size: plan.disk?.size ?? 0, bytes: 0, files: 0 },
+    ...kind,
+    checks: listChecks(plan, files),
+    waived: readRequirements(files, resource).waived.slice(0, NAMES_MAX),
+  };
+}
+
+function describeServer({ service, request }: Plan, files: Draft): ServerDefinition {
+  const properties = Object.fromEntries(resourceIn({ files }, `server:${service.name}`) ?? []);
+  const { ports = [], addresses = [] } = readServerExpectations(service, request) ?? {};
+  const { gateway, network } = Object(service.details);
+  const gateways: readonly string[] = [properties.gateway ?? gateway ?? [], network?.gateways ?? []]
+    .flat();
+  const isOfSameFamily = (each: string) => each.includes(":") === properties.address?.includes(":");
+
+  return {
+    properties,
+    addresses: [...addresses],
+    gateway: gateways.find(isOfSameFamily) ?? null,
+    workload: { units: [], ports: [...ports] },
+    traits: { ...NO_TRAITS, mounts: [], devices: [] },
+  };
+}
+
+function describeProgram({ service, request }: Plan, files: Draft): ProgramDefinition {
+  const { service: _, ...entry } = listServiceEntries(files).get(service.name) ?? {};
+  const options = Object.entries(entry).map(([key, value]) => [key, [value].flat().map(String)]);
+  const accounts = readRequirements(files, service.resource).requirements.flatMap((need) => {
+    if (need.kind !== "account" || !/^\d+$/.test(need.id) || !PLAIN_WORD.test(need.name)) return [];
+    const type = need.type === "group" ? "group" as const : "user" as const;
+    return [{ type, name: need.name, id: Number(need.id) }];
+  });
+
+  return {
+    service: request.service,
+    options: Object.fromEntries(options),
+    directories: service.directories.map(({ path }) => path),
+    packages: service.packages.filter((each) => PLAIN_WORD.test(each)).slice(0, NAMES_MAX),
+    accounts: accounts.slice(0, NAMES_MAX),
+  };
+}
+
+/** Returns the health checks on which the service depends. Each names only this service. */
+function listChecks({ service }: Plan, files: Draft): ServiceDefinition["checks"] {
+  const text = files.text(CHECKS_FILE);
+  const { values } = readChecks(text);
+  const members = partsOfService({ files }, service.resource);
+
+  return parseSections(text).sections.flatMap((section) => {
+    const check = values.get(section.id);
+    const resources = check?.resources.filter((id) => members.includes(id)) ?? [];
+    const groups = check?.groups.filter((name) => name === service.name) ?? [];
+    if (resources.length + groups.length === 0) return [];
+
+    const properties = Object.fromEntries(propertiesOf(section));
+    const subjects = { resources: resources.join(), groups: groups.join() };
+    return [{ id: section.id, kind: section.type, properties: { ...properties, ...subjects } }];
+  });
+}
