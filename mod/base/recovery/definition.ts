@@ -7,6 +7,8 @@
  */
 import * as z from "zod/mini";
 import { parseJson } from "../codec/json.ts";
+import { parseIp } from "../ip.ts";
+import { INNER_INTERFACE } from "../server/boot.ts";
 import { SOURCE_TRAITS } from "../server/source/traits.ts";
 import { UNIT_NAME } from "../server/source/workload.ts";
 
@@ -21,7 +23,7 @@ const COUNT = z.int().check(z.nonnegative());
 /** A line break would begin another property, and an escape could hide a line of the plan. */
 const LINE = z.string().check(z.regex(/^[\t\P{Cc}]*$/u));
 const WORD = z.string().check(z.regex(PLAIN_WORD));
-const ADDRESS = z.string().check(z.regex(/^[\da-f.:]{2,45}(\/\d{1,3})?$/i));
+const IP = z.string().check(z.refine((text) => parseIp(text) !== null));
 const PROPERTIES = z.record(WORD, LINE);
 
 function listOf<Item extends z.ZodMiniType>(item: Item, max: number) {
@@ -32,15 +34,24 @@ const SERVER = z.object({
   /** Those of its resource. */
   properties: PROPERTIES,
   /** Every address that it is known to have. */
-  addresses: listOf(ADDRESS, NAMES_MAX),
-  gateway: z.nullable(ADDRESS),
+  addresses: listOf(IP, NAMES_MAX),
+  gateway: z.nullable(IP),
   /** What it ran when the backup was made. */
   workload: z.object({
     units: listOf(z.string().check(z.regex(UNIT_NAME)), NAMES_MAX),
     ports: listOf(z.string().check(z.regex(/^(tcp|udp)\/\d{1,5}$/)), NAMES_MAX),
-    containers: z.optional(COUNT),
+    containers: z.exactOptional(COUNT),
   }),
   traits: SOURCE_TRAITS,
+  /** How it boots without a network, where no DHCP server answers. */
+  trial: z.object({
+    address: IP,
+    mac: z.string().check(z.regex(/^[\da-f]{2}(:[\da-f]{2}){5}$/)),
+    innerInterface: z.string().check(z.regex(INNER_INTERFACE)),
+    staticNetwork: z.exactOptional(
+      z.object({ prefix: COUNT, gateway: z.exactOptional(IP), dns: z.readonly(listOf(IP, 64)) }),
+    ),
+  }),
 });
 
 const PROGRAM = z.object({

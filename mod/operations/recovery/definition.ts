@@ -1,4 +1,5 @@
 /** Collects from the cluster's files what a new pair must know about a service. Pure. @module */
+import { ProblemError } from "../../base/problem/problem.ts";
 import {
   DEFINITION_FORMAT,
   NAMES_MAX,
@@ -7,15 +8,18 @@ import {
   type ServerDefinition,
   type ServiceDefinition,
 } from "../../base/recovery/definition.ts";
+import type { StaticNetwork } from "../../base/server/boot.ts";
 import { NO_TRAITS } from "../../base/server/source/traits.ts";
 import { readServerExpectations } from "../../ha/agents/server/expectations.ts";
+import { readServer } from "../../ha/agents/server/server.ts";
 import { CHECKS_FILE, parseSections, propertiesOf, readChecks } from "../../ha/mod.ts";
 import type { Draft } from "../draft.ts";
 import { resourceIn } from "../files/definitions.ts";
 import { listServiceEntries } from "../protect/cluster_file.ts";
 import { partsOfService } from "../protect/group/members.ts";
 import { readRequirements } from "../protect/outline.ts";
-import { isServer, type Plan } from "../protect/plan.ts";
+import { isCopiedServer, isServer, type Plan } from "../protect/plan.ts";
+import { keepsLease, planTrialBoot, type ServerPlan } from "../protect/server/plan.ts";
 
 /** Returns the definition for a backup. The host that makes the backup adds what it sees itself. */
 export function describeForBackup(plan: Plan, files: Draft): ServiceDefinition {
@@ -33,7 +37,8 @@ export function describeForBackup(plan: Plan, files: Draft): ServiceDefinition {
   };
 }
 
-function describeServer({ service, request }: Plan, files: Draft): ServerDefinition {
+function describeServer(plan: Plan, files: Draft): ServerDefinition {
+  const { service, request } = plan;
   const properties = Object.fromEntries(resourceIn({ files }, `server:${service.name}`) ?? []);
   const { ports = [], addresses = [] } = readServerExpectations(service, request) ?? {};
   const { gateway, network } = Object(service.details);
@@ -47,7 +52,27 @@ function describeServer({ service, request }: Plan, files: Draft): ServerDefinit
     gateway: gateways.find(isOfSameFamily) ?? null,
     workload: { units: [], ports: [...ports] },
     traits: { ...NO_TRAITS, mounts: [], devices: [] },
+    trial: planTrial(plan, properties),
   };
+}
+
+function planTrial(plan: Plan, properties: Record<string, string>): ServerDefinition["trial"] {
+  const server = readServer(plan.service.name, new Map(Object.entries(properties)));
+  if (typeof server === "string") {
+    throw new ProblemError("ha.bad-file", `server:${plan.service.name} is invalid: ${server}`);
+  }
+
+  const { address, mac, innerInterface } = server;
+  const staticNetwork = server.staticNetwork ?? findLeasedNetwork(plan);
+  const trial = { address, mac, innerInterface };
+  return staticNetwork === undefined ? trial : { ...trial, staticNetwork };
+}
+
+/** Returns what a DHCP server gives the server; undefined if it asks none. */
+function findLeasedNetwork(plan: Plan): StaticNetwork | undefined {
+  if (!isCopiedServer(plan)) return Object(plan.service.details).leasedNetwork;
+  const copied = plan as ServerPlan;
+  return keepsLease(copied) ? planTrialBoot(copied).staticNetwork : undefined;
 }
 
 function describeProgram({ service, request }: Plan, files: Draft): ProgramDefinition {

@@ -18,22 +18,20 @@ export interface CompanionRequest {
   readonly definition: ServiceDefinition;
   /** Where the service's disk is mounted. */
   readonly root: string;
-  /** Where the snapshot is mounted. */
-  readonly snapshot: string;
-  /** The directories of the snapshot that go into the backup, such as `rootfs`. */
-  readonly places: readonly string[];
+  /** The directory of the opened snapshot that becomes `/` of the backup. */
+  readonly files: string;
   /** The directory that gets the two files. */
   readonly folder: string;
 }
 
 /** Writes the inventory of a snapshot, and the definition with what only this host can see. */
 export async function writeCompanions(request: CompanionRequest): Promise<void> {
-  const { definition, snapshot, places, folder } = request;
+  const { definition, files, folder } = request;
   const server = definition.server && await observeServer(definition.server, request);
-  const contents = await writeInventory(snapshot, places, `${folder}/${INVENTORY_FILE}`);
+  const contents = await writeInventory(files, `${folder}/${INVENTORY_FILE}`);
 
   // The administrator may have grown the disk by hand.
-  const size = Math.max(definition.disk.size, capacitySync(snapshot)?.bytes ?? 0);
+  const size = Math.max(definition.disk.size, capacitySync(files)?.bytes ?? 0);
   const text = JSON.stringify({ ...definition, server, disk: { size, ...contents } }, null, 2);
   await Deno.writeTextFile(`${folder}/${DEFINITION_FILE}`, `${text}\n`, { mode: 0o600 });
 }
@@ -51,14 +49,12 @@ async function observeServer(
   const state = run && await readServerState((words) => readOutput(run, words)).catch(() => null);
   if (!state?.isBooted) return { ...server, traits };
 
-  const { units, ports, containers } = findWorkload({
-    units: state.units.filter(({ isUnwanted }) => !isUnwanted),
-    ports: state.ports,
-  });
+  // Any user may open a port for a while, so only those count that the plan has named too.
+  const found = findWorkload({ ...state, units: state.units.filter((unit) => !unit.isUnwanted) });
   const workload = {
-    units: units.slice(0, NAMES_MAX),
-    ports: ports.slice(0, NAMES_MAX),
-    containers,
+    ...found,
+    units: found.units.slice(0, NAMES_MAX),
+    ports: server.workload.ports.filter((port) => state.ports.includes(port)),
   };
   return { ...server, traits, workload };
 }

@@ -1,5 +1,6 @@
 /** Writes and reads the list of files that a backup carries. It follows no link. @module */
 import { type InventoryEntry, measureHoles, parseEntry } from "../../../base/recovery/inventory.ts";
+import { readLines } from "../../../base/text/lines.ts";
 import { HERE } from "../../ffi/abi.ts";
 import { listNames } from "../data/copy/attributes.ts";
 import { findData } from "../data/copy/contents.ts";
@@ -22,15 +23,14 @@ export interface TreeSize {
   readonly files: number;
 }
 
-/** Lists the directories `places` of a tree that does not change, and returns their size. */
+/** Lists a tree that does not change, and returns its size. */
 export async function writeInventory(
   top: string,
-  places: readonly string[],
   file: string,
 ): Promise<TreeSize> {
   const size = { bytes: 0, files: 0 };
   function* listLines(): Generator<string> {
-    for (const entries of listEntries(top, places)) {
+    for (const entries of listEntries(top)) {
       for (const entry of entries) {
         size.bytes += measureEntry(entry);
         size.files++;
@@ -47,15 +47,7 @@ export async function writeInventory(
 /** Yields the entries of an inventory. Throws at the first one that is damaged. */
 export async function* readInventory(file: string): AsyncGenerator<InventoryEntry> {
   using opened = await Deno.open(file);
-  let rest = "";
-  for await (const text of opened.readable.pipeThrough(new TextDecoderStream())) {
-    const [first = "", ...others] = text.split("\n");
-    const lines = [rest + first, ...others];
-    rest = lines.pop() ?? "";
-    if (rest.length > LINE_CHARACTERS_MAX) break;
-    for (const line of lines) yield parseEntry(line);
-  }
-  if (rest !== "") yield parseEntry(rest);
+  for await (const line of readLines(opened.readable, LINE_CHARACTERS_MAX)) yield parseEntry(line);
 }
 
 /** Returns the room that an entry takes, in whole blocks. */
@@ -94,26 +86,22 @@ export function describeFile(
 }
 
 /** Yields the entries of one directory at a time, in an order that changes little between backups. */
-function* listEntries(top: string, places: readonly string[]): Generator<InventoryEntry[]> {
+function* listEntries(top: string): Generator<InventoryEntry[]> {
   using root = Descriptor.openTop(top, top);
   const firstNames = new Map<string, string[]>();
 
-  for (const place of places) {
-    const names = decodeName(new TextEncoder().encode(place)).split("/");
-    using start = root.openDirectory(names) ?? root.reportMissing(place);
-    for (const { directory, path, listing } of listTree(start, undefined, names)) {
-      const entries: InventoryEntry[] = [];
-      for (const [name, status] of parseListing(listing)) {
-        if (name === SELF || status.type === HERE.S_IFDIR) continue;
-        using file = directory.openEntry(name) ?? directory.reportMissing(name);
-        const entry = describeFile(file, [...path, name]);
+  for (const { directory, path, listing } of listTree(root)) {
+    const entries: InventoryEntry[] = [];
+    for (const [name, status] of parseListing(listing)) {
+      if (name === SELF || status.type === HERE.S_IFDIR) continue;
+      using file = directory.openEntry(name) ?? directory.reportMissing(name);
+      const entry = describeFile(file, [...path, name]);
 
-        const sameAs = firstNames.get(status.id);
-        if (sameAs === undefined && status.hasOtherNames) firstNames.set(status.id, entry.path);
-        entries.push(sameAs === undefined ? entry : { ...entry, sameAs });
-      }
-      yield [...entries, describeFile(directory, path)];
+      const sameAs = firstNames.get(status.id);
+      if (sameAs === undefined && status.hasOtherNames) firstNames.set(status.id, entry.path);
+      entries.push(sameAs === undefined ? entry : { ...entry, sameAs });
     }
+    yield [...entries, describeFile(directory, path)];
   }
 }
 
