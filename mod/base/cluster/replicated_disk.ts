@@ -152,6 +152,8 @@ export interface ReplicatedDisk extends DiskCopies, CopyFacts {
   readonly sectorBytes?: number;
   /** Present while it is the kept copy of a whole server. Version 0.4.0 ignores and drops it. */
   readonly copyOf?: CopyOrigin | undefined;
+  /** Present if its file system lies in a pool with snapshots. `size` then includes their room. */
+  readonly hasPool?: true;
 }
 
 /** Default field values for a replicated disk in its normal state. */
@@ -260,6 +262,7 @@ export function parseDisk(bytes: Uint8Array): ReplicatedDisk | null {
     ...(found.inPlace !== undefined && { inPlace: found.inPlace }),
     ...(isSectorSize(found.sectorBytes) && { sectorBytes: found.sectorBytes }),
     ...(isCopyOrigin(found.copyOf) && { copyOf: found.copyOf }),
+    ...(found.hasPool === true && { hasPool: true }),
     ...(isBetween(found.replacedAt, 0) && { replacedAt: Number(found.replacedAt) }),
     ...(found.unconfirmed === true && { current: [], lastCurrent: current }),
   };

@@ -51,6 +51,18 @@ export const DISK_PROBLEMS = {
     status: 404,
     exit: EXIT.failed,
   },
+  "storage.snapshots-unavailable": {
+    title: "Cannot use snapshots for this service",
+    remedy: "see docs/snapshots.md",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "storage.snapshot-refused": {
+    title: "Cannot take the snapshot",
+    remedy: "do that, and run the command again; pentad snapshot list shows the snapshots",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "storage.snapshot-elsewhere": {
     title: "Cannot use the snapshot on this host",
     remedy: "migrate the guest to the host that has it, or choose another snapshot",

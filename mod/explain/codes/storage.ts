@@ -83,6 +83,14 @@ export const STORAGE: Explanations = {
     "nothing was changed",
     "the volume was deleted, or the snapshot was interrupted before both nodes had it",
   ],
+  "storage.snapshots-unavailable": [
+    "nothing was changed",
+    "the service has a plain disk or none, or its disk is not mounted on any host",
+  ],
+  "storage.snapshot-refused": [
+    "the service keeps running, and keeps its other snapshots",
+    "the name is taken, or the disk could not keep one more snapshot whatever the service writes",
+  ],
   "storage.snapshot-elsewhere": [
     "nothing was changed, and a guest that runs keeps running",
     "this host was away when the snapshot was taken, or its copy has been replaced since",

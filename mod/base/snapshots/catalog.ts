@@ -1,0 +1,38 @@
+/**
+ * The snapshots of a replicated disk, as its catalog lists them. The catalog is on the disk itself,
+ * so every copy has it, and a host without a majority can change it. Pure.
+ *
+ * @module
+ */
+
+/** Says why a snapshot was taken, which decides how long it is kept. */
+export type SnapshotOrigin =
+  /** pentad takes these every hour, and thins them out. */
+  | "schedule"
+  /** An administrator or `service unmanage` has asked for it. */
+  | "request"
+  /** It holds the state that a restore has replaced. */
+  | "restore"
+  /** It exists while a backup reads it. */
+  | "backup";
+
+export interface Snapshot {
+  /** The number of its thin volume. A disk never uses a number twice. */
+  readonly id: number;
+  /** In milliseconds since the epoch. */
+  readonly takenAt: number;
+  readonly origin: SnapshotOrigin;
+  readonly name: string | null;
+}
+
+/** What a disk with snapshots holds now. */
+export interface PoolState {
+  /** The oldest comes first. */
+  readonly snapshots: readonly Snapshot[];
+  /** The size of the service's file system, which is the most that it can ever take of the pool. */
+  readonly volumeBytes: number;
+  readonly poolBytes: number;
+  readonly usedBytes: number;
+  /** The used part of the pool's metadata, from 0 to 1. */
+  readonly metadataShare: number;
+}
