@@ -6,6 +6,7 @@
  * @module
  */
 import { EXIT, type ProblemKind } from "./exit.ts";
+import { BACKUP_PROBLEMS } from "./problem_backups.ts";
 import { COPIES_PROBLEMS } from "./problem_copies.ts";
 import { CONSOLE_PROBLEMS } from "./problem_console.ts";
 import { CONTROL_PROBLEMS } from "./problem_control.ts";
@@ -448,6 +449,7 @@ export const PROBLEMS = {
   ...NOTIFY_PROBLEMS,
   ...DRILL_PROBLEMS,
   ...OPERATION_PROBLEMS,
+  ...BACKUP_PROBLEMS,
   ...COPIES_PROBLEMS,
   ...CONSOLE_PROBLEMS,
   ...CONTROL_PROBLEMS,

@@ -5,6 +5,7 @@
  * @module
  */
 import { isProblemCode, PROBLEMS } from "../../base/problem/problem.ts";
+import { BACKUPS } from "./backups.ts";
 import { CLUSTER_FILE } from "./cluster_file.ts";
 import { CONFIG } from "./config.ts";
 import { CONSOLE } from "./console.ts";
@@ -26,6 +27,7 @@ import { STORAGE } from "./storage.ts";
 
 /** All explanations, keyed by code. */
 export const EXPLANATIONS: Explanations = {
+  ...BACKUPS,
   ...CLUSTER_FILE,
   ...CONSOLE,
   ...CONTROL,

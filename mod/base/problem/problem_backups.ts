@@ -1,0 +1,71 @@
+/** Errors related to the backups of services. `problem.ts` merges them into the error registry. @module */
+import { EXIT, type ProblemKind } from "./exit.ts";
+
+export const BACKUP_PROBLEMS = {
+  "backup.no-restic": {
+    title: "Cannot use the repository without restic",
+    remedy: "install the package restic on both hosts",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "backup.wrong-password": {
+    title: "Cannot open the repository with that password",
+    remedy: "give the repository's password with --password-file",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "backup.no-repository": {
+    title: "Cannot find a repository there",
+    remedy: "check the location, and that its file system is mounted",
+    status: 404,
+    exit: EXIT.notFound,
+  },
+  "backup.unreachable": {
+    title: "Cannot reach the repository",
+    remedy: "check that its server runs, and that both hosts can reach it",
+    status: 502,
+    exit: EXIT.failed,
+  },
+  "backup.unknown-host": {
+    title: "Cannot trust the repository's server",
+    remedy: "find out why its SSH host key is not the known one",
+    status: 502,
+    exit: EXIT.unsafe,
+  },
+  "backup.denied": {
+    title: "Cannot use the repository with that login",
+    remedy: "check the key or the variables, and that the account may write there",
+    status: 502,
+    exit: EXIT.failed,
+  },
+  "backup.full": {
+    title: "Cannot write to the repository, because it is full",
+    remedy: "make room there, or keep fewer backups",
+    status: 507,
+    exit: EXIT.failed,
+  },
+  "backup.locked": {
+    title: "Cannot use the repository while another program has locked it",
+    remedy: "wait for that program; the lock of one that has died expires after 30 minutes",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "backup.damaged": {
+    title: "Cannot read the repository, because it is damaged",
+    remedy: "run restic check --read-data and follow its advice, or begin a new repository",
+    status: 502,
+    exit: EXIT.failed,
+  },
+  "backup.incomplete": {
+    title: "Cannot read every file of the service",
+    remedy: "look for disk errors in the kernel's log; the earlier backups still count",
+    status: 500,
+    exit: EXIT.failed,
+  },
+  "backup.failed": {
+    title: "Cannot complete the work on the repository",
+    remedy: "remove the cause, and try again",
+    status: 500,
+    exit: EXIT.failed,
+  },
+} as const satisfies Readonly<Record<string, ProblemKind>>;
