@@ -11,6 +11,7 @@ import { Client } from "./client.ts";
 import { provideDebianRoot } from "./debian_root.ts";
 import { Rack } from "../../support/rack.ts";
 import { NEW_IDS, NEW_LOCALE, OLD_ZONE } from "./differences.ts";
+import { INSTALL_MAPPER, Mapper } from "./mapper/mapper.ts";
 import { Repository, USE_REPOSITORY } from "./repository.ts";
 import { INSTALL_DRBD, SharedDisks } from "./shared_disk.ts";
 
@@ -35,6 +36,8 @@ export interface BedOptions {
   readonly moreHosts?: readonly string[];
   readonly disks?: number;
   readonly diskMib?: number;
+  /** Gives the hosts a device mapper, without which their disks have no snapshots. */
+  readonly hasMapper?: boolean;
   readonly hostDiskGib?: number;
   /** Returns shell lines that run on a host before each of its boots. */
   readonly prepareBoot?: (host: string, rack: Rack) => string;
@@ -75,6 +78,7 @@ export class Bed {
   readonly #transcript: string[] = [];
   readonly #lastActive = new Map<Service, Node>();
   #client: Client | null = null;
+  #mapper: Mapper | null = null;
   #turn: Promise<unknown> = Promise.resolve();
 
   private constructor(rack: Rack, root: string, options: BedOptions) {
@@ -109,10 +113,22 @@ export class Bed {
     return this.#client ??= new Client(this.rack.host("client"));
   }
 
+  get hasMapper(): boolean {
+    return this.#options.hasMapper === true;
+  }
+
+  get mapper(): Mapper {
+    return this.#mapper ?? assert.fail("This bed needs the option hasMapper");
+  }
+
   /** Forms the cluster from the package `deb`. The services run, but are not protected yet. */
   async open(deb: string, services: readonly Service[]): Promise<void> {
     const { rack } = this;
     await this.#disk.open();
+    if (this.hasMapper) {
+      this.#disk.letGrow();
+      this.#mapper = await Mapper.start(rack);
+    }
     this.givePackage(deb);
     await finishAll([...HOSTS, ...this.#options.moreHosts ?? []].map(async (host) => {
       await this.boot(host, this.#scriptDifferences(host === "nodeB"));
@@ -203,6 +219,7 @@ export class Bed {
     return this.rack.boot(
       host,
       `${this.#disk.attachment}
+      ${this.hasMapper ? INSTALL_MAPPER : ""}
       ${this.#options.prepareBoot?.(host, this.rack) ?? ""}
       ${prepare}
       mkdir -p /var/log/journal; mount --make-rshared /; target=multi-user.target`,
@@ -212,6 +229,8 @@ export class Bed {
 
   async cutPower(node: Node): Promise<void> {
     this.#outages[node].push(performance.now());
+    this.rack.host(node).freeze();
+    await this.#mapper?.cutPower(node);
     await this.rack.cutPower(node, this.#disk.mounts);
     await this.#disk.release(node);
   }
@@ -320,6 +339,7 @@ export class Bed {
 
   async close(): Promise<void> {
     await this.#client?.close();
+    await this.#mapper?.close();
     await this.rack.close();
     await this.#disk.close();
   }

@@ -19,6 +19,17 @@ $1 peer-device name:$disk volume:0 $peer"
 }
 describe_all() { for disk in */; do disk=${disk%/}; describe exists "$self"; done; echo "exists -"; }
 announce() { for file in *.events; do describe change "${file%.events}" >> "$file"; done; }
+# Where the bed offers the device's image, the device grows to the volume, less DRBD's metadata.
+fit() {
+  read -r minor < "$disk/minor"
+  bytes=$(stat -c %s "/var/lib/pentad-disks/$disk.img") || return
+  if [ -e "$minor.img" ]; then
+    truncate -s ">$(((bytes / 4096 - 9 - (bytes + 134217727) / 134217728) * 4096))" "$minor.img"
+    perl -e 'open(F, "+<", $ARGV[0]) && ioctl(F, 0x4C07, 0) or die $!' "/dev/drbd$minor"
+    bytes=$(stat -c %s "$minor.img")
+  fi
+  echo $((bytes / 512)) > "/sys/block/drbd$minor/size"
+}
 refuse() { echo "State change failed: $1" >&2; exit 11; }
 
 case "${0##*/} $1" in
@@ -28,7 +39,7 @@ esac
 case "${0##*/} $*" in
   modinfo*drbd) exit 1 ;;
   losetup*--show*) echo "$disk" ;;
-  "blockdev --getsize64"*) stat -c %s "$disk" ;;
+  "blockdev --getsize64"*) perl -e 'open(F, $ARGV[0]) or die $!; print sysseek(F, 0, 2) + 0, "\n"' "$disk" ;;
   *"events2 --now") describe_all ;;
   *"events2 --now"*) describe exists "$self"; echo "exists -" ;;
   *events2) : > "$self.events"; describe_all; exec tail -n +1 -f "$self.events" ;;
@@ -36,6 +47,7 @@ case "${0##*/} $*" in
   "drbdadm adjust"*)
     mkdir -p "$disk"
     sed -nE '/device/ { s/.*(minor |drbd)([0-9]+).*/\2/p; q }' "/etc/drbd.d/$disk.res" 1<> "$disk/minor"
+    [ ! -e "$(cat "$disk/minor").img" ] || fit
     : >> "$self.events" > "$disk/$self.up"; announce ;;
   *new-current-uuid*) : > "$disk/synced"; announce ;;
   "drbdadm primary"*)
@@ -50,9 +62,7 @@ case "${0##*/} $*" in
   "drbdadm role"*) echo "$(role "$self")/Secondary" ;;
   "drbdadm sh-dev"*) echo "/dev/drbd$minor" ;;
   drbdadm*verify*) printf "change peer-device name:$disk replication:%s\n" VerifyS Established >> "$self.events" ;;
-  drbdadm*resize*)
-    read -r minor < "$disk/minor"
-    echo $(($(stat -c %s "/var/lib/pentad-disks/$disk.img") / 512)) > "/sys/block/drbd$minor/size" ;;
+  drbdadm*resize*) fit ;;
   "drbdsetup status"*) echo out-of-sync:0 ;;
   "drbdsetup down"*)
     [ "$(systemctl is-system-running)" = stopping ] || rm -f "$disk/synced"

@@ -49,6 +49,13 @@ export class SharedDisks {
     }
   }
 
+  /** Lets each device grow with the volume that pentad makes for it, instead of keeping its size. */
+  letGrow(): void {
+    for (const [at, image] of this.#images.entries()) {
+      Deno.linkSync(image, `${this.#state}/${FIRST_MINOR + at}.img`);
+    }
+  }
+
   /** Shell lines that show the devices to a host that boots. */
   get attachment(): string {
     const devices = this.#devices.map((device, at) => {
