@@ -140,6 +140,15 @@ export interface MountedExt4 {
   readonly ignoresErrors: boolean;
 }
 
+/** `source` is the device that holds a replicated disk's file system. */
+export type Activation = { readonly source: string } | { readonly why: string };
+
+/** Activates the pool of a disk with snapshots. The disk's demotion takes that back. */
+export interface PoolPort {
+  /** A plain disk is its own source. */
+  activate(device: string, limitMs: Millis, done: (outcome: Activation) => void): void;
+}
+
 /** Reads what ext4 has recorded about its own errors. */
 export interface Ext4Port {
   /** Answers false for a device that cannot be read, whose mount then says why. */
@@ -157,6 +166,7 @@ export interface ProcessPort {
   readonly places: AgentPlaces;
   readonly mounts?: MountPort;
   readonly ext4?: Ext4Port;
+  readonly pools?: PoolPort;
   readonly pause?: PausePort;
   /** Starts the resource in its own session; on failure, returns the reason. */
   start(spec: ProcessSpec, done: (failure: string | null) => void): void;

@@ -33,4 +33,28 @@ export const COPIES_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "storage.pool-damaged": {
+    title: "Cannot use a disk with snapshots: its records are damaged",
+    remedy: "do not run e2fsck or mkfs on the device; try the other host, or restore a backup",
+    status: 500,
+    exit: EXIT.failed,
+  },
+  "storage.pool-inactive": {
+    title: "Cannot activate a disk with snapshots on this host",
+    remedy: "the host needs the package dmsetup and the kernel's module dm-thin-pool; see dmesg",
+    status: 500,
+    exit: EXIT.failed,
+  },
+  "storage.pool-full": {
+    title: "Cannot find room for that on the disk",
+    remedy: "remove snapshots that you no longer need, or add room with pentad disk grow",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "storage.pool-read-only": {
+    title: "Cannot change the snapshots: the kernel has made their pool read-only",
+    remedy: "add room with pentad disk grow, and restart the service, which checks the pool",
+    status: 500,
+    exit: EXIT.failed,
+  },
 } as const satisfies Readonly<Record<string, ProblemKind>>;

@@ -11,6 +11,7 @@ import type { NewServerVerbs } from "../server/create/verbs.ts";
 import type { GuestServerVerbs } from "../server/guest.ts";
 import type { SourceVerbs } from "../server/source/verbs.ts";
 import type { ServerStart } from "../server/boot.ts";
+import type { PoolVerbs } from "../snapshots/verbs.ts";
 import type {
   PackageQuery,
   ReplicatedFiles,
@@ -28,6 +29,15 @@ export interface DiskCopy {
   /** `place` is relative to the root of the disk. */
   readonly directories: readonly { readonly path: string; readonly place: string }[];
   readonly pass: CopyPass;
+}
+
+export interface DiskFormat {
+  readonly device: string;
+  readonly inodes: number;
+  readonly isZeroed?: boolean;
+  readonly isInFiles?: boolean;
+  /** If given, the disk gets a pool for snapshots, and a file system of this size in it. */
+  readonly volumeBytes?: number;
 }
 
 export interface TreeMeasures {
@@ -76,12 +86,11 @@ export interface DatabaseDirectory {
 
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
 export interface DataVerbs
-  extends SourceVerbs, ComparisonVerbs, GuestServerVerbs, NewServerVerbs, InPlaceVerbs {
+  extends SourceVerbs, ComparisonVerbs, GuestServerVerbs, NewServerVerbs, InPlaceVerbs, PoolVerbs {
   "start-server"(request: ServerStart): number;
-  "format-disk"(
-    request: { device: string; inodes: number; isZeroed?: boolean; isInFiles?: boolean },
-  ): void;
-  "grow-file-system"(request: { root: string; device: string }): void;
+  "format-disk"(request: DiskFormat): void;
+  /** On a disk with snapshots, the file system grows to `volumeBytes`, or as far as the pool allows. */
+  "grow-file-system"(request: { root: string; device: string; volumeBytes?: number }): void;
   "delete-volume"(request: { disk: string; volume: string; root: string }): void;
   "copy-to-disk"(request: DiskCopy): void;
   "measure-trees"(request: { paths: readonly string[] }): readonly TreeMeasures[];

@@ -25,14 +25,20 @@ export interface Snapshot {
   readonly name: string | null;
 }
 
-/** What a disk with snapshots holds now. */
-export interface PoolState {
-  /** The oldest comes first. */
-  readonly snapshots: readonly Snapshot[];
-  /** The size of the service's file system, which is the most that it can ever take of the pool. */
-  readonly volumeBytes: number;
+/** How full a pool is. */
+export interface PoolUsage {
   readonly poolBytes: number;
   readonly usedBytes: number;
   /** The used part of the pool's metadata, from 0 to 1. */
   readonly metadataShare: number;
+}
+
+/** What a disk with snapshots holds now. */
+export interface PoolState extends PoolUsage {
+  /** The oldest comes first. */
+  readonly snapshots: readonly Snapshot[];
+  /** The size of the service's file system, which is the most that it can ever take of the pool. */
+  readonly volumeBytes: number;
+  /** What retention has to remember across a takeover. The pool does not read it. */
+  readonly notes: string;
 }

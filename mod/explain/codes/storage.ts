@@ -99,6 +99,22 @@ export const STORAGE: Explanations = {
     "the guest and its volumes are unchanged",
     "each volume takes room on both hosts, and one of their pools has too little",
   ],
+  "storage.pool-damaged": [
+    "the service does not start on this host; pentad has neither mounted nor changed the disk",
+    "a program has written to the replicated device itself, or the disk below it has lost data",
+  ],
+  "storage.pool-inactive": [
+    "the service does not start on this host, and its data is unchanged",
+    "the host has booted a kernel without dm-thin, or something still has the file system open",
+  ],
+  "storage.pool-full": [
+    "nothing was changed, and the service keeps running",
+    "the snapshots and the service's files share the disk, and have filled it",
+  ],
+  "storage.pool-read-only": [
+    "the snapshots are kept, but the service's writes may fail",
+    "the pool's metadata is full, or the disk has reported an error",
+  ],
   "storage.volume-busy": [
     "nothing was changed, and whatever uses the volume keeps running",
     "only one node can write to a volume, and a guest or a task of Proxmox VE has it open",

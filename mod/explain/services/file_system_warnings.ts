@@ -3,7 +3,7 @@ import { FS_CHECKING, FS_ERRORS, FS_UNREPAIRED } from "../../base/problem/runnin
 import type { ResourceStatus } from "../../node/view.ts";
 import type { Warning } from "../warning.ts";
 
-const UNREPAIRED = new RegExp(`${FS_UNREPAIRED} (/dev/drbd\\d+)`);
+const UNREPAIRED = new RegExp(`${FS_UNREPAIRED} (/dev/drbd\\d+|/dev/mapper/[\\w.]+\\.live)`);
 
 /** Returns the warning that replaces all others about a resource; null unless its file system is damaged. */
 export function warnOfFileSystem(

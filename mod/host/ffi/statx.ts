@@ -13,7 +13,8 @@ const STATX_TYPE_NLINK_INO = 0x105;
 const STATX_CTIME = 0x80;
 /** `struct statx` has the same layout on all architectures. */
 const STATX_BYTES = 256;
-const OFFSETS = { links: 16, mode: 28, inode: 32, ctime: 96, major: 136, minor: 140 } as const;
+const OFFSETS = { links: 16, mode: 28, inode: 32, ctime: 96, special: 128, device: 136 } as const;
+const S_IFBLK = 0o060000;
 
 const SYMBOLS = {
   // int statx(int dirfd, const char *path, int flags, unsigned int mask, struct statx *buf);
@@ -26,6 +27,8 @@ export interface Inode {
   readonly type: "directory" | "file" | "other";
   /** How many names it has; none if it has been deleted. */
   readonly names: number;
+  /** The number of the device, if the file is the node of a block device. */
+  readonly blockDevice?: number;
 }
 
 const bytes = new Uint8Array(STATX_BYTES);
@@ -37,15 +40,19 @@ export function identifyFile(path: string): Inode | null {
   const flags = AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
   const { statx } = library ??= openLibc(SYMBOLS);
   if (statx(AT_FDCWD, cString(path), flags, STATX_TYPE_NLINK_INO, bytes) !== 0) return null;
-  const major = BigInt(view.getUint32(OFFSETS.major, true));
-  const minor = BigInt(view.getUint32(OFFSETS.minor, true));
   const links = view.getUint32(OFFSETS.links, true);
   const format = view.getUint16(OFFSETS.mode, true) & S_IFMT;
-  return {
-    id: `${makeDevice(major, minor)}:${view.getBigUint64(OFFSETS.inode, true)}`,
+  const inode: Inode = {
+    id: `${readDevice(OFFSETS.device)}:${view.getBigUint64(OFFSETS.inode, true)}`,
     type: format === S_IFDIR ? "directory" : format === S_IFREG ? "file" : "other",
     names: format === S_IFDIR ? Math.min(1, links) : links,
   };
+  if (format !== S_IFBLK) return inode;
+  return { ...inode, blockDevice: Number(readDevice(OFFSETS.special)) };
+}
+
+function readDevice(at: number): bigint {
+  return makeDevice(BigInt(view.getUint32(at, true)), BigInt(view.getUint32(at + 4, true)));
 }
 
 /**

@@ -5,19 +5,43 @@ import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 
 assert.equal(Deno.pid, 1, "this program replaces /dev, so only abandon_test.ts may start it");
+// A tmpfs stands in for the file system of a pool, two mappings above the disk.
 await must(
   "sh",
   "-ec",
-  "mount -t tmpfs none /dev; mknod /dev/null c 1 3; mount -t tmpfs none /proc/fs",
+  `mount -t tmpfs none /dev; mknod /dev/null c 1 3; mount -t tmpfs none /proc/fs
+  mknod /dev/drbd0 b 147 0; mknod /dev/pool b 253 300; mknod /dev/other b 253 44
+  mkdir /dev/live; mount -t tmpfs none /dev/live; cp /bin/sh /dev/live; live=$(mountpoint -d /dev/live)
+  mount -t tmpfs none /sys/dev/block; cd /sys/dev/block
+  mkdir -p 147:0/holders/pool 253:300/holders/live $live/holders
+  echo 253:300 > 147:0/holders/pool/dev; echo $live > 253:300/holders/live/dev`,
 );
 
-const args = ["-c", "exec 3> /dev/drbd0; echo; exec sleep 1000"];
-const user = new Deno.Command("sh", { args, stdout: "piped" }).spawn();
-await user.stdout.getReader().read();
+/** Returns a process that has printed a line, and then waits for its input. */
+async function start(program: string, ...args: string[]): Promise<Deno.ChildProcess> {
+  const child = new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
+  await child.stdout.getReader().read();
+  return child;
+}
+
+/** The flag is O_PATH, which opens a node without its driver. */
+function holdNode(path: string): Promise<Deno.ChildProcess> {
+  const script = 'sysopen F, $ARGV[0], 010000000 or die; syswrite STDOUT, "\\n"; <STDIN>';
+  return start("perl", "-e", script, path);
+}
+
+const users = [
+  await holdNode("/dev/drbd0"),
+  await holdNode("/dev/pool"),
+  await start("sh", "-c", "exec 3> /dev/live/file; echo; read _"),
+  await start("/dev/live/sh", "-c", "echo; read _"),
+];
+const bystander = await holdNode("/dev/other");
+const statusFiles = users.map(({ pid }) => `/proc/${pid}/status`).join(" ");
 
 // SIGKILL stays pending until the process has been reaped, which also resets its count of threads.
 const drbdsetup = `#!/bin/sh
-grep -Pzqs 'Threads:\\t1\\n(?s).*ShdPnd:\\t0+\\n' /proc/${user.pid}/status && echo alive >> /dev/calls
+grep -Pzqs 'Threads:\\t1\\n(?s).*ShdPnd:\\t0+\\n' ${statusFiles} && echo alive >> /dev/calls
 echo "$*" >> /dev/calls
 [ "$1" != "$(cat /dev/failing)" ]
 `;
@@ -36,5 +60,7 @@ async function abandon({ nfsThreads = 0, failing = "" }): Promise<string> {
 
 assert.equal(await abandon({ nfsThreads: 8 }), "refused");
 assert.equal(await abandon({}), "detach 0 --force\nresume-io 0\n");
-assert.equal((await user.status).signal, "SIGKILL");
+for (const user of users) assert.equal((await user.status).signal, "SIGKILL");
+await bystander.stdin.close();
+assert.ok((await bystander.status).success);
 assert.equal(await abandon({ failing: "detach" }), "detach 0 --force\nrefused");

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { ResourceId } from "../../../base/id.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { OperationResult, ProcessHealth, ProcessPort } from "../../../host/ports.ts";
 import type { DiskAction } from "../action.ts";
@@ -33,6 +34,8 @@ import {
 export class DiskDriver implements KindDriver<DiskAction> {
   readonly #processes: ProcessPort;
   readonly #drbd: Drbd;
+  /** The disks whose cleanup record is known to have this version's demotion. */
+  readonly #renewed = new Set<ResourceId>();
 
   constructor(processes: ProcessPort) {
     this.#processes = processes;
@@ -88,11 +91,24 @@ export class DiskDriver implements KindDriver<DiskAction> {
   }
 
   monitor(spec: MonitorSpec<DiskAction>, done: (health: ProcessHealth) => void): void {
+    this.#renewRecord(spec);
     this.#look(spec, (result) => {
       if (isAbsent(result)) return done({ state: "stopped" });
       if (result.status !== 0) return done(unchecked(`has no result: ${wordsOf("role", result)}`));
       done({ state: isWriter(result) ? "running" : "stopped" });
     });
+  }
+
+  /** A disk may gain a pool while it runs, and the demotion of an older version would then fail. */
+  #renewRecord({ id, action }: StartSpec<DiskAction>): void {
+    const note = this.#renewed.has(id) ? null : this.#processes.note(id);
+    if (!note) return;
+    try {
+      this.#processes.amend({ id, note, undo: [this.#drbd.demotion(action.disk)] });
+      this.#renewed.add(id);
+    } catch {
+      // The run directory is full. The next monitor tries again.
+    }
   }
 
   #look({ id, action, timeoutMs }: StartSpec<DiskAction>, done: (role: OperationResult) => void) {

@@ -5,6 +5,7 @@
  * @module
  */
 import { ALREADY_WRITER, ASK_COMMAND, PROMOTION } from "../../../base/cluster/replicated_disk.ts";
+import { POOLS_FOLDER, RELEASE_POOL } from "../../../base/snapshots/mappings.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { OperationResult, ProcessPort, Undo } from "../../../host/ports.ts";
 import { type Done, type StartSpec } from "../agent_driver.ts";
@@ -47,6 +48,10 @@ const DRBD = 'drbd() { drbdadm "$1" "$2" && return; failure=$?; ' +
   '[ -n "$minor" ] || return $failure; ' +
   'if [ "$1" = sh-dev ]; then echo "/dev/drbd$minor"; else drbdsetup "$1" "$minor"; fi; }; ';
 
+/** Removes the mappings of the disk's pool, if it has one. Whether that was enough, DRBD then says. */
+const LEAVE_POOL = `[ -d ${POOLS_FOLDER} ] && device=$(drbd sh-dev "$2") && ` +
+  `[ -e "${POOLS_FOLDER}/\${device#/dev/}.main.lock" ] && release_pool "$device"; `;
+
 /** Returns the command that prints a disk's role on this node. */
 export function roleOf(disk: string): readonly string[] {
   return ["sh", "-c", `${DRBD}drbd "$1" "$2"`, "sh", "role", disk];
@@ -54,16 +59,20 @@ export function roleOf(disk: string): readonly string[] {
 
 /**
  * Returns a shell script that retries `drbd $1 $2` for a few seconds, as long as its exit status
- * is listed in `again`. A status listed in `fine` counts as success.
+ * is listed in `again`. A status listed in `fine` counts as success. `first` precedes each attempt.
  */
-export function untilDone(again: readonly Status[], fine: readonly Status[] = []): string {
+export function untilDone(
+  again: readonly Status[],
+  fine: readonly Status[] = [],
+  first = "",
+): string {
   const cases = [
     ...fine.map((each) => `${STATUS[each]}) break ;; `),
     ...again.map((each) => {
       return `${STATUS[each]}) [ "$tries" -gt 0 ] && sleep 0.2 || exit "$status" ;; `;
     }),
   ];
-  return `${DRBD}tries=10; until drbd "$1" "$2"; do status=$?; tries=$((tries - 1)); ` +
+  return `${DRBD}tries=10; until ${first}drbd "$1" "$2"; do status=$?; tries=$((tries - 1)); ` +
     `case $status in ${cases.join("")}*) exit "$status" ;; esac; done; `;
 }
 
@@ -143,7 +152,7 @@ export class Drbd {
 export function changeOf(verb: "primary" | "secondary", disk: string): readonly string[] {
   const script = verb === "primary"
     ? untilDone(["notReady", "busy", "unusable"])
-    : untilDone(["busy"], ["undefined", "notReady"]);
+    : RELEASE_POOL + untilDone(["busy"], ["undefined", "notReady"], LEAVE_POOL);
   return ["sh", "-c", script, "sh", verb, disk];
 }
 

@@ -16,7 +16,7 @@ import { agentPath, failureOf, forcedParameters, healthOf, isCertainlyDown } fro
 import { isNeverStarted, isRefusal, type OcfCall, ocfEnvironment, verdictOf } from "./ocf.ts";
 import { advisedTimeout, isPromotable, type OcfMetadata, parameterDoubts } from "./metadata.ts";
 import { misspelled, parseMetadata, pidFileOf } from "./metadata.ts";
-import { findOwnMount, isServiceMount, OWN_MOUNT_METADATA } from "./own_mount.ts";
+import { findOwnMount, findServiceDisk, isServiceMount, OWN_MOUNT_METADATA } from "./own_mount.ts";
 import { agentCommand, engineOf, ENGINES, findBuiltInAgent, pidFile } from "./promotable.ts";
 import { showUnits } from "../systemd/systemd_driver.ts";
 
@@ -26,6 +26,8 @@ import { showUnits } from "../systemd/systemd_driver.ts";
  */
 const TIMEOUT_MS: Millis = 20_000;
 const METADATA_TIMEOUT_MS: Millis = 30_000;
+/** A pool whose metadata must be checked first takes the longest. */
+const ACTIVATION_MS: Millis = 120_000;
 
 type Operate = (result: OperationResult) => void;
 
@@ -71,22 +73,41 @@ export class OcfDriver implements KindDriver<OcfAction> {
       if (engine !== null) return this.#databases.start(spec, engine, done);
       this.#judge(spec, (fault) => {
         if (fault !== null) return done(fault);
-        this.#fileSystems.start(spec, {
-          mount: (next) => this.#start(spec, metadata, next),
-          unmount: (next) => this.stop(spec, null, next),
-        }, done);
+        this.#activate(spec, (active) => {
+          if ("why" in active) return done(active);
+          this.#fileSystems.start({ ...spec, action: active }, {
+            mount: (next) => this.#start(spec, { metadata, active }, next),
+            unmount: (next) => this.stop(spec, null, next),
+          }, done);
+        });
       });
     });
   }
 
-  #start(spec: Starting<OcfAction>, metadata: OcfMetadata, done: Done): void {
+  /** If a service's disk has snapshots, this gives the action their pool's volume as its device. */
+  #activate(spec: Starting<OcfAction>, done: (active: OcfAction | Failure) => void): void {
+    const { action } = spec;
+    const [disk, { pools }] = [findServiceDisk(action), this.#processes];
+    if (disk === null || pools === undefined) return done(action);
+    pools.activate(disk.source, spec.timeoutMs ?? ACTIVATION_MS, (outcome) => {
+      if ("why" in outcome) return done({ why: outcome.why, scope: "node" });
+      done({ ...action, parameters: { ...action.parameters, device: outcome.source } });
+    });
+  }
+
+  /** The cleanup record keeps the defined device, by which every version's keeper orders its steps. */
+  #start(
+    spec: Starting<OcfAction>,
+    { metadata, active: action }: { readonly metadata: OcfMetadata; readonly active: OcfAction },
+    done: Done,
+  ): void {
     const timeoutMs = spec.timeoutMs ?? advisedTimeout(metadata, "start") ?? TIMEOUT_MS;
     holdFor(this.#processes, { spec, undo: [this.#undoOf(spec, metadata)] }, (refused) => {
       if (refused !== null) return done(once(refused));
       this.#refused.delete(spec.id);
-      this.#tryCall("mount", { ...spec, timeoutMs }, (outcome) => {
+      this.#tryCall("mount", { ...spec, action, timeoutMs }, (outcome) => {
         if (outcome !== "declined") return done(outcome);
-        this.#run({ ...spec, operation: "start", timeoutMs }, "start", (result) => {
+        this.#run({ ...spec, action, operation: "start", timeoutMs }, "start", (result) => {
           if (isRefusal(result)) this.#refused.add(spec.id);
           done(failureOf("start", result));
         });

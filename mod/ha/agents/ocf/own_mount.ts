@@ -6,6 +6,7 @@
  * @module
  */
 import { MOUNTS_FOLDER } from "../../../base/requirements/places.ts";
+import { findPoolDevice } from "../../../base/snapshots/mappings.ts";
 import type { MountSpec } from "../../../host/ports.ts";
 import type { OcfAction } from "../action.ts";
 import { formatMetadata } from "./built_in.ts";
@@ -38,7 +39,7 @@ export function isServiceMount(action: OcfAction): boolean {
 export function findServiceDisk(action: OcfAction): Omit<MountSpec, "id"> | null {
   if (action.provider !== "heartbeat" || action.type !== "Filesystem") return null;
   const { device: source = "", directory: target = "", fstype } = action.parameters;
-  const isDisk = fstype === "ext4" && /^\/dev\/drbd\d+$/.test(source);
+  const isDisk = fstype === "ext4" && /^\/dev\/drbd\d+$/.test(findPoolDevice(source) ?? source);
   return isDisk && isOwn(target) ? { type: "ext4", source, target } : null;
 }
 

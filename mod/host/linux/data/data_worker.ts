@@ -23,6 +23,7 @@ import { repairSkippedUpdates } from "../packages/repair.ts";
 import { keepRestorePoint, revertPackagedFiles } from "../packages/restore_point.ts";
 import { listServicePackages } from "../packages/service_packages.ts";
 import { findSkippedUpdates } from "../packages/skipped_updates.ts";
+import { POOL_HANDLERS } from "../pool/handlers.ts";
 import {
   adoptVolumes,
   copyVolumes,
@@ -50,6 +51,7 @@ import type { VerbHandlers } from "./verb_handlers.ts";
 import { DataWorkerError } from "./worker_call.ts";
 
 const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
+  ...POOL_HANDLERS,
   "format-disk": formatDisk,
   "grow-file-system": growFileSystem,
   "delete-volume": deleteVolume,

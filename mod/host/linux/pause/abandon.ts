@@ -7,9 +7,10 @@
  *
  * @module
  */
-import { identifyFile } from "../../ffi/statx.ts";
+import { identifyFile, makeDevice } from "../../ffi/statx.ts";
 import { SIGKILL } from "../../ffi/pidfd.ts";
 import { listDescriptors } from "../data/references.ts";
+import { locateInSysfs } from "../disk/device_paths.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { readableText } from "../fs/readable.ts";
 import { lookAtAll } from "../process/proc.ts";
@@ -18,8 +19,6 @@ import { signal } from "../process/process_tracker.ts";
 import type { RunPaths } from "../process/run_directory.ts";
 import { outputOf } from "../system/command.ts";
 
-const DRBD_MAJOR_HEX = "93";
-
 /** Kills the device's users apart from the daemon, and fails its requests. Throws if it must not. */
 export async function abandonDisk(minor: number, paths: RunPaths): Promise<void> {
   if (Number(readableText("/proc/fs/nfsd/threads") ?? 0) > 0) {
@@ -27,28 +26,47 @@ export async function abandonDisk(minor: number, paths: RunPaths): Promise<void>
   }
 
   const daemon = parseInt(readableText(paths.daemonPid) ?? "");
+  const devices = listDevices(minor);
   for (const process of (await lookAtAll()).stats) {
     if ([1, Deno.pid, daemon].includes(process.pid) || process.session === 0) continue;
-    if (await usesDisk(process.pid, minor)) await signal(process, SIGKILL);
+    if (await usesDisk(process.pid, devices)) await signal(process, SIGKILL);
   }
 
   await runDrbdsetup("detach", String(minor), "--force");
   await runDrbdsetup("resume-io", String(minor));
 }
 
-async function usesDisk(pid: number, minor: number): Promise<boolean> {
-  const path = `/dev/drbd${minor}`;
-  const { rdev, dev, ino } = inMemory(path, Deno.statSync);
+/** Returns the disk's device, and all that are stacked on it, such as the volumes of its pool. */
+function listDevices(minor: number): ReadonlySet<number> {
+  const devices = new Set([inMemory(`/dev/drbd${minor}`, Deno.statSync).rdev ?? 0]);
+  for (const device of devices) {
+    const holders = `${locateInSysfs(device)}/holders`;
+    for (const { name } of inMemory(holders, Deno.readDirSync)) {
+      devices.add(parseDevice(inMemory(`${holders}/${name}/dev`, Deno.readTextFileSync), 10));
+    }
+  }
+  return devices;
+}
+
+/** Returns the number of a device that is written as `MAJOR:MINOR`, in the encoding of stat(2). */
+function parseDevice(text: string, radix: number): number {
+  const [major = 0, minor = 0] = text.split(":").map((part) => parseInt(part, radix));
+  return Number(makeDevice(BigInt(major), BigInt(minor)));
+}
+
+async function usesDisk(pid: number, devices: ReadonlySet<number>): Promise<boolean> {
   const isOnDisk = (link: string) => {
-    const id = identifyFile(`/proc/${pid}/${link}`)?.id ?? "";
-    return id.startsWith(`${rdev}:`) || id === `${dev}:${ino}`;
+    const file = identifyFile(`/proc/${pid}/${link}`);
+    return file !== null &&
+      [parseInt(file.id), file.blockDevice ?? -1].some((each) => devices.has(each));
   };
   if (["cwd", ...listDescriptors(pid).map((each) => `fd/${each}`)].some(isOnDisk)) return true;
 
   const mappings = await readProcFile(`/proc/${pid}/maps`);
-  const device = `${DRBD_MAJOR_HEX}:${minor.toString(16).padStart(2, "0")}`;
   return typeof mappings === "string" &&
-    new RegExp(`^\\S+ \\S+ \\S+ ${device} `, "m").test(mappings);
+    mappings.matchAll(/^\S+ \S+ \S+ (\S+) /gm).some(([, device = ""]) =>
+      devices.has(parseDevice(device, 16))
+    );
 }
 
 async function runDrbdsetup(...words: readonly string[]): Promise<void> {

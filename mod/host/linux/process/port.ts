@@ -29,6 +29,7 @@ import { UNREAD } from "./proc_file.ts";
 import { describeLeft, KILL_LIMIT_MS, livingOf, pause } from "./process_tracker.ts";
 import { ProcessHunt, signalAll } from "./process_tracker.ts";
 import { LINUX_EXT4 } from "../disk/ext4.ts";
+import { LINUX_POOLS } from "../pool/activation.ts";
 import { LinuxPause } from "../pause/port.ts";
 import { LinuxMounts } from "./mounts.ts";
 import { lastLine } from "./output.ts";
@@ -65,6 +66,7 @@ export type BuiltInCommand = (words: readonly string[], limitMs: Millis) => Prom
 export class LinuxProcessPort implements ProcessPort {
   readonly places: AgentPlaces;
   readonly ext4 = LINUX_EXT4;
+  readonly pools = LINUX_POOLS;
   readonly mounts: LinuxMounts;
   readonly pause: LinuxPause;
   readonly #keeper: Keeper;

@@ -1,0 +1,28 @@
+/**
+ * Plays scenes with a pool on the real device mapper, inside one lab host.
+ * The arguments are the scenes, `--`, and the command that starts this program.
+ *
+ * @module
+ */
+import assert from "node:assert/strict";
+import { Keeper } from "../../../mod/host/linux/keeper/client.ts";
+import { keeperMain } from "../../../mod/host/linux/keeper/keeper_main.ts";
+import { LinuxProcessPort } from "../../../mod/host/linux/process/port.ts";
+import { LabDisk, shell } from "./disk.ts";
+import * as everyday from "./everyday.ts";
+
+if (Deno.args[0] === "keeper") Deno.exit(await keeperMain(Deno.args));
+
+const SCENES: Record<string, (disk: LabDisk) => Promise<void>> = { ...everyday };
+const border = Deno.args.indexOf("--");
+const keeper = new Keeper({ selfCommand: Deno.args.slice(border + 1), runDirectory: "/run/pool" });
+const disk = new LabDisk(new LinuxProcessPort(keeper, {}));
+
+await shell(`grep -q cgroup2 /proc/mounts || mount -t cgroup2 none /sys/fs/cgroup
+  modprobe loop; modprobe drbd usermode_helper=/bin/true`);
+for (const name of Deno.args.slice(0, border)) {
+  const began = performance.now();
+  await (SCENES[name] ?? assert.fail(name))(disk);
+  console.log(`${name} has passed after ${Math.round((performance.now() - began) / 1000)} s`);
+}
+Deno.exit(0);
