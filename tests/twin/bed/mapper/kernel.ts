@@ -7,6 +7,9 @@ import type { Mapping } from "./mapping.ts";
 import { formatDeviceNumber, parseDeviceNumber, RawDevice } from "./raw_device.ts";
 import { type Device, parseTable, type Table } from "./table.ts";
 
+/** So a halt can also come in the middle of a copy from a snapshot. */
+const READS_PER_STEP = 16;
+
 /** The host stands still after so many further steps. */
 interface Countdown {
   steps: number;
@@ -125,20 +128,23 @@ export class Kernel {
     this.#isHalted = false;
   }
 
-  /** Passes requests on to a mapping, unless the host stands still. */
+  /** Passes requests on to a mapping, unless the host stands still. Flushes and some reads are steps. */
   #watch(mapping: Mapping): Blocks {
-    const enter = () => {
-      if (this.#isHalted) throw new MustWait();
+    let reads = 0;
+    const enter = (step: string | null = null) => {
+      const mayGoOn = step === null ? !this.#isHalted : this.mayTake(`${step} of ${mapping.name}`);
+      if (!mayGoOn) throw new MustWait();
       return mapping;
     };
     return {
       get bytes() {
         return mapping.bytes;
       },
-      read: (offset, into) => enter().read(offset, into),
+      read: (offset, into) =>
+        enter(++reads % READS_PER_STEP === 0 ? "a read" : null).read(offset, into),
       write: (offset, data) => enter().write(offset, data),
       discard: (offset, bytes) => enter().discard(offset, bytes),
-      flush: () => enter().flush(),
+      flush: () => enter("a flush").flush(),
     };
   }
 }

@@ -38,7 +38,8 @@ export class Mapper {
 
   /**
    * Halts a host's devices after so many steps, until its power is cut. Each change of the mappings
-   * has a step before and after it. Returns the step; null if {@link cancelHalt} comes first.
+   * has a step before and after it, and flushes and some reads are steps too.
+   * Returns the step; null if {@link cancelHalt} comes first.
    */
   async haltAfter(host: string, steps: number): Promise<string | null> {
     return await this.#ask("halt", host, String(steps)) || null;

@@ -47,6 +47,8 @@ async function perform(fields: readonly string[]): Promise<string> {
       return "";
   }
 
+  if (words.includes("--version")) return "the stand-in";
+
   const step = words.filter((word) => !word.startsWith("--")).join(" ").split(",")[0] ?? "";
   if (CHANGE.test(step) && !kernel.mayTake(`before ${program} ${step}`)) await NEVER;
   try {

@@ -190,7 +190,7 @@ export class ThinPool {
     this.commit();
     for (const [at, bytes] of splitRange(offset, length, chunkBytes)) {
       if (bytes === chunkBytes) this.#metadata.unmap(id, at / chunkBytes);
-      else if (this.#lookUp(id, at)?.isShared === false) this.#write(id, at, new Uint8Array(bytes));
+      else if (this.#lookUp(id, at) !== undefined) this.#write(id, at, new Uint8Array(bytes));
     }
     this.commit();
   }
