@@ -47,7 +47,7 @@ const LOOKUPS: readonly (readonly [RegExp, string])[] = [
   [/^config (get|rm) path$/, "run pentad config ls to find the path"],
   [/ node$/, FIND_NODE],
   [/^node fence-device \S+ device$/, "run pentad node fence-device show to find the device's name"],
-  [/^(start|stop|restart|logs|shell|move) name$/, FIND_SERVICE],
+  [/^(start|stop|restart|logs|shell|move|restore) name$/, FIND_SERVICE],
   [/^ha (?!add )\S+ id$/, "run pentad ha list to find the resource's ID"],
   [/^ha rules (set|remove) name$/, "run pentad ha rules list to find the rule's name"],
   [/^disk (?!add |adopt )\S+ name$/, "run pentad disk list to find the disk's name"],

@@ -17,6 +17,7 @@ import { FETCH } from "./protect/handover/fetch.ts";
 import { UNMANAGE } from "./protect/handover/unmanage.ts";
 import { PROTECT } from "./protect/protect.ts";
 import { UNPROTECT } from "./protect/unprotect.ts";
+import { RESTORE_OPERATIONS } from "./restore/operations.ts";
 import { ROLLING_UPDATE } from "./update/update.ts";
 
 export const OPERATIONS: readonly AnyOperation[] = [
@@ -38,4 +39,5 @@ export const OPERATIONS: readonly AnyOperation[] = [
   UNMANAGE,
   MANAGE,
   UPDATE,
+  ...RESTORE_OPERATIONS,
 ];

@@ -37,6 +37,7 @@ import { MIGRATION_MUTANTS } from "./migration.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { DISK_OPERATION_MUTANTS } from "./operations/disks.ts";
 import { DRILL_OPERATION_MUTANTS } from "./operations/drills.ts";
+import { RESTORE_MUTANTS } from "./operations/restore.ts";
 import { RUNNER_MUTANTS } from "./operations/runner.ts";
 import { PACEMAKER_MUTANTS } from "./operations/pacemaker.ts";
 import { IN_PLACE_MUTANTS } from "./operations/in_place.ts";
@@ -341,6 +342,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCHEDULED_MUTANTS,
   ...RECORD_MUTANTS,
   ...RUNNER_MUTANTS,
+  ...RESTORE_MUTANTS,
   ...DISK_OPERATION_MUTANTS,
   ...VM_DISK_MUTANTS,
   ...VOLUME_MUTANTS,

@@ -57,6 +57,12 @@ export const DISK_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "storage.no-such-snapshot": {
+    title: "Cannot find the snapshot",
+    remedy: "run pentad snapshot list to see the service's snapshots",
+    status: 404,
+    exit: EXIT.notFound,
+  },
   "storage.snapshot-refused": {
     title: "Cannot take the snapshot",
     remedy: "do that, and run the command again; pentad snapshot list shows the snapshots",

@@ -63,6 +63,18 @@ export const OPERATION_PROBLEMS = {
     status: 409,
     exit: EXIT.failed,
   },
+  "ha.cannot-restore": {
+    title: "Cannot restore the files",
+    remedy: "remove the cause, and run the command again; no file was changed",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "ha.restore-incomplete": {
+    title: "Cannot complete the restore",
+    remedy: "see pentad status and pentad snapshot list; then repair the service, or restore again",
+    status: 409,
+    exit: EXIT.failed,
+  },
   "ha.service-unmanaged": {
     title: "Cannot change a service that is in its administrator's hands",
     remedy: "use the service's own tools, or first hand it back with that command",

@@ -11,6 +11,7 @@ import type { NewServerVerbs } from "../server/create/verbs.ts";
 import type { GuestServerVerbs } from "../server/guest.ts";
 import type { SourceVerbs } from "../server/source/verbs.ts";
 import type { ServerStart } from "../server/boot.ts";
+import type { RestoreVerbs } from "../snapshots/restore_verbs.ts";
 import type { PoolVerbs } from "../snapshots/verbs.ts";
 import type {
   PackageQuery,
@@ -86,7 +87,14 @@ export interface DatabaseDirectory {
 
 /** Each verb takes one request. `host/linux/data/data_worker.ts` has their implementations. */
 export interface DataVerbs
-  extends SourceVerbs, ComparisonVerbs, GuestServerVerbs, NewServerVerbs, InPlaceVerbs, PoolVerbs {
+  extends
+    SourceVerbs,
+    ComparisonVerbs,
+    GuestServerVerbs,
+    NewServerVerbs,
+    InPlaceVerbs,
+    PoolVerbs,
+    RestoreVerbs {
   "start-server"(request: ServerStart): number;
   "format-disk"(request: DiskFormat): void;
   /** On a disk with snapshots, the file system grows to `volumeBytes`, or as far as the pool allows. */

@@ -36,6 +36,7 @@ const PARTS: readonly Part[] = [
   part("job", async (cli) => (await import("./protect/job.ts")).jobCommand(cli)),
   part("update", async (cli) => (await import("./node/update.ts")).updateCommand(cli)),
   part("service", async (cli) => (await import("./protect/service.ts")).serviceCommand(cli)),
+  part("restore", async (cli) => (await import("./protect/restore.ts")).restoreCommand(cli)),
   part("status", async (cli) => (await import("./status.ts")).statusCommand(cli)),
   part("events", async (cli) => (await import("./events.ts")).eventsCommand(cli)),
   part("explain", async (cli) => (await import("./explain.ts")).explainCommand(cli)),

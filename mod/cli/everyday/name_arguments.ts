@@ -16,7 +16,7 @@ const TAKES_ID =
 /** The commands that know the names of protected services themselves, but not those of guests. */
 const TAKES_MORE = /^(unprotect|drill boot|ha update|service (unmanage|manage|paths))$/;
 /** The commands that look their argument up themselves. */
-const TAKES_NAME = /^(status|start|stop|restart|logs|shell|move|explain|ha shell)$/;
+const TAKES_NAME = /^(status|start|stop|restart|logs|shell|move|restore|explain|ha shell)$/;
 /** The commands that compare their argument `node` with the names in the daemon's answers. */
 const TAKES_NODE =
   /^(move|ha (relocate|migrate|switchover)|node (maintenance|drain|confirm-dead))$/;

@@ -123,6 +123,8 @@ const CHANGE = `
   POST /v1/services/{name}/unmanage
   POST /v1/services/{name}/manage
   POST /v1/services/{name}/ask
+  POST /v1/services/{name}/restore
+  POST /v1/services/{name}/restore-paths
 `;
 
 /**

@@ -52,6 +52,14 @@ export const OPERATIONS: Explanations = {
     "nothing was changed, and the service is in the same hands as before",
     "pentad protect did not set it up, its host is away, or a node runs an older version",
   ],
+  "ha.cannot-restore": [
+    "the service has its files from before the command",
+    "the snapshot lacks the path, the disk has no room for a copy, or a program writes to the files",
+  ],
+  "ha.restore-incomplete": [
+    "files may have been replaced; a snapshot holds the state from before",
+    "the service does not start with the snapshot's files, or a path could not be replaced",
+  ],
   "ha.service-unmanaged": [
     "nothing was changed, because the service's data may be half restored",
     "pentad service unmanage has handed the service to its administrator",

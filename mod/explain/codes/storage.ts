@@ -87,6 +87,10 @@ export const STORAGE: Explanations = {
     "nothing was changed",
     "the service has a plain disk or none, or its disk is not mounted on any host",
   ],
+  "storage.no-such-snapshot": [
+    "nothing was changed",
+    "the name or the ID is mistyped, or the time is before the oldest snapshot that is kept",
+  ],
   "storage.snapshot-refused": [
     "the service keeps running, and keeps its other snapshots",
     "the name is taken, or the disk could not keep one more snapshot whatever the service writes",

@@ -219,6 +219,18 @@ export const FEATURES = {
     operations: ["unprotect", "service unmanage", "service manage"],
     cells: { ...WITH_MAJORITY, "disarmed": "refuses", "moving": "refuses" },
   },
+  "restore": {
+    title: "restores of services",
+    needs: "services",
+    operations: ["restore"],
+    cells: { ...WITH_MAJORITY, "disarmed": "refuses", "moving": "waits" },
+  },
+  "restore-paths": {
+    title: "restores of files",
+    needs: "services",
+    operations: ["restore paths"],
+    cells: { ...WITH_MAJORITY, "moving": "waits" },
+  },
   "update": {
     title: "update",
     needs: null,

@@ -68,6 +68,8 @@ export interface Directory {
   readonly hasForeignOwners?: true;
   /** True if the recipe creates it before the first copy. */
   readonly mayBeMissing?: true;
+  /** When a change has added it. An earlier snapshot has none of its files, or only some. */
+  readonly addedAt?: number;
 }
 
 /** The units of a service whose needs are observed. */

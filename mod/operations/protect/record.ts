@@ -55,8 +55,20 @@ export function writeRecord(files: Draft, plan: Plan): void {
   if (isGuestServer(plan)) {
     return files.write(locateWayBack(plan.service.name, "plan"), printPlans([applyChange(plan)]));
   }
-  writePlans(files, [...othersThan(plan, files), applyChange(plan)]);
+  writePlans(files, [...othersThan(plan, files), keepDates(applyChange(plan), files)]);
   forgetHeirs(files, plan.request.jobs ?? []);
+}
+
+/** Only the record knows when each directory was added, and not the plan of a running operation. */
+function keepDates(plan: Plan, files: Draft): Plan {
+  const { service } = plan;
+  const recorded = plansIn(files).find((each) => each.service.name === service.name);
+  const directories = service.directories.map((directory) => {
+    const { addedAt } = recorded?.service.directories.find(({ path }) => path === directory.path) ??
+      {};
+    return addedAt === undefined ? directory : { ...directory, addedAt };
+  });
+  return { ...plan, service: { ...service, directories } };
 }
 
 /** Until the nodes have inspected the service as it is now, it is not known to be protected. */

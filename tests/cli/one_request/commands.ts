@@ -229,6 +229,8 @@ export const CHANGES: readonly Change[] = [
       like("service fetch").prepare?.(node, world);
     },
   }),
+  operation("restore", "nginx --to before-upgrade --yes"),
+  use("restore", "nginx --to 1 /var/www/index.html --yes", like("restore paths")),
   operation("service unmanage", "nginx"),
   operation("service manage", "nginx", {
     prepare(node, world) {

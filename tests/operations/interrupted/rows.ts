@@ -10,6 +10,7 @@ import { DRILL_ROWS } from "./drills.ts";
 import { JOB_ROWS } from "./jobs.ts";
 import { PROTECT_ROWS } from "./protect.ts";
 import { PROTECT_DATABASE_ROWS } from "./protect_database.ts";
+import { RESTORE_ROWS } from "./restore.ts";
 import type { Row } from "./row.ts";
 import { UPDATE_ROWS } from "./update.ts";
 
@@ -26,4 +27,5 @@ export const ROWS: readonly Row[] = [
   ...PROTECT_ROWS,
   ...COMPOSE_ROWS,
   ...PROTECT_DATABASE_ROWS,
+  ...RESTORE_ROWS,
 ];

@@ -1,8 +1,12 @@
 /** How each feature that needs systemd or a replicated disk is tried. @module */
 import { HEALTH_PORT } from "../../../mod/base/health_url.ts";
-import type { FeatureName, PairState } from "../../../mod/explain/states/feature_table.ts";
+import type {
+  Availability,
+  FeatureName,
+  PairState,
+} from "../../../mod/explain/states/feature_table.ts";
 import { until } from "../../../scripts/lab/shell.ts";
-import type { Trial } from "../../daemon/states/cells.ts";
+import type { Cell, Trial } from "../../daemon/states/cells.ts";
 import { COMMAND_LIMIT_S } from "../bed/bed.ts";
 import { type ProtectedPair, SHOP_PORT } from "./protected_pair.ts";
 
@@ -31,6 +35,14 @@ async function isAdvised(pair: ProtectedPair, text: string): Promise<boolean> {
 async function isProtected(pair: ProtectedPair, service: string): Promise<boolean> {
   const { services = [], disks = [] } = await pair.readStatus();
   return [...services, ...disks].some(({ name }) => name === service);
+}
+
+async function tryRestore(pair: ProtectedPair, cell: Cell, path: string): Promise<Availability> {
+  await pair.bed.shell("nodeA", "echo 2 > /srv/shop/orders");
+  return await cell.command(
+    (waitS) => pair.command(`pentad restore shop --to first ${path} --yes --wait ${waitS}`),
+    async () => (await pair.command("cat /srv/shop/orders")).said.trim() === "1",
+  );
 }
 
 /** These trials only watch the service, or use its disk. */
@@ -101,6 +113,9 @@ export const CHANGING_TRIALS = {
       async () => await readSize() > before,
     );
   },
+
+  "restore": (pair, cell) => tryRestore(pair, cell, ""),
+  "restore-paths": (pair, cell) => tryRestore(pair, cell, "/srv/shop/orders"),
 
   async "protect"(pair, cell) {
     const { name, protect } = await pair.startSpare();

@@ -24,6 +24,7 @@ import { keepRestorePoint, revertPackagedFiles } from "../packages/restore_point
 import { listServicePackages } from "../packages/service_packages.ts";
 import { findSkippedUpdates } from "../packages/skipped_updates.ts";
 import { POOL_HANDLERS } from "../pool/handlers.ts";
+import { RESTORE_HANDLERS } from "../restore/handlers.ts";
 import {
   adoptVolumes,
   copyVolumes,
@@ -52,6 +53,7 @@ import { DataWorkerError } from "./worker_call.ts";
 
 const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
   ...POOL_HANDLERS,
+  ...RESTORE_HANDLERS,
   "format-disk": formatDisk,
   "grow-file-system": growFileSystem,
   "delete-volume": deleteVolume,

@@ -43,7 +43,7 @@ export function suspectInside(path: string): (reference: Reference) => boolean {
 }
 
 /** Returns where a path of a mount is, as seen from the root of its file system. */
-function toPlace({ root, target }: Mount, path: string): string {
+export function toPlace({ root, target }: Mount, path: string): string {
   return rebase(path, target, root);
 }
 

@@ -175,7 +175,8 @@ function addTask(plan: Plan, all: readonly Member[]): Task {
       }
       define(cluster);
       resume(plan, cluster);
-      yield* recordService(plan, cluster);
+      const dated = directories.map((each) => ({ ...each, addedAt: cluster.now }));
+      yield* recordService({ ...plan, service: { ...plan.service, directories: dated } }, cluster);
       return { wait: "starting" };
     },
     undo(cluster) {

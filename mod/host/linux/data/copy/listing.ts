@@ -150,6 +150,24 @@ export function readListing(
   return { listing: new Uint8Array(scratch.buffer, 0, end).slice(), subdirectories };
 }
 
+/** Like {@link readListing}, for a directory of which only these names count, unless that is null. */
+export function readSelected(
+  directory: Descriptor,
+  names: ReadonlySet<string> | null,
+): ReturnType<typeof readListing> {
+  if (names === null) return readListing(directory);
+
+  let end = 0;
+  for (const name of [SELF, ...names]) {
+    currentName.set(encodeName(name));
+    end = appendEntry(directory, end, name.length);
+  }
+  const listing = new Uint8Array(scratch.buffer, 0, end).slice();
+  const entries = parseListing(listing);
+  const subdirectories = [...names].filter((name) => entries.get(name)?.type === HERE.S_IFDIR);
+  return { listing, subdirectories };
+}
+
 export interface ListedDirectory {
   readonly directory: Descriptor;
   /** The names that lead to it from the top. */

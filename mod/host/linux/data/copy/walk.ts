@@ -14,6 +14,7 @@ import {
   type Listing,
   parseListing,
   readListing,
+  readSelected,
   SELF,
 } from "./listing.ts";
 import type { Records } from "./stamp.ts";
@@ -41,6 +42,9 @@ export interface Pair {
   readonly target: Descriptor;
 }
 
+/** Returns the only names that count in the directory at `path`; null if all do. */
+export type Selection = (path: readonly string[]) => ReadonlySet<string> | null;
+
 interface Visit {
   readonly path: readonly string[];
   readonly source: Descriptor | null;
@@ -50,18 +54,23 @@ interface Visit {
 
 const VANISHED = { listing: new Uint8Array(), subdirectories: [] };
 
-/** Returns all directories of the source. */
-export function walkTree(top: Pair, records: Records): readonly WalkedDirectory[] {
+/** Returns all directories of the source. With a selection, both trees seem to have nothing else. */
+export function walkTree(
+  top: Pair,
+  records: Records,
+  select: Selection = () => null,
+): readonly WalkedDirectory[] {
   const device = FileStatus.read(top.source).long("device");
   const walked: WalkedDirectory[] = [];
 
   const visit = ({ path, source, target, isNew }: Visit) => {
-    const found = source === null ? VANISHED : readListing(source);
+    const names = select(path);
+    const found = source === null ? VANISHED : readSelected(source, names);
     if (source !== null) mustBeOn(device, source, found.listing);
     const recorded = isNew ? undefined : records.get(FileStatus.read(target).version);
     const { listing, changes, subdirectories } = recorded && isSameListing(recorded, found.listing)
       ? { ...found, listing: recorded, changes: null }
-      : { ...found, ...compareDirectory(found.listing, target, recorded) };
+      : { ...found, ...compareDirectory(found.listing, target, { recorded, names }) };
     walked.push({ path, listing, changes });
 
     for (const name of subdirectories) {
@@ -87,9 +96,13 @@ function mustBeOn(device: bigint, directory: Descriptor, listing: Listing): void
 }
 
 /** Deletes the useless entries of a copy, and returns what it lacks then. */
-function compareDirectory(listing: Listing, target: Descriptor, recorded: Listing | undefined) {
+function compareDirectory(
+  listing: Listing,
+  target: Descriptor,
+  { recorded, names }: { recorded: Listing | undefined; names: ReadonlySet<string> | null },
+) {
   const entries = parseListing(listing);
-  const held = parseListing(recorded ?? readListing(target).listing);
+  const held = parseListing(recorded ?? readSelected(target, names).listing);
   const isTrusted = recorded !== undefined;
   held.delete(SELF);
 
@@ -119,7 +132,7 @@ function isReusable(former: FileStatus, status: FileStatus, isTrusted: boolean):
   return isOwn && 2 * status.size >= former.size;
 }
 
-function makeDirectory(parent: Descriptor, name: string): Descriptor {
+export function makeDirectory(parent: Descriptor, name: string): Descriptor {
   parent.call(() => libc().mkdirat(parent.fd, encodeName(name), 0o700), "create", { name });
   return parent.openDirectory([name]) ?? parent.reportMissing(name);
 }

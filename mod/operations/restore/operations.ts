@@ -1,0 +1,294 @@
+/** `restore` and `restore paths`: a service, or some of its files, as a snapshot has them. Pure. @module */
+import * as z from "zod";
+import { encodeText } from "../../base/codec/bytes.ts";
+import { problem } from "../../base/problem/problem.ts";
+import type { Snapshot } from "../../base/snapshots/catalog.ts";
+import { describeSnapshot, isTimeZone } from "../../base/snapshots/choice.ts";
+import type { Asking } from "../calls.ts";
+import {
+  type Advance,
+  type Cluster,
+  type FirstStep,
+  type GiveUp,
+  operation,
+  type Step,
+  UNDONE,
+  type UndoStep,
+  type Wait,
+  waitOrFail,
+} from "../operation.ts";
+import type { Details } from "../protect/compose/details.ts";
+import { lookAtContainers } from "../protect/compose/survey.ts";
+import { partsOfService, rootOf, storageOf } from "../protect/group/members.ts";
+import { isServer, type Plan, PROTECT_LOCK } from "../protect/plan.ts";
+import { isTaskFailure } from "../protect/server/source_tasks.ts";
+import { unitsOf } from "../protect/survey.ts";
+import { askDataWorker, type DONE, type Task } from "../protect/task.ts";
+import {
+  handOver,
+  isPastReturn,
+  type Move,
+  moveTo,
+  type Position,
+  runTasks,
+  undoTasks,
+} from "../protect/task_list.ts";
+import { findSnapshotService, readSummary } from "../snapshots/stored.ts";
+import {
+  cannotRestore,
+  describeRestore,
+  formatUndo,
+  hasFailed,
+  isCompose,
+  isIgnored,
+  listPaths,
+  planRestore,
+  type RestorePlan,
+  type RestoreRequest,
+} from "./plan.ts";
+import { findHolder, listTasks, type Outcome, resumeService } from "./tasks.ts";
+
+const PATHS_MAX = 100;
+const NAME_BYTES_MAX = 255;
+/** The request reaches the worker in one variable, which the kernel limits to 128 KiB. */
+const PATHS_BYTES_MAX = 16 * 1024;
+const READING = "reading the list of snapshots";
+
+/** The state of a restore whose plan is made. */
+interface Run {
+  readonly plan: RestorePlan;
+  readonly lines: readonly string[];
+  readonly position: Position;
+  readonly outcome: Outcome;
+}
+
+type State = Run | { readonly request: RestoreRequest };
+
+type Restored = z.infer<ReturnType<typeof buildResultSchema>>;
+
+const COMMON = {
+  method: "POST",
+  result: buildResultSchema,
+  problems: [
+    "cli.usage",
+    "ha.no-such-resource",
+    "ha.cannot-restore",
+    "ha.restore-incomplete",
+    "ha.task-failed",
+    "ha.disarmed",
+    "ha.bad-file",
+    "storage.snapshots-unavailable",
+    "storage.no-such-snapshot",
+  ],
+  timeoutS: 900,
+  subject: ({ name }: RestoreRequest) => name,
+  locks: () => [PROTECT_LOCK],
+  begin,
+  steps: { next, undo },
+} as const;
+
+export const RESTORE_OPERATIONS = [
+  operation({
+    ...COMMON,
+    name: "restore",
+    path: "/v1/services/{name}/restore",
+    summary: "Returns a service to one of its snapshots; what that replaces becomes a snapshot",
+    input: buildInputShape,
+  }),
+  operation({
+    ...COMMON,
+    name: "restore paths",
+    path: "/v1/services/{name}/restore-paths",
+    summary: "Gives a running service some files back from a snapshot, after taking another one",
+    input: () => ({ ...buildInputShape(), paths: buildPathsSchema() }),
+  }),
+];
+
+function buildInputShape() {
+  return {
+    name: z.string().min(1).max(100),
+    to: z.string().min(1).max(100).meta({
+      description: 'The ID or the name of a snapshot, or a time such as "yesterday 14:00"',
+    }),
+    time_zone: z.string().max(64).refine(isTimeZone, "no such time zone").default("UTC").meta({
+      description: "For a time without an offset, and for the plan; such as Europe/Berlin",
+    }),
+    plan_only: z.boolean().optional().meta({
+      description: "End with the plan. Unlike dry_run, this asks the disk's host for its snapshots",
+    }),
+    agreed: z.boolean().optional().meta({
+      description: "True if the user has seen the plan, which the notes then do not repeat",
+    }),
+  };
+}
+
+function buildPathsSchema() {
+  const isName = (name: string) =>
+    !name.includes("\0") && encodeText(name).length <= NAME_BYTES_MAX;
+  const path = z.string().refine(
+    (each) => each.split("/").every(isName),
+    "no file has such a name",
+  );
+  return z.array(path).min(1).max(PATHS_MAX)
+    .refine((all) => encodeText(JSON.stringify(all)).length <= PATHS_BYTES_MAX, "too long")
+    .meta({
+      description: "Files and directories, by the full paths at which the service sees them",
+    });
+}
+
+function buildResultSchema() {
+  return z.strictObject({
+    name: z.string(),
+    snapshot: z.strictObject({ id: z.number(), name: z.string().nullable(), taken_at: z.string() }),
+    plan: z.array(z.string()).readonly(),
+    undo: z.strictObject({ snapshot: z.number(), command: z.string() }).nullable().meta({
+      description: "The snapshot that holds what was replaced; null until something was",
+    }),
+  });
+}
+
+function* begin(request: RestoreRequest, cluster: Cluster): Asking<FirstStep<State, Restored>> {
+  const host = findListHost(findSnapshotService(request.name, cluster), cluster);
+  const isElsewhere = host !== null && host !== cluster.status.node?.name;
+  if (isElsewhere && !cluster.isDryRun) return { state: { request }, progress: READING };
+  return yield* makePlan(request, cluster);
+}
+
+/** Returns the node that has the present list of snapshots; null if the last published one must do. */
+function findListHost(plan: Plan, cluster: Cluster): string | null {
+  return hasFailed(plan, cluster) ? null : findHolder(storageOf(plan)[1], cluster);
+}
+
+function* makePlan(request: RestoreRequest, cluster: Cluster): Asking<FirstStep<State, Restored>> {
+  const service = findSnapshotService(request.name, cluster);
+  const isHere = findListHost(service, cluster) === cluster.status.node?.name;
+  const pool = isHere
+    ? yield* askDataWorker("read-pool", { root: rootOf(service) })
+    : readSummary(cluster.files, service.service.name);
+  const snapshots: readonly Snapshot[] = pool?.snapshots ?? [];
+
+  const plan = planRestore(service, { request, snapshots }, cluster);
+  const needsRest = plan.paused.length > 0 && (isHere || !cluster.isDryRun);
+  if (needsRest) yield* mustNotRunByHand(service, isHere, cluster);
+
+  const lines = describeRestore(plan, { plan: service, snapshots }, cluster);
+  const run = { plan, lines, outcome: {} };
+  if (request.plan_only) return { result: describeResult(run), did: "planned" };
+  for (const line of request.agreed ? [] : lines) cluster.note(line);
+  return advance(run, moveTo(listTasks(plan, {})[0] as Task));
+}
+
+/** pentad does not stop what its administrator has started, and must not unmount that one's files. */
+function* mustNotRunByHand(plan: Plan, isHere: boolean, cluster: Cluster): Asking<void> {
+  const { name, resource, units, details } = plan.service;
+  if (!partsOfService(cluster, resource).some((id) => isIgnored(cluster, id))) return;
+  if (!isHere) throw cannotRestore(`${name} is unmanaged, and its disk is not mounted`);
+  if (isServer(plan.request)) throw cannotRestore(`pentad ignores it; run pentad start ${name}`);
+
+  const runs = isCompose(plan)
+    ? (yield* lookAtContainers((details as Details).location)).some(({ pid }) => pid)
+    : (yield* unitsOf(units)).some(({ isActive }) => isActive);
+  if (!runs) return;
+  const tool = isCompose(plan) ? "its compose program" : `systemctl stop ${units.join(" ")}`;
+  const host = cluster.status.node?.name;
+  throw cannotRestore(`${name} is unmanaged, and runs; first stop it on ${host}, with ${tool}`);
+}
+
+function* next(state: State, cluster: Cluster): Asking<Step<State, Restored>> {
+  if ("plan" in state) return yield* goOn(state, cluster);
+
+  const host = findListHost(findSnapshotService(state.request.name, cluster), cluster);
+  const away = handOver(host ?? undefined, cluster);
+  if (away === null) return yield* makePlan(state.request, cluster);
+  return "node" in away ? { state, progress: READING, ...away } : waitOrFail(cluster, away.wait);
+}
+
+function* undo(state: State, cluster: Cluster): Asking<UndoStep<State, Restored>> {
+  if (!("plan" in state)) return UNDONE;
+  if (isCommitting(state) || isCommitted(state)) return yield* goOn(state, cluster);
+
+  const step = yield* undoTasks(listTasks(state.plan, {}), state.position, cluster);
+  return "isUndone" in step ? step : settle(state, step);
+}
+
+/** Takes the current task. From the replacement on, no failure may leave the service stopped. */
+function* goOn(before: Run, cluster: Cluster): Asking<Step<State, Restored>> {
+  const run = { ...before, outcome: { ...before.outcome } };
+  const { plan, position, outcome } = run;
+  try {
+    const step = yield* runTasks(listTasks(plan, outcome), position, cluster);
+    const { replaced } = outcome;
+    if (typeof replaced === "number" && before.outcome.replaced === undefined) {
+      cluster.note(`the replaced state is snapshot ${replaced}`);
+    }
+    return settle(run, step);
+  } catch (error) {
+    if (!isTaskFailure(error)) throw error;
+    if (isCommitted(run)) {
+      resumeService(plan, cluster);
+      return giveUp(run, error.problem.why);
+    }
+    if (!isCommitting(run)) throw error;
+
+    outcome.fault = error.problem.why;
+    const tasks = listTasks(plan, outcome);
+    return advance(
+      run,
+      moveTo(tasks[tasks.findIndex((each) => each.isPointOfNoReturn) + 1] as Task),
+    );
+  }
+}
+
+function isCommitting({ plan, position }: Run): boolean {
+  return listTasks(plan, {}).some((task) => task.isPointOfNoReturn && task.name === position.task);
+}
+
+function isCommitted({ plan, outcome, position }: Run): boolean {
+  return isPastReturn(listTasks(plan, outcome), position);
+}
+
+function settle(run: Run, step: Move | Wait | typeof DONE): Step<State, Restored> {
+  if ("wait" in step) return step;
+  if (!("isDone" in step)) return advance(run, step);
+  if (typeof run.outcome.replaced !== "number") return giveUp(run);
+  return { result: describeResult(run), did: "done" };
+}
+
+function advance(
+  run: Omit<Run, "position">,
+  { position, ...move }: Move,
+): Advance<State, Restored> {
+  return { ...move, state: { ...run, position }, preview: describeResult(run) };
+}
+
+/** Says what is the case, and the way back. `later` is what has failed after the replacement. */
+function giveUp({ plan, outcome: { replaced, fault } }: Run, later?: string): GiveUp {
+  const { name, paths, snapshot, zone } = plan;
+  const faults = [fault, later].filter(Boolean).join("; ");
+  if (replaced === null) {
+    const why = `${faults}; ${name} has its files from before the command`;
+    return { problem: problem("ha.cannot-restore", why), isUndone: later === undefined };
+  }
+
+  const chosen = describeSnapshot(snapshot, zone);
+  const subject = paths.length === 0 ? name : listPaths(plan);
+  const why = replaced === undefined
+    ? `${faults}; ${
+      paths.length > 1 ? "each of " : ""
+    }${subject} is either as before, or as in ${chosen}`
+    : `${subject} is now as in ${chosen}, but ${later}; to undo that, run ${
+      formatUndo(plan, replaced)
+    }`;
+  return { problem: problem("ha.restore-incomplete", why), isUndone: false };
+}
+
+function describeResult({ plan, lines, outcome: { replaced } }: Omit<Run, "position">): Restored {
+  const { id, name, takenAt } = plan.snapshot;
+  const isDone = typeof replaced === "number";
+  return {
+    name: plan.name,
+    snapshot: { id, name, taken_at: new Date(takenAt).toISOString() },
+    plan: lines,
+    undo: isDone ? { snapshot: replaced, command: formatUndo(plan, replaced) } : null,
+  };
+}

@@ -1,0 +1,207 @@
+/** The tasks of a restore. DESIGN.md says why each may be interrupted. Pure. @module */
+import type { WorkerCall } from "../../base/shell/data_verbs.ts";
+import { REPLACED_PREFIX, STAGING_FOLDER } from "../../base/snapshots/restore_verbs.ts";
+import { ask, type Asking } from "../calls.ts";
+import { resourceIn, setResource } from "../files/definitions.ts";
+import { awaitJobs } from "../jobs/waiting.ts";
+import { type Cluster, type Ground, waitOrFail } from "../operation.ts";
+import { isWanted, stopAll, untilStarted } from "../protect/group/members.ts";
+import { isTaskFailure } from "../protect/server/source_tasks.ts";
+import {
+  askDataWorker,
+  DONE,
+  errorOf,
+  type Task,
+  type TaskStep,
+  TRY_AGAIN,
+} from "../protect/task.ts";
+import { cannotRestore, readState, type RestorePlan } from "./plan.ts";
+
+/** A higher exit status means that a signal has ended the worker, as a move of the disk does. */
+const EXIT_MAX = 127;
+
+/** What the task that replaces the files has come to. The tasks fill it in. */
+export interface Outcome {
+  /** The snapshot that holds what was replaced. Null if a look has shown that nothing was. */
+  replaced?: number | null;
+  /** Why that task has failed. It may have done its work nevertheless. */
+  fault?: string;
+}
+
+/** A verb with the name of its task. With `outcome`, the verb reports a snapshot. */
+type NamedCall = WorkerCall & { readonly name: string; readonly outcome?: Outcome };
+
+export function listTasks(plan: RestorePlan, outcome: Outcome): readonly Task[] {
+  const { name, paused, paths, storage, isFailing } = plan;
+  const pause: readonly Task[] = paused.length === 0 ? [] : [
+    {
+      name: "waiting for its jobs",
+      run: (cluster) => awaitJobs(cluster, { service: name }) ?? DONE,
+    },
+    { name: "stopping the service", run: (cluster) => stopAll(cluster, paused) },
+  ];
+  const mount: Task = { name: "mounting the disk", run: (cluster) => mountDisk(plan, cluster) };
+  const copy = paths.length === 0 ? [] : [copyPaths(plan)];
+  const preparation = isFailing ? [...pause, mount, ...copy] : [mount, ...copy, ...pause];
+  const [first, ...rest] = preparation as [Task, ...Task[]];
+
+  const unmount: Task = {
+    name: "unmounting the disk",
+    run: (cluster) => stopAll(cluster, [storage[1], ...paused]),
+  };
+  const replacement = paths.length === 0
+    ? [returnDisk(plan, outcome), unmount, ...lookAfterFault(plan, outcome)]
+    : [placePaths(plan, outcome), deleteReplaced(plan)];
+
+  return [
+    { ...first, undo: (cluster) => resumeService(plan, cluster) },
+    ...rest,
+    ...replacement,
+    { name: "resuming the service", run: (cluster) => awaitResumption(plan, cluster) },
+  ];
+}
+
+/** Returns the node that has the file system mounted; null if none has. */
+export function findHolder(files: string, { status }: Ground): string | null {
+  const mounted = status.resources.find(({ id, state }) => id === files && state === "started");
+  return mounted?.node ?? null;
+}
+
+/** Gives the resources the wanted states that they had before the restore. */
+export function resumeService({ states }: RestorePlan, cluster: Cluster): TaskStep {
+  setStates(states, cluster);
+  return DONE;
+}
+
+function setStates(states: RestorePlan["states"], cluster: Cluster): boolean {
+  const changed = Object.entries(states)
+    .filter(([id, state]) => resourceIn(cluster, id) !== null && readState(cluster, id) !== state);
+  for (const [id, state] of changed) setResource(cluster, id, { state });
+  return changed.length > 0;
+}
+
+function awaitResumption({ states }: RestorePlan, cluster: Cluster): TaskStep {
+  if (setStates(states, cluster)) return { wait: "resuming" };
+  const inState = (state: string) => Object.keys(states).filter((id) => states[id] === state);
+  const stopped = stopAll(cluster, inState("stopped"));
+  return "wait" in stopped ? stopped : untilStarted(cluster, inState("started"));
+}
+
+function mountDisk({ storage, states }: RestorePlan, cluster: Cluster): TaskStep {
+  const own = storage.filter((id) => id in states).map((id) => [id, "started"]);
+  if (setStates(Object.fromEntries(own), cluster)) return { wait: "mounting" };
+  mustBeWanted(storage, cluster);
+  return untilStarted(cluster, storage);
+}
+
+function mustBeWanted(storage: readonly string[], cluster: Cluster): void {
+  const stopped = storage.find((id) => !isWanted(cluster, id));
+  if (stopped !== undefined) throw cannotRestore(`${stopped} has been stopped in the meantime`);
+}
+
+/** Returns a task of whichever host has the disk mounted, which may change at any moment. */
+function besideDisk(
+  { storage }: RestorePlan,
+  name: string,
+  work: (cluster: Cluster) => Asking<TaskStep>,
+): Task {
+  const [, files] = storage;
+  return {
+    name,
+    findNode: (cluster) => findHolder(files, cluster) ?? cluster.status.node?.name ?? "",
+    run(cluster) {
+      mustBeWanted(storage, cluster);
+      if (findHolder(files, cluster) !== null) return work(cluster);
+      return waitOrFail(cluster, `waiting for ${files} to start`);
+    },
+  };
+}
+
+/** Like `runJob`. It repeats a verb that was killed, and records the snapshot that a verb reports. */
+function* runVerb(
+  { name: service }: RestorePlan,
+  { name, outcome, ...call }: NamedCall,
+  cluster: Cluster,
+): Asking<TaskStep> {
+  const state = yield* ask("runOnHost", { ...call, name: `${service}: ${name}` });
+  if ("progress" in state) return { wait: [name, state.progress].filter(Boolean).join(": ") };
+  if (state.code === TRY_AGAIN || state.code > EXIT_MAX) {
+    return waitOrFail(cluster, `${name}: ${errorOf(state)}`);
+  }
+  if (state.code !== 0) throw cannotRestore(errorOf(state));
+  if (outcome === undefined) return DONE;
+
+  const report = state.err.split("\n").findLast((line) => line.startsWith(REPLACED_PREFIX));
+  if (report === undefined) throw cannotRestore(`${name}: the worker has named no snapshot`);
+  outcome.replaced = Number(report.slice(REPLACED_PREFIX.length));
+  return DONE;
+}
+
+/** Returns the task that replaces the files. */
+function commit(plan: RestorePlan, call: NamedCall): Task {
+  const task = besideDisk(plan, call.name, function* (cluster) {
+    // Somebody may have started the service since the previous task.
+    const stopped = stopAll(cluster, plan.paused);
+    return "wait" in stopped ? stopped : yield* runVerb(plan, call, cluster);
+  });
+  return { ...task, isPointOfNoReturn: true };
+}
+
+function returnDisk(plan: RestorePlan, outcome: Outcome): Task {
+  const { root, token, snapshot: { id }, places, laterPlaces } = plan;
+  const name = "returning to the snapshot";
+  const request = { root, token, id, places, laterPlaces };
+  return commit(plan, { name, verb: "return-to-snapshot", request, outcome });
+}
+
+/** A worker may fail after its commit. None outlives an unmount, so the next mount shows what counts. */
+function lookAfterFault(plan: RestorePlan, outcome: Outcome): readonly Task[] {
+  if (outcome.fault === undefined) return [];
+  const { root, token } = plan;
+  return [
+    { name: "mounting the disk again", run: (cluster) => mountDisk(plan, cluster) },
+    besideDisk(plan, "looking at the disk", function* () {
+      outcome.replaced = yield* askDataWorker("find-return", { root, token });
+      return DONE;
+    }),
+  ];
+}
+
+function copyPaths(plan: RestorePlan): Task {
+  const { root, token, snapshot: { id, origin }, paths, paused } = plan;
+  const name = "copying the files";
+  // Only so can a restore be undone that has brought a deleted file back.
+  const mayRemove = origin === "restore";
+  const request = { root, token, id, paths, mayRemove, stopsFirst: paused.length > 0 };
+  const work = (cluster: Cluster) => runVerb(plan, { name, verb: "stage-paths", request }, cluster);
+  return { ...besideDisk(plan, name, work), undo: (cluster) => dropStaged(plan, cluster) };
+}
+
+function placePaths(plan: RestorePlan, outcome: Outcome): Task {
+  const { root, token, paths } = plan;
+  const name = "putting the files in place";
+  return commit(plan, { name, verb: "place-paths", request: { root, token, paths }, outcome });
+}
+
+/** A service that was stopped for the restore does not wait for this. */
+function deleteReplaced(plan: RestorePlan): Task {
+  const running = Object.entries(plan.states).filter(([, state]) => state === "started");
+  return besideDisk(plan, "deleting the replaced files", function* (cluster) {
+    if (setStates(Object.fromEntries(running), cluster)) return { wait: "resuming" };
+    return yield* dropStaged(plan, cluster);
+  });
+}
+
+/** These files are only waste, and the next restore deletes them too. */
+function* dropStaged(plan: RestorePlan, cluster: Cluster): Asking<TaskStep> {
+  const { root, storage: [, files] } = plan;
+  const call = { verb: "drop-staged-paths", request: { root } } as const;
+  try {
+    if (findHolder(files, cluster) === null) throw cannotRestore("the disk is not mounted");
+    return yield* runVerb(plan, { ...call, name: "deleting the copies" }, cluster);
+  } catch (error) {
+    if (!isTaskFailure(error)) throw error;
+    cluster.note(`${root}/${STAGING_FOLDER} may still take room: ${error.problem.why}`);
+    return DONE;
+  }
+}

@@ -1,0 +1,105 @@
+/** Mutants: deliberate mistakes in the restore of a service from its snapshots. @module */
+import type { Mutant } from "../mutant.ts";
+
+const PLAYED = "tests/operations/restore/restore_test.ts";
+const FILES = "tests/host/restore/restore_test.ts";
+
+export const RESTORE_MUTANTS: readonly Mutant[] = [
+  {
+    name: "restore: a time means a snapshot that was taken later",
+    file: "base/snapshots/choice.ts",
+    find: "history.findLast(({ takenAt }) => takenAt <= latest)",
+    put: "history.findLast(({ takenAt }) => takenAt <= latest + 60_000)",
+    shape: "tests/base/snapshots/choice_test.ts",
+    seeds: 1,
+  },
+  {
+    name: "restore: the files are replaced under a service that has been started again",
+    file: "operations/restore/tasks.ts",
+    find: "const stopped = stopAll(cluster, plan.paused);",
+    put: "const stopped = stopAll(cluster, []);",
+    shape: PLAYED,
+    only: "the whole service",
+    seeds: 1,
+  },
+  {
+    name: "restore: the service starts on the volume that was replaced",
+    file: "operations/restore/tasks.ts",
+    find: "stopAll(cluster, [storage[1], ...paused])",
+    put: "stopAll(cluster, paused)",
+    shape: PLAYED,
+    only: "the whole service",
+    seeds: 1,
+  },
+  {
+    name: "restore: a worker that fails is taken to have changed nothing",
+    file: "operations/restore/tasks.ts",
+    find: 'yield* askDataWorker("find-return", { root, token })',
+    put: "null",
+    shape: PLAYED,
+    only: "whose worker fails",
+    seeds: 1,
+  },
+  {
+    name: "restore: a directory that was added later is turned back",
+    file: "operations/protect/record.ts",
+    find: "keepDates(applyChange(plan), files)",
+    put: "applyChange(plan)",
+    shape: PLAYED,
+    only: "added after the snapshot",
+    seeds: 1,
+  },
+  {
+    name: "restore: the replaced volume still takes writes",
+    file: "host/linux/restore/carry_over.ts",
+    find: '"remount,ro"',
+    put: '"remount,rw"',
+    shape: FILES,
+    only: "refuses writes",
+    seeds: 1,
+  },
+  {
+    name: "restore: pentad's own files are turned back",
+    file: "host/linux/restore/carry_over.ts",
+    find: "...own.map((name) => [name]), ",
+    put: "",
+    shape: FILES,
+    only: "own files",
+    seeds: 1,
+  },
+  {
+    name: "restore: a repetition exchanges the paths again",
+    file: "host/linux/restore/paths.ts",
+    find: "for (const each of pending) {",
+    put: "for (const each of paths) {",
+    shape: FILES,
+    only: "a repetition",
+    seeds: 1,
+  },
+  {
+    name: "restore: a program is left writing to replaced files",
+    file: "host/linux/restore/paths.ts",
+    find: "await mustHaveNoHolder(disk, trees.live, pending);",
+    put: "",
+    shape: FILES,
+    only: "would be left",
+    seeds: 1,
+  },
+  {
+    name: "restore: a link on the way to a path is followed",
+    file: "host/linux/data/copy/descriptor.ts",
+    find: "flags | O_NOFOLLOW | O_CLOEXEC",
+    put: "flags | (flags === O_DIRECTORY ? 0 : O_NOFOLLOW) | O_CLOEXEC",
+    aids: [
+      { file: "host/linux/data/copy_sandbox.ts", find: "bind,nosymfollow,", put: "bind," },
+      {
+        file: "host/linux/restore/places.ts",
+        find: "if (type === HERE.S_IFDIR) continue;",
+        put: "if (type !== HERE.S_IFREG) continue;",
+      },
+    ],
+    shape: FILES,
+    only: "at any depth",
+    seeds: 1,
+  },
+];
