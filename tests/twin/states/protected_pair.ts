@@ -74,6 +74,7 @@ export class ProtectedPair {
         --address ${bed.rack.spareAddress(0)}/24 --yes \\
         --check 'curl -sSm 20 $PENTAD_ADDRESS:${SHOP_PORT} | grep open'
       pentad ha set systemd:shop --stop-timeout 900
+      pentad snapshot shop --name first
       pentad ha health-url on`,
     );
   }

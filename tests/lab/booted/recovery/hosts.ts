@@ -11,7 +11,7 @@ import { BootedSite, type BootedSiteOptions } from "../site.ts";
 const INSTALL_NGINX = `apt-get install -y nginx
 echo '${SITE}' > /etc/nginx/sites-available/default; mkdir -p ${UPLOADS}`;
 /** Lets root log in to the other machines, as an administrator's forwarded agent would. */
-const INSTALL_KEY = "install -m 600 /mnt/keys/lab /root/.ssh/id_ed25519";
+export const INSTALL_KEY = "install -m 600 /mnt/keys/lab /root/.ssh/id_ed25519";
 const INSTALL_PENTAD = "dpkg --force-unsafe-io -i /mnt/pentad.deb";
 
 export function makeSite(options: BootedSiteOptions): Promise<BootedSite> {
