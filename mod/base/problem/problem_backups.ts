@@ -62,6 +62,42 @@ export const BACKUP_PROBLEMS = {
     status: 500,
     exit: EXIT.failed,
   },
+  "backup.no-such-backup": {
+    title: "Cannot find that backup",
+    remedy: "check the service's name, and give the ID or the time of a backup with --to",
+    status: 404,
+    exit: EXIT.notFound,
+  },
+  "backup.bad-backup": {
+    title: "Cannot use that backup",
+    remedy: "choose an older one with --to, or get the files with restic restore",
+    status: 502,
+    exit: EXIT.failed,
+  },
+  "backup.cannot-restore": {
+    title: "Cannot restore that backup here",
+    remedy: "do what the message says, and then repeat the command",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "backup.original-may-run": {
+    title: "Cannot restore a server while the original may run",
+    remedy: "switch the original off for good; to look at a backup beside it, use --as NAME",
+    status: 409,
+    exit: EXIT.unsafe,
+  },
+  "backup.untrusted-definition": {
+    title: "Cannot give a backup power over the hosts without your word",
+    remedy: "leave out --yes and read the plan, or add --trust-definition",
+    status: 409,
+    exit: EXIT.unsafe,
+  },
+  "backup.trial-failed": {
+    title: "Cannot boot the restored server as the real one runs",
+    remedy: "look at it with pentad restore NAME --as COPY; pentad protect NAME takes a --waive",
+    status: 500,
+    exit: EXIT.failed,
+  },
   "backup.failed": {
     title: "Cannot complete the work on the repository",
     remedy: "remove the cause, and try again",

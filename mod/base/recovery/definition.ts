@@ -8,6 +8,7 @@
 import * as z from "zod/mini";
 import { parseJson } from "../codec/json.ts";
 import { parseIp } from "../ip.ts";
+import { ProblemError } from "../problem/problem.ts";
 import { INNER_INTERFACE } from "../server/boot.ts";
 import { SOURCE_TRAITS } from "../server/source/traits.ts";
 import { UNIT_NAME } from "../server/source/workload.ts";
@@ -85,7 +86,8 @@ export function parseDefinition(text: string): ServiceDefinition {
   const value = text.length > DEFINITION_BYTES_MAX ? undefined : parseJson(text);
   const { version } = Object(value);
   if (Number.isSafeInteger(version) && version > DEFINITION_FORMAT) {
-    throw new Error(`a newer pentad has made this backup (format ${version}); upgrade this pair`);
+    const why = `a newer pentad has made this backup (format ${version}); upgrade this pair`;
+    throw new ProblemError("backup.cannot-restore", why);
   }
 
   const { data, error } = DEFINITION.safeParse(value);
@@ -94,5 +96,5 @@ export function parseDefinition(text: string): ServiceDefinition {
   }
   const field = JSON.stringify(error?.issues[0]?.path.join(".").slice(0, 80) || "server");
   const fault = value === undefined ? "is damaged" : `has no valid field ${field}`;
-  throw new Error(`the definition of the service ${fault}`);
+  throw new ProblemError("backup.bad-backup", `its definition of the service ${fault}`);
 }

@@ -7,6 +7,7 @@
  */
 import * as z from "zod/mini";
 import { parseJson } from "../codec/json.ts";
+import { ProblemError } from "../problem/problem.ts";
 
 const ID = z.uint32();
 const OFFSET = z.int().check(z.nonnegative());
@@ -42,7 +43,7 @@ export type InventoryEntry = z.infer<typeof ENTRY>;
 export function parseEntry(line: string): InventoryEntry {
   const { data } = ENTRY.safeParse(parseJson(line));
   if (data !== undefined) return data;
-  throw new Error("The backup's list of files is damaged; choose another backup with --to");
+  throw new ProblemError("backup.bad-backup", "its list of files is damaged");
 }
 
 /** Returns the first field in which a file differs from its entry; null if there is none. */

@@ -42,6 +42,30 @@ export const BACKUPS: Explanations = {
     "restic has left out files that it could not read, so pentad does not count this backup",
     "the disk has errors, or its snapshot was removed for lack of room during the backup",
   ],
+  "backup.no-such-backup": [
+    "the repository opens, but has no complete backup of that service with that ID or of that time",
+    "the service had another name, the backup has expired, or it is in another repository",
+  ],
+  "backup.bad-backup": [
+    "the backup's definition or its list of files is invalid, or names a file that the backup lacks",
+    "somebody has changed the repository, for example with restic rewrite or restic repair",
+  ],
+  "backup.cannot-restore": [
+    "the backup may be whole, but this pair lacks something that the service needs",
+    "too little room, hosts in another subnet, or a unit whose packages are not installed yet",
+  ],
+  "backup.original-may-run": [
+    "a restored server has the original's address and identity, so the two must never both run",
+    "a machine answers at the address, or nobody has confirmed that the original is gone",
+  ],
+  "backup.untrusted-definition": [
+    "the backup would make the hosts run a command, or make the server's root their root",
+    "the original had a command check, a hook or --privileged; or somebody has forged the backup",
+  ],
+  "backup.trial-failed": [
+    "the backup's files are complete, but the server lacks a unit or a port after a boot from them",
+    "a unit needs the network, or it would not survive a reboot of the real server either",
+  ],
   "backup.failed": [
     "restic, or pentad's work around it, has failed in a way that has no code of its own",
     "the message has the cause; a full /tmp or /var/cache on the host is a common one",

@@ -45,9 +45,10 @@ export async function writeInventory(
 }
 
 /** Yields the entries of an inventory. Throws at the first one that is damaged. */
-export async function* readInventory(file: string): AsyncGenerator<InventoryEntry> {
-  using opened = await Deno.open(file);
-  for await (const line of readLines(opened.readable, LINE_CHARACTERS_MAX)) yield parseEntry(line);
+export async function* readInventory(
+  bytes: ReadableStream<Uint8Array>,
+): AsyncGenerator<InventoryEntry> {
+  for await (const line of readLines(bytes, LINE_CHARACTERS_MAX)) yield parseEntry(line);
 }
 
 /** Returns the room that an entry takes, in whole blocks. */

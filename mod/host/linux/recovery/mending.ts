@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { ProblemError } from "../../../base/problem/problem.ts";
 import { findDifference, type InventoryEntry } from "../../../base/recovery/inventory.ts";
 import { HERE } from "../../ffi/abi.ts";
 import { listNames } from "../data/copy/attributes.ts";
@@ -49,7 +50,10 @@ function inspect(file: Descriptor, entry: InventoryEntry): InventoryEntry {
 }
 
 function reportLack(top: Descriptor, { path }: InventoryEntry): never {
-  throw new Error(`the backup lacks all or part of ${top.quote(path.join("/"))}`);
+  throw new ProblemError(
+    "backup.bad-backup",
+    `it lacks all or part of ${top.quote(path.join("/"))}`,
+  );
 }
 
 interface Link {

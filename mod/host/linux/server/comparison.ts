@@ -48,7 +48,8 @@ interface Expectation extends Comparison {
   readonly stage: Stage;
   readonly subjects: readonly Subject[];
   readonly source: Reading;
-  readonly context: ProbeContext;
+  /** Null if there is no source whose facts could be compared. */
+  readonly context: ProbeContext | null;
 }
 
 /** Boots the copy without a network. Throws if it differs from the source. */
@@ -57,6 +58,15 @@ export async function tryServer(comparison: Comparison): Promise<void> {
   const expectation = await loadExpectation(comparison, "trial");
   const failure = await withTrialBoot(comparison.boot, (run) => awaitWorkload(run, expectation));
   if (failure !== null) throw new Error(failure);
+}
+
+/** Waits until a trial runs the units and opens the ports. Returns what it lacks in the end, or null. */
+export function awaitUnitsAndPorts(
+  run: ServerRunner,
+  comparison: Comparison,
+): Promise<string | null> {
+  const noSource = { subjects: [], source: {}, context: null };
+  return awaitWorkload(run, { ...comparison, ...noSource, stage: "trial" });
 }
 
 /** Throws if the server that runs on this host differs from the source. */
@@ -140,7 +150,7 @@ async function lookInside(run: ServerRunner, expectation: Expectation): Promise<
     const differences = compareWorkload(workload, state).filter(isOpen);
 
     // The probes would only slow down a boot that is still under way.
-    if (state.isBooted || differences.length === 0) {
+    if (context !== null && (state.isBooted || differences.length === 0)) {
       const server = await readFacts(read, subjects, context);
       differences.push(...compareReadings(subjects, { source, server }, stage).filter(isOpen));
     }

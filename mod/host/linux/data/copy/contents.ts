@@ -125,7 +125,8 @@ function read(file: Descriptor, buffer: Uint8Array<ArrayBuffer>, [start, end]: R
   return at - start;
 }
 
-function write(copy: Descriptor, bytes: Uint8Array<ArrayBuffer>, start: number): void {
+/** Writes all of `bytes` at the offset `start`. */
+export function write(copy: Descriptor, bytes: Uint8Array<ArrayBuffer>, start: number): void {
   for (let at = 0; at < bytes.length;) {
     const rest = bytes.subarray(at);
     at += copy.call(
@@ -135,7 +136,7 @@ function write(copy: Descriptor, bytes: Uint8Array<ArrayBuffer>, start: number):
   }
 }
 
-function resize(copy: Descriptor, size: number): void {
+export function resize(copy: Descriptor, size: number): void {
   copy.call(() => libc().ftruncate(copy.fd, BigInt(size)), "write");
 }
 

@@ -16,6 +16,7 @@ import { tryGuest } from "../proxmox/container.ts";
 import { ALTERED_TIME_S, LARGE_DATA } from "../source/mirror.ts";
 import {
   bootContainer,
+  type ContainerSetup,
   makeRunner,
   mustHaveNoTrialWrites,
   type ServerRunner,
@@ -40,6 +41,20 @@ export async function withTrialBoot<Result>(
   return result;
 }
 
+/** Begins a boot that no client can reach, in `unit`. It is killed when the unit `tether` ends. */
+export async function bootWithoutNetwork(
+  server: ServerBoot,
+  { unit, tether, properties = [] }: Omit<ContainerSetup, "connect"> & { readonly tether: string },
+): Promise<ServerRunner> {
+  const bond = [`BindsTo=${tether}`, `After=${tether}`, "KillSignal=SIGKILL"];
+  await bootContainer(server, {
+    unit,
+    properties: [...properties, ...bond, "PrivateNetwork=yes"],
+    connect: (processes) => connectToNothing(server, processes),
+  });
+  return makeRunner(unit);
+}
+
 async function tryInUnit<Result>(
   server: ServerBoot,
   observe: (runInside: ServerRunner) => Promise<Result>,
@@ -54,13 +69,7 @@ async function tryInUnit<Result>(
   const awaitExit = ["tail", "--follow", "--sleep-interval=0.2", `--pid=${Deno.pid}`, "/dev/null"];
   await run("systemd-run", "--quiet", "--collect", `--unit=${tether}`, ...awaitExit);
   try {
-    const bond = [`BindsTo=${tether}`, `After=${tether}`, "KillSignal=SIGKILL"];
-    await bootContainer(server, {
-      unit,
-      properties: [...bond, "PrivateNetwork=yes"],
-      connect: (processes) => connectToNothing(server, processes),
-    });
-    return await observe(makeRunner(unit));
+    return await observe(await bootWithoutNetwork(server, { unit, tether }));
   } finally {
     // By their order, the tether stops only when the container has no process left.
     await run("systemctl", "stop", "--", tether);

@@ -10,12 +10,13 @@ import {
   TASK_LIMIT,
 } from "../../../../base/server/source/traits.ts";
 import type { ServerFiles } from "../../../../base/server/source/verbs.ts";
+import { bytesDurable } from "../../fs/atomic_write.ts";
 import { isThere, smallText } from "../../fs/files.ts";
 import { Enrollment } from "./enrollment.ts";
 import type { Machine } from "./machine.ts";
 
 /** A restored server has no record of a source, so this file on its disk has the traits. */
-export const RESTORED_TRAITS = "traits.json";
+const RESTORED_TRAITS = "traits.json";
 
 /** Asks a machine for its traits. `fileSystems` are the mount points of those that are copied. */
 export async function readTraits(
@@ -45,6 +46,11 @@ export async function loadTraits(files: ServerFiles): Promise<SourceTraits> {
   } catch {
     return { ...NO_TRAITS, inheritsSettings: true };
   }
+}
+
+/** Stores the traits that a restored server has brought along, on its disk at `root`. */
+export function saveTraits(root: string, traits: SourceTraits): void {
+  bytesDurable(`${root}/${RESTORED_TRAITS}`, new TextEncoder().encode(JSON.stringify(traits)));
 }
 
 /** Returns the device behind a mount point, and the links that udev has made to it. */
