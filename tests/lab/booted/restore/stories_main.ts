@@ -1,5 +1,5 @@
 /**
- * `deno run -A tests/lab/booted/snapshots/stories_main.ts` restores a whole server from its snapshots,
+ * `deno run -A tests/lab/booted/restore/stories_main.ts` restores a whole server from its snapshots,
  * on a pair that boots Debian 13, with real DRBD and dm-thin. It fails if a write is missing that was
  * confirmed before the snapshot. It needs root, and the clients of PostgreSQL and MariaDB.
  *
