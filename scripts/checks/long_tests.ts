@@ -23,6 +23,7 @@ export const SERIES_ONLY: readonly string[] = [
   ),
   ...nameTests("lab", "watchdog/reset", "booted/stacked/stacks"),
   ...nameTests("lab", "addresses/bond"),
+  ...nameTests("lab/pool", "troubles", "full", "cuts", "pause"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("lab/protect", "storage"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs", "drawn"),

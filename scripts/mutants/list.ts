@@ -21,6 +21,7 @@ import { PATH_MUTANTS } from "./footprint/paths.ts";
 import { GAP_MUTANTS } from "./footprint/records.ts";
 import { STATUS_MUTANTS } from "./footprint/status.ts";
 import { SOLE_DATA_MUTANTS } from "./ha/sole_data.ts";
+import { POOL_MUTANTS } from "./operations/pool.ts";
 import { COPIES_MUTANTS } from "./copies.ts";
 import { DATABASE_MUTANTS } from "./databases.ts";
 import { DRILL_MUTANTS } from "./drill.ts";
@@ -332,6 +333,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCK_MUTANTS,
   ...MODE_MUTANTS,
   ...COPIES_MUTANTS,
+  ...POOL_MUTANTS,
   ...SOLE_DATA_MUTANTS,
   ...CONSOLE_MUTANTS,
   ...COMPARISON_MUTANTS,

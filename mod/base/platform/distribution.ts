@@ -19,10 +19,12 @@ export const DEBIAN: Distribution = {
 };
 
 const RPM_NAMES = {
+  "dmsetup": "device-mapper",
   "docker.io": "docker-ce",
   "docker-compose-v2": "docker-compose-plugin",
   "locales-all": "glibc-all-langpacks",
   "openssh-client": "openssh-clients",
+  "thin-provisioning-tools": "device-mapper-persistent-data",
 };
 
 /** By the IDs of os-release(5). */

@@ -2,6 +2,7 @@
 
 /** The packages that `join` and `protect` need, by Debian's names, each with one of its programs. */
 export const HOST_PACKAGES: Readonly<Record<string, string>> = {
+  "dmsetup": "dmsetup",
   "drbd-utils": "drbdadm",
   "e2fsprogs": "mkfs.ext4",
   "iproute2": "ip",
@@ -11,4 +12,5 @@ export const HOST_PACKAGES: Readonly<Record<string, string>> = {
   "psmisc": "fuser",
   "rsync": "rsync",
   "systemd-container": "systemd-nspawn",
+  "thin-provisioning-tools": "thin_dump",
 };

@@ -28,6 +28,7 @@ const [DOCUMENT, LICENCE_TEXT] = [2, 128];
 const REQUIRED = ["coreutils", "gzip", "libgcc_s.so.1()(64bit)", "tar"];
 /** What `join` and `protect` need. dnf skips those that no enabled repository has. */
 const RECOMMENDED = [
+  ...["device-mapper", "device-mapper-persistent-data"],
   ...["drbd84-utils", "e2fsprogs", "iproute", "kmod", "openssh-clients", "openssh-server"],
   ...["psmisc", "resource-agents", "rsync"],
 ];

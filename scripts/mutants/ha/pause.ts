@@ -317,6 +317,24 @@ const ABANDON = [
     put: "false",
   },
   {
+    name: "abandoning misses the users of a pool's volume",
+    file: "host/linux/pause/abandon.ts",
+    find: "for (const device of devices) {",
+    put: "for (const device of [...devices]) {",
+  },
+  {
+    name: "abandoning misses a process that has a device open",
+    file: "host/linux/pause/abandon.ts",
+    find: "file.blockDevice ?? -1",
+    put: "-1",
+  },
+  {
+    name: "abandoning misses a process that has only mapped a file",
+    file: "host/linux/pause/abandon.ts",
+    find: "parseDevice(device, 16)",
+    put: "-1",
+  },
+  {
     name: "abandoning ignores the NFS server",
     file: "host/linux/pause/abandon.ts",
     find: "?? 0) > 0",

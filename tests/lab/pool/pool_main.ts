@@ -8,21 +8,34 @@ import assert from "node:assert/strict";
 import { Keeper } from "../../../mod/host/linux/keeper/client.ts";
 import { keeperMain } from "../../../mod/host/linux/keeper/keeper_main.ts";
 import { LinuxProcessPort } from "../../../mod/host/linux/process/port.ts";
-import { LabDisk, shell } from "./disk.ts";
+import { takeSnapshot } from "../../../mod/host/linux/pool/snapshots.ts";
+import * as cuts from "./cuts.ts";
+import { LabDisk, ROOT, shell, UNNAMED } from "./disk.ts";
 import * as everyday from "./everyday.ts";
+import * as troubles from "./troubles.ts";
 
 if (Deno.args[0] === "keeper") Deno.exit(await keeperMain(Deno.args));
+if (Deno.args[0] === "take") Deno.exit((await takeSnapshot(ROOT, UNNAMED)).id);
 
-const SCENES: Record<string, (disk: LabDisk) => Promise<void>> = { ...everyday };
+const SCENES: Record<string, (disk: LabDisk) => Promise<void>> = {
+  ...everyday,
+  ...troubles,
+  ...cuts,
+};
 const border = Deno.args.indexOf("--");
-const keeper = new Keeper({ selfCommand: Deno.args.slice(border + 1), runDirectory: "/run/pool" });
-const disk = new LabDisk(new LinuxProcessPort(keeper, {}));
+const selfCommand = Deno.args.slice(border + 1);
+const keeper = new Keeper({ selfCommand, runDirectory: "/run/pool" });
+const disk = new LabDisk(new LinuxProcessPort(keeper, {}), selfCommand);
 
 await shell(`grep -q cgroup2 /proc/mounts || mount -t cgroup2 none /sys/fs/cgroup
   modprobe loop; modprobe drbd usermode_helper=/bin/true`);
 for (const name of Deno.args.slice(0, border)) {
   const began = performance.now();
-  await (SCENES[name] ?? assert.fail(name))(disk);
-  console.log(`${name} has passed after ${Math.round((performance.now() - began) / 1000)} s`);
+  try {
+    await (SCENES[name] ?? assert.fail(name))(disk);
+    console.log(`${name} has passed after ${Math.round((performance.now() - began) / 1000)} s`);
+  } catch (error) {
+    console.log(`${name} has failed:`, error, await shell("dmsetup status; dmesg | tail -n 15"));
+  }
 }
 Deno.exit(0);

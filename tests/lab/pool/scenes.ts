@@ -23,7 +23,7 @@ export function testScenes(name: string, scenes: readonly string[]): void {
           `${play} > /run/out 2>&1 || (${traces}); cat /run/out`,
         );
         console.log(output);
-        assert.ok(output.includes(`${scenes.at(-1)} has passed`));
+        assert.deepEqual(scenes.filter((scene) => !output.includes(`${scene} has passed`)), []);
       } finally {
         await lab.close();
       }

@@ -1,20 +1,27 @@
 /**
  * Pauses a service on real DRBD, inside one lab host: the two copies of its disk are connected over
  * loopback. It plays the HA core's part, with the real drivers and the real keeper.
+ * With HAS_POOL set, the disk has snapshots, and one of them is open whenever the service runs.
  *
  * @module
  */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
+import { sizeDeviceFor } from "../../../mod/base/snapshots/layout.ts";
 import { after } from "../../../mod/base/time.ts";
 import { printNote } from "../../../mod/ha/agents/agent_driver.ts";
 import { Drbd } from "../../../mod/ha/agents/disk/drbd.ts";
 import { OcfDriver } from "../../../mod/ha/agents/ocf/ocf_driver.ts";
 import { PauseDriver } from "../../../mod/ha/pause/pause_driver.ts";
 import { boottime } from "../../../mod/host/ffi/pidfd.ts";
+import { formatDisk } from "../../../mod/host/linux/data/service_disk.ts";
 import { Keeper } from "../../../mod/host/linux/keeper/client.ts";
 import { keeperMain } from "../../../mod/host/linux/keeper/keeper_main.ts";
+import { activateDisk } from "../../../mod/host/linux/pool/activation.ts";
+import { releaseMappings } from "../../../mod/host/linux/pool/device_mapper.ts";
+import { readPool, takeSnapshot } from "../../../mod/host/linux/pool/snapshots.ts";
+import { openSnapshot } from "../../../mod/host/linux/pool/views.ts";
 import { LinuxProcessPort } from "../../../mod/host/linux/process/port.ts";
 import { outputOf } from "../../../mod/host/linux/system/command.ts";
 import { until } from "../../../scripts/lab/shell.ts";
@@ -24,6 +31,7 @@ if (Deno.args[0] === "keeper") Deno.exit(await keeperMain(Deno.args));
 const SECONDS = 90;
 const LEASE_MS = 600_000;
 const MOUNT = `${MOUNTS_FOLDER}/data`;
+const VOLUME_BYTES = Deno.env.has("HAS_POOL") ? 8 * 1024 ** 2 : undefined;
 const DISK = resourceId("disk:r0");
 const FILES = resourceId("ocf:files");
 const BIND = resourceId("ocf:bind");
@@ -34,6 +42,20 @@ const WRITE =
   'use Fcntl; sysopen D, $ARGV[0], O_WRONLY | O_CREAT | O_SYNC; open A, ">", $ARGV[1]; ' +
   'while (syswrite D, "x") { syswrite A, "x"; select undef, undef, undef, 0.05 }';
 
+if (Deno.args[0] === "read-snapshot") {
+  const { id } = await takeSnapshot(MOUNT, { origin: "backup", name: null });
+  await using opened = await openSnapshot(MOUNT, id);
+  using _file = Deno.openSync(`${opened.path}/lost+found/own`);
+  console.log("opened");
+  // Each line asks for another snapshot, and the answer confirms it.
+  for await (const _line of Deno.stdin.readable) {
+    await takeSnapshot(MOUNT, { origin: "request", name: null });
+    Deno.writeTextFileSync("/run/snapshots", "x", { append: true });
+  }
+  Deno.exit(0);
+}
+
+let reader: Deno.ChildProcess | null = null;
 const keeper = new Keeper({ selfCommand: Deno.args, runDirectory: "/run/pause" });
 // Without agents, only system calls can unmount.
 const processes = new LinuxProcessPort(keeper, { ocf: "/nowhere" });
@@ -79,17 +101,29 @@ async function setUp(): Promise<void> {
   const helper = '#!/bin/sh\n[ "$1" = fence-peer ] || exit 0\n[ "$2" = r1 ] && exit 4\nexit 1\n';
   Deno.writeTextFileSync("/disk/helper", helper, { mode: 0o755 });
   await shell(`grep -q cgroup2 /proc/mounts || mount -t cgroup2 none /sys/fs/cgroup
-    modprobe loop; modprobe drbd usermode_helper=/disk/helper; touch /run/own /run/foreign`);
+    modprobe loop; modprobe drbd usermode_helper=/disk/helper; touch /run/own /run/foreign /run/snapshots`);
+  const bytes = (VOLUME_BYTES === undefined ? 0 : sizeDeviceFor(VOLUME_BYTES)) + 8 * 1024 ** 2;
   for (const minor of [0, 1]) {
-    await shell(`truncate -s 8M /disk/${minor}; losetup /dev/loop${minor} /disk/${minor}
+    await shell(`truncate -s ${bytes} /disk/${minor}; losetup /dev/loop${minor} /disk/${minor}
       drbdmeta --force ${minor} v08 /dev/loop${minor} internal create-md
       drbdsetup new-resource r${minor}; drbdsetup new-minor r${minor} ${minor} 0
       ${attach(minor)}; ${connect(minor)}`);
   }
   await awaitDrbd(/Connected.*Connected/s);
-  await shell(
-    "drbdsetup new-current-uuid 0 --clear-bitmap; drbdsetup primary 0; mkfs.ext4 -q /dev/drbd0",
-  );
+  await shell("drbdsetup new-current-uuid 0 --clear-bitmap; drbdsetup primary 0");
+  await formatDisk({ device: "/dev/drbd0", inodes: 256, volumeBytes: VOLUME_BYTES });
+}
+
+async function mountByHand(minor: number): Promise<void> {
+  await shell(`drbdsetup primary ${minor}`);
+  await shell(`mount -t ext4 ${await activateDisk(`/dev/drbd${minor}`)} /mnt`);
+}
+
+/** Has a process outside the service keep a snapshot open, as a backup does. */
+async function openReader(): Promise<void> {
+  const [program = "", ...args] = [...Deno.args, "read-snapshot"];
+  reader = new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
+  assert.ok(!(await reader.stdout.getReader().read()).done);
 }
 
 async function startService(): Promise<void> {
@@ -121,6 +155,7 @@ async function startService(): Promise<void> {
     processes.start({ id: WRITER, command, environment: {}, directory: null }, done)
   );
   await until("the service writes", SECONDS, () => countConfirmed() > 0);
+  if (VOLUME_BYTES !== undefined) await openReader();
 }
 
 function setLink(state: "cut" | "whole"): Promise<string> {
@@ -166,7 +201,7 @@ async function playBlockedKill(): Promise<void> {
   await shell(`${attach(0)} --c-plan-ahead=0 --resync-rate=50M`);
   await setLink("whole");
   await awaitDrbd(/0: cs:Connected ro:Secondary\/Secondary ds:UpToDate\/UpToDate/);
-  await shell("drbdsetup primary 0; mount /dev/drbd0 /mnt");
+  await mountByHand(0);
   assert.ok(Deno.statSync("/mnt/lost+found/own").size >= confirmed);
   await shell("rm /mnt/lost+found/own; umount /mnt");
 }
@@ -193,7 +228,10 @@ async function playTakeover(): Promise<void> {
   }).spawn();
   await until("a stranger writes", SECONDS, () => countConfirmed("foreign") > 0);
   const confirmed = [await cutAndPause(), countConfirmed("foreign")];
-  await shell("drbdsetup primary 1; mount /dev/drbd1 /mnt; echo heir > /mnt/heir; sync -f /mnt");
+  await reader?.stdin.getWriter().write(new Uint8Array([10]));
+  await mountByHand(1);
+  await shell("echo heir > /mnt/heir; sync -f /mnt");
+  if (reader !== null) assert.equal((await readPool("/mnt"))?.snapshots.length, 3);
   assert.ok(Deno.statSync("/mnt/lost+found/own").size >= countConfirmed());
   await setLink("whole");
   await awaitDrbd(/StandAlone/);
@@ -206,12 +244,16 @@ async function playTakeover(): Promise<void> {
   });
   assert.equal((await stranger.status).signal, "SIGKILL");
   assert.deepEqual([countConfirmed(), countConfirmed("foreign")], confirmed);
+  if (reader !== null) assert.equal((await reader.status).signal, "SIGKILL");
+  assert.equal(countConfirmed("snapshots"), 0);
 
   await shell(
     `${attach(0)} --c-plan-ahead=0 --resync-rate=50M; ${connect(0)} || :; ${connect(1)} || :`,
   );
   await awaitDrbd(/0: cs:Connected ro:Secondary\/Primary ds:UpToDate\/UpToDate/);
-  await shell('umount /mnt; cmp -n "$(blockdev --getsize64 /dev/drbd1)" /disk/0 /disk/1');
+  await shell("umount /mnt");
+  if (reader !== null) await releaseMappings("/dev/drbd1");
+  await shell('cmp -n "$(blockdev --getsize64 /dev/drbd1)" /disk/0 /disk/1');
   assert.doesNotMatch(await shell("dmesg"), /Split-Brain/);
 }
 

@@ -36,6 +36,8 @@ import {
 
 /** These are fields of dm-thin's superblock. */
 const THIN = { flagsAt: 4, needsCheck: 1, magicAt: 32, magic: 27022010n, bytes: 40 } as const;
+/** This is how the C library words the error that the kernel returns for that. */
+const BAD_CHECKSUM = "Invalid or incomplete multibyte";
 
 /** The devices whose activation has outlasted its start, which the next start then waits for. */
 const running = new Map<string, Promise<Activation>>();
@@ -86,7 +88,10 @@ async function mapAfresh(device: string, read: () => Promise<Header>): Promise<H
   };
   return await map().catch(async () => {
     await releaseMappings(device);
-    return await map();
+    return await map().catch((error) => {
+      if (!messageOf(error).includes(BAD_CHECKSUM)) throw error;
+      throw damaged(device, "its metadata has a wrong checksum");
+    });
   });
 }
 

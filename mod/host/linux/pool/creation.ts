@@ -19,6 +19,7 @@ import { openPath } from "../fs/resolver.ts";
 import { describeTables } from "./activation.ts";
 import {
   createMappings,
+  readPoolStatus,
   releaseMappings,
   reloadMappings,
   runTool,
@@ -46,6 +47,7 @@ export async function erasePool(device: string): Promise<void> {
   if (contents?.kind === "plain") return;
   await releaseMappings(device);
   await writeAt(device, 0, new Uint8Array(CHUNK_BYTES));
+  await eraseCatalog(device, locateCatalog());
 }
 
 /** Creates a pool on a device that nothing uses. Returns its volume, which reads as zeros. */
@@ -77,8 +79,13 @@ export async function growPool(root: string, volumeBytes = 0): Promise<void> {
   const deviceBytes = await measureDevice(device);
   if (volumeBytes > catalog.volumeBytes) mustFit(volumeBytes, deviceBytes);
 
+  const layout = extendLayout(catalog, deviceBytes);
+  const { poolBytes, metadataBytes } = await readPoolStatus(device);
+  const hasAll = poolBytes + metadataBytes === sumBytes([...layout.data, ...layout.metadata]);
+  if (hasAll && volumeBytes === 0) return;
+
   await session.commit({
-    ...extendLayout(catalog, deviceBytes),
+    ...layout,
     volumeBytes: Math.max(catalog.volumeBytes, roundUp(volumeBytes)),
   });
   const tables = describeTables(device, { ...session.catalog, live: await session.findMounted() });

@@ -85,7 +85,12 @@ export async function readContents(device: string): Promise<Contents> {
   const chunk = await readAt(device, 0, CHUNK_BYTES);
   const copies = LABEL_OFFSETS.map((offset) => chunk.subarray(offset, offset + LABEL_BYTES));
   const fileSystemBytes = measureExt4(chunk);
-  if (!copies.some(hasMagic)) return { kind: "plain", fileSystemBytes };
+  if (!copies.some(hasMagic)) {
+    const isErased = fileSystemBytes === null &&
+      await readCatalog(device, locateCatalog()) !== null;
+    if (isErased) throw damaged(device, "its label has been erased");
+    return { kind: "plain", fileSystemBytes };
+  }
 
   if (fileSystemBytes !== null) throw damaged(device, "a file system has overwritten its label");
   const labels = copies.map((copy) => unframe(LABEL, copy));

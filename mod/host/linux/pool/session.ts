@@ -38,8 +38,8 @@ import { type Catalog, completeHeader, readHeader, writeCatalog } from "./header
 const FREE_BYTES_MIN = 4 * 1024 ** 2;
 /** The most metadata that one chunk needs, in a volume's tree or as a count of its references. */
 const METADATA_PER_CHUNK = 64;
-/** The kernel keeps up to this share of the metadata for itself. */
-const METADATA_RESERVE = 0.1;
+/** This share of the metadata stays free besides, for the changes of one transaction. */
+const METADATA_RESERVE = 0.05;
 
 export class PoolSession implements Disposable {
   readonly device: string;

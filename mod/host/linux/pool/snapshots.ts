@@ -48,8 +48,10 @@ export async function takeSnapshot(root: string, request: SnapshotRequest): Prom
   const repeated = findRepeated(session.catalog, request);
   if (repeated !== null) return repeated;
   mustAdmit(session.catalog, request.name);
+  // Every write that was confirmed before this moment is in the snapshot.
+  const takenAt = Date.now();
   const id = await session.clone(await session.findMounted());
-  return await listSnapshot(session, id, request);
+  return await listSnapshot(session, id, { ...request, takenAt });
 }
 
 /** Deletes snapshots, and closes their views by force: room comes before a backup. */
@@ -128,12 +130,12 @@ export async function measureHeld(root: string, ids: readonly number[]): Promise
 export async function listSnapshot(
   session: PoolSession,
   id: number,
-  { origin, name, token }: SnapshotRequest,
+  { origin, name, token, takenAt = Date.now() }: SnapshotRequest & { readonly takenAt?: number },
   change: Partial<Catalog> = {},
 ): Promise<Snapshot> {
   const { snapshots, loose } = session.catalog;
   mustAdmit(session.catalog, name);
-  const snapshot = { id, takenAt: Date.now(), origin, name };
+  const snapshot = { id, takenAt, origin, name };
   await session.commit({
     ...change,
     snapshots: [...snapshots, { ...snapshot, token: token ?? null }],
