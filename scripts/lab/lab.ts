@@ -118,11 +118,15 @@ export class Lab {
     return host;
   }
 
-  /** Puts pentad's executable into the shared directory; returns the command that runs it on a host. */
-  async pentad(): Promise<readonly string[]> {
+  /**
+   * Puts pentad's executable into the shared directory, by default one of this tree; returns the command
+   * that runs it on a host.
+   */
+  async pentad(built?: string): Promise<readonly string[]> {
     const file = `${this.share}/pentad`;
     this.#executable ??= (async () => {
-      await buildFile(file, { flags: UNPACKING });
+      if (built === undefined) await buildFile(file, { flags: UNPACKING });
+      else await Deno.copyFile(built, file);
       // Unpack it here, and start it once so that its compiled code is stored: both are slow on a
       // lab host, where system calls are slow.
       await must("env", `PENTAD_CACHE=${this.share}/cache`, file, "--version");

@@ -85,7 +85,7 @@ Deno.test("a year has twelve moves, two reboots of a standby for each, and a pow
     );
   const own = year("standard", 500, 100, 12_000, 7000, 900);
   const text = markdown([...own, ...year("patroni", 1500, 50, 27_000, 30_000, 4000)]);
-  assert.match(text, /a year\*\* \| 27.4 \| 76.2 \|.* 0.36 × Patroni \| 0.5 ×: met/);
+  assert.match(text, /a year\*\* \| 27.4 \| 76.2 \|.* 0.36 × Patroni \| 0.38 ×: met/);
   assert.match(text, /, reboot, .* 0.60 × Patroni, planned move \| 0.5 ×: \*\*missed/);
   assert.doesNotMatch(markdown(own.slice(1)), /a year/);
 });

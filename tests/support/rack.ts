@@ -53,6 +53,11 @@ export class Rack {
     return this.network.address(200 + number);
   }
 
+  /** Returns the words that run a program of this machine in a host's network. */
+  enterNetwork(name: string): readonly string[] {
+    return this.network.prefix(this.#port(name));
+  }
+
   isOn(name: string): boolean {
     return this.#hosts.has(name);
   }

@@ -8,13 +8,13 @@ import { PentadCluster } from "./clusters/pentad.ts";
 import { PROGRAMS, VERSION } from "./clusters/postgresql.ts";
 import { WEB_SERVER } from "./clusters/web.ts";
 import type { Cell, Contender, Fault, Scene, Service } from "./rows.ts";
-import type { Site } from "./site.ts";
+import type { Executable, Site } from "./site.ts";
 
 /** Debian's packages, each with one of its files. */
 type Packages = Readonly<Record<string, string>>;
 
-/** The words that start this version of pentad, and its last release. */
-export type Commands = Readonly<Record<"current" | "release", readonly string[]>>;
+/** The executables of this version of pentad, and of two releases. */
+export type Commands = Readonly<Record<"current" | "release" | "0.4.0", Executable>>;
 
 interface Setup {
   /** The settings that are not the product's defaults. */
@@ -42,7 +42,7 @@ function pentad(version: keyof Commands, options: string, ...protect: readonly s
     version,
     roundsMax: PENTAD_ROUNDS_MAX,
     create: (site, scene, commands) =>
-      new PentadCluster(site, { scene, init, protect, command: commands[version] }),
+      new PentadCluster(site, { scene, init, protect, executable: commands[version] }),
   };
 }
 
@@ -95,6 +95,7 @@ export const SETUPS: Readonly<Record<Contender, Setup>> = {
   unpadded: pentad("current", "--profile standard --no-padding"),
   storage: pentad("current", "--profile standard", "--recover-on", "storage"),
   release: pentad("release", "--profile standard"),
+  "0.4.0": pentad("0.4.0", "--profile standard"),
   keepalived: keepalived(),
   // Only version 3 of VRRP has intervals of less than a second.
   "keepalived-tuned": keepalived("version 3", "advert_int 0.1"),

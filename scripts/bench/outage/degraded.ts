@@ -11,7 +11,7 @@ import type { SceneName } from "../../../tests/lab/booted/scenes.ts";
 import { BootedSite } from "../../../tests/lab/booted/site.ts";
 import { type ClientGaps, REQUEST_MS } from "../../../tests/lab/booted/stage.ts";
 import { buildPackage, buildReleasedPackage } from "../../../tests/twin/packages.ts";
-import { medianMs, seconds } from "./table.ts";
+import { formatTable, medianMs, seconds } from "./table.ts";
 
 interface DegradedRow {
   readonly title: string;
@@ -90,9 +90,7 @@ export function formatDegradedTable(
       ];
     })
   );
-  return [head, head.map(() => "---"), ...lines].map((line) => `| ${line.join(" | ")} |`).join(
-    "\n",
-  );
+  return formatTable(head, lines);
 }
 
 async function playRounds(

@@ -5,13 +5,14 @@ export type Topology = typeof TOPOLOGIES[number];
 export type Service = "address" | "postgresql" | "web";
 export type Fault = "power cut" | "server killed" | "planned move" | "reboot";
 export type Peer = "keepalived" | "patroni" | "pacemaker";
-/** A product with its settings: pentad in four set-ups, its last release, or a peer. */
+/** A product with its settings: pentad in four set-ups, one of two releases, or a peer. */
 export type Contender =
   | "standard"
   | "fast"
   | "unpadded"
   | "storage"
   | "release"
+  | "0.4.0"
   | Peer
   | `${Peer}-tuned`;
 
@@ -40,13 +41,17 @@ export interface Row {
   /** The scene of that median, if it is another one. */
   readonly referenceScene?: string;
   /** The highest ratio that is wanted. */
-  readonly bound?: number;
+  readonly bound?: number | undefined;
 }
 
 /** A protected service, whose scenes add up to a year. */
 export interface Year extends Pick<Scene, "name" | "title" | "service" | "everyMs"> {
   readonly hosts: NonNullable<Scene["hosts"]>;
   readonly peer: Peer;
+  /** The highest ratio to the peer's year that is wanted. */
+  readonly bound: number;
+  /** The same for the ratio of a planned move to that of 0.4.0. */
+  readonly moveBound?: number;
   readonly powerCut: readonly Row[];
   /** The peer's scene with which a reboot is compared. */
   readonly rebootReference: "move" | "reboot";
@@ -60,6 +65,8 @@ export const YEARS: readonly Year[] = [
     everyMs: 100,
     hosts: "lab",
     peer: "pacemaker",
+    bound: 0.18,
+    moveBound: 0.55,
     powerCut: [
       { own: "standard", reference: "pacemaker", bound: 1 },
       { own: "storage", reference: "pacemaker", bound: 0.6 },
@@ -73,6 +80,7 @@ export const YEARS: readonly Year[] = [
     everyMs: 25,
     hosts: "systemd",
     peer: "patroni",
+    bound: 0.38,
     powerCut: [{ own: "standard", reference: "patroni", bound: 0.6 }],
     rebootReference: "move",
   },
@@ -87,8 +95,10 @@ export const TIMES_A_YEAR = { "move": 12, "standby-reboot": 24, "cut": 1, "stand
 function listScenes(year: Year): readonly Scene[] {
   const { name, title, service, everyMs, hosts, peer } = year;
   const half: Row = { own: "standard", reference: peer, bound: 0.5 };
+  const before = { own: "standard", reference: "0.4.0" } as const;
+  const moveRows = [half, { ...before, bound: year.moveBound }];
   const parts: readonly Pick<Scene, "name" | "title" | "fault" | "strikesStandby" | "rows">[] = [
-    { name: "move", title: "planned move", fault: "planned move", rows: [half] },
+    { name: "move", title: "planned move", fault: "planned move", rows: moveRows },
     {
       name: "reboot",
       title: "reboot",
@@ -108,13 +118,14 @@ function listScenes(year: Year): readonly Scene[] {
       title: "power cut of the standby",
       fault: "power cut",
       strikesStandby: true,
-      rows: [{ own: "standard", reference: peer }],
+      rows: [{ own: "standard", reference: peer }, { ...before, bound: 0.5 }],
     },
   ];
   return parts.map((part) => ({
     ...part,
     name: `${name}-${part.name}`,
     title: `${title}, ${part.title}`,
+    rows: [...part.rows, { own: "0.4.0", reference: peer }],
     service,
     everyMs,
     hosts,
@@ -206,7 +217,7 @@ export function nameOf({ scene, topology, contender }: Cell): string {
 const CELLS: readonly Cell[] = SCENES.flatMap((scene) => {
   const isBare = scene.hosts === undefined;
   const peers = scene.peers.flatMap((peer) => isBare ? [peer, `${peer}-tuned`] as const : [peer]);
-  const contenders = [...scene.rows.map(({ own }) => own), ...peers];
+  const contenders = [...new Set(scene.rows.map(({ own }) => own)), ...peers];
   return TOPOLOGIES.filter((topology) => isBare || topology === "pair").flatMap((topology) =>
     contenders.map((contender) => ({ scene, topology, contender }))
   );
@@ -216,9 +227,16 @@ function groupOf(contender: Contender): string {
   return SCENES.some(({ rows }) => rows.some(({ own }) => own === contender)) ? "pentad" : "peers";
 }
 
+function listSceneWords({ scene: { name, hosts } }: Cell): readonly string[] {
+  return hosts ? [name, name.replace(/-.*/, ""), "year"] : [name];
+}
+
+/** The words that select scenes. */
+export const SCENE_WORDS: readonly string[] = [...new Set(CELLS.flatMap(listSceneWords))];
+
 /** For each way to narrow the selection, the words that select a cell. */
 const CRITERIA: readonly ((cell: Cell) => readonly string[])[] = [
-  ({ scene: { name, hosts } }) => hosts ? [name, name.replace(/-.*/, ""), "year"] : [name],
+  listSceneWords,
   ({ topology }) => [topology],
   ({ contender }) => [contender, groupOf(contender)],
 ];

@@ -1,6 +1,12 @@
 /** Three hosts on a switch, and a client. @module */
 import type { Host } from "./host.ts";
 
+/** A build of pentad on this machine, and the folder into which it unpacks itself. */
+export interface Executable {
+  readonly file: string;
+  readonly cache: string;
+}
+
 /** The caller must close it. */
 export abstract class Site<Of extends Host = Host> {
   /** The words that run a program of this machine in the client's network. */
@@ -20,8 +26,8 @@ export abstract class Site<Of extends Host = Host> {
   abstract powerCut(host: Of): Promise<void>;
   /** The first half of `reboot`; resolves when the host is off. */
   abstract shutDown(host: Of): Promise<void>;
-  /** Returns the words that start pentad on a host, given those that start it on this machine. */
-  abstract providePentad(command: readonly string[]): Promise<readonly string[]>;
+  /** Returns the words that start pentad on a host. */
+  abstract providePentad(executable: Executable): Promise<readonly string[]>;
   abstract close(): Promise<void>;
 
   get hosts(): readonly Of[] {

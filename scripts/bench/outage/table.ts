@@ -37,6 +37,7 @@ export const TITLES: Readonly<Record<Contender | Topology, string>> = {
   unpadded: "`standard` without padding",
   storage: "`recover_on storage`",
   release: `release ${SECOND_RELEASE.build}`,
+  "0.4.0": "0.4.0",
   keepalived: "keepalived",
   "keepalived-tuned": "keepalived, tuned",
   patroni: "Patroni",
@@ -63,8 +64,13 @@ export function seconds(ms: number): string {
 export function cellText(result: Result | undefined): string {
   if (result === undefined) return NONE;
   if (result.hasFailed) return "failed";
-  const worst = Math.max(...result.rounds.map(({ outageMs }) => outageMs));
-  return `${seconds(medianMs(result.rounds))} (${seconds(worst)})`;
+  return formatTimes(result.rounds);
+}
+
+export function formatTimes(rounds: readonly Pick<Round, "outageMs">[]): string {
+  if (rounds.length === 0) return NONE;
+  const worst = Math.max(...rounds.map(({ outageMs }) => outageMs));
+  return `${seconds(medianMs(rounds))} (${seconds(worst)})`;
 }
 
 function findMedian(result: Result | undefined): number {
@@ -80,7 +86,7 @@ function ratioTexts(
   return formatRatio(findMedian(find(own)) / findMedian(other), TITLES[reference] + scene, bound);
 }
 
-function formatRatio(ratio: number, reference: string, bound?: number): readonly string[] {
+export function formatRatio(ratio: number, reference: string, bound?: number): readonly string[] {
   const text = Number.isNaN(ratio) ? NONE : `${ratio.toFixed(2)} × ${reference}`;
   if (bound === undefined) return [text, ""];
   const verdict = Number.isNaN(ratio) ? "unknown" : ratio <= bound ? "met" : "**missed**";
@@ -91,18 +97,23 @@ function findResult(results: readonly Result[], contender: Contender, scene: str
   return results.find(({ cell }) => cell.scene.name === scene && cell.contender === contender);
 }
 
-/** Adds up the medians. There is no line unless one of the two sums is complete. */
-function formatYear({ name, title, peer }: Year, results: readonly Result[]): string[][] {
+/** Adds up the medians. There is no line unless one of the sums is complete. */
+function formatYear({ name, title, peer, bound }: Year, results: readonly Result[]): string[][] {
   const addUp = (contender: Contender) =>
     Object.entries(TIMES_A_YEAR)
       .map(([part, times]) => times * findMedian(findResult(results, contender, `${name}-${part}`)))
       .reduce((sum, ms) => sum + ms);
-  const [own, other] = [addUp("standard"), addUp(peer)];
-  if (Number.isNaN(own) && Number.isNaN(other)) return [];
+  const [own, before, other] = [addUp("standard"), addUp("0.4.0"), addUp(peer)];
   const format = (ms: number) => Number.isNaN(ms) ? NONE : seconds(ms);
   const peers = [NONE, NONE, NONE, NONE].with(peer === "pacemaker" ? 2 : 0, format(other));
-  const ratio = formatRatio(own / other, TITLES[peer], 0.5);
-  return [[`${title}, **a year**`, format(own), ...peers, ...ratio]];
+  const line = (words: string, ms: number, wanted?: number) => [
+    `${title}, ${words}`,
+    format(ms),
+    ...peers,
+    ...formatRatio(ms / other, TITLES[peer], wanted),
+  ];
+  const lines = Number.isNaN(own) && Number.isNaN(other) ? [] : [line("**a year**", own, bound)];
+  return Number.isNaN(before) ? lines : [...lines, line(`a year of ${TITLES["0.4.0"]}`, before)];
 }
 
 function linesOf(scene: Scene, results: readonly Result[]): readonly (readonly string[])[] {
@@ -127,7 +138,13 @@ function tableOf(topology: Topology, results: readonly Result[]): string {
     ...SCENES.flatMap((scene) => linesOf(scene, own)),
     ...YEARS.flatMap((year) => formatYear(year, own)),
   ];
-  if (lines.length === 0) return "";
+  return lines.length === 0 ? "" : formatTable(head, lines);
+}
+
+export function formatTable(
+  head: readonly string[],
+  lines: readonly (readonly string[])[],
+): string {
   return [head, head.map(() => "---"), ...lines].map((line) => `| ${line.join(" | ")} |`).join(
     "\n",
   );

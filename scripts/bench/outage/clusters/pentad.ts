@@ -4,7 +4,7 @@ import type { StatusDocument } from "../../../../mod/node/view.ts";
 import { must } from "../../../lab/shell.ts";
 import type { Host } from "../host.ts";
 import type { Scene, Service } from "../rows.ts";
-import type { Site } from "../site.ts";
+import type { Executable, Site } from "../site.ts";
 import { UnitHost } from "../sites/unit_host.ts";
 import { type Cluster, eventually, flushHosts } from "./cluster.ts";
 import { DISK } from "./drbd.ts";
@@ -23,8 +23,7 @@ const VOTES = 3;
 
 export interface PentadOptions {
   readonly scene: Scene;
-  /** The words that start pentad. */
-  readonly command: readonly string[];
+  readonly executable: Executable;
   /** The options of `pentad init`. */
   readonly init: readonly string[];
   /** Further options of `pentad protect`. */
@@ -53,7 +52,7 @@ export class PentadCluster implements Cluster {
   async form(): Promise<void> {
     const { nodes, witness } = this.#site;
     const [first, ...others] = nodes;
-    this.#command = await this.#site.providePentad(this.#options.command);
+    this.#command = await this.#site.providePentad(this.#options.executable);
     for (const node of nodes) await this.start(node);
     await this.#run(first, "init", "bench", ...this.#options.init);
     for (const node of others) {

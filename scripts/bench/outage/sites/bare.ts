@@ -3,7 +3,7 @@ import { must } from "../../../lab/shell.ts";
 import { CLIENT_ADDRESS, FLOATING, hostAddress, macOf } from "../addresses.ts";
 import type { Rig } from "../rig.ts";
 import type { Topology } from "../rows.ts";
-import { Site } from "../site.ts";
+import { type Executable, Site } from "../site.ts";
 import { BareHost } from "./bare_host.ts";
 
 export class BareSite extends Site<BareHost> {
@@ -56,8 +56,8 @@ export class BareSite extends Site<BareHost> {
     throw new Error(`${name} has no systemd that could shut it down`);
   }
 
-  providePentad(command: readonly string[]): Promise<readonly string[]> {
-    return Promise.resolve(command);
+  providePentad({ file, cache }: Executable): Promise<readonly string[]> {
+    return Promise.resolve(["env", `PENTAD_CACHE=${cache}`, file]);
   }
 
   /** Deletes the files in another process, so that this one goes on timing the other sites. */

@@ -2,7 +2,7 @@
 import { shellWord } from "../../../../mod/base/text/shell_word.ts";
 import type { LabHost } from "../../../lab/host.ts";
 import { Lab } from "../../../lab/lab.ts";
-import { Site } from "../site.ts";
+import { type Executable, Site } from "../site.ts";
 import { UnitHost } from "./unit_host.ts";
 
 const SHUTDOWN_LIMIT_S = 240;
@@ -55,8 +55,8 @@ export class LabSite extends Site<UnitHost> {
     await this.#find(host).gone(SHUTDOWN_LIMIT_S);
   }
 
-  providePentad(): Promise<readonly string[]> {
-    return this.#lab.pentad();
+  providePentad({ file }: Executable): Promise<readonly string[]> {
+    return this.#lab.pentad(file);
   }
 
   close(): Promise<void> {

@@ -1,7 +1,6 @@
 /** A pair with a witness, in namespaces with systemd. A power cut loses unflushed writes. @module */
 import { Rack } from "../../../../tests/support/rack.ts";
-import { buildFile, UNPACKING } from "../../../build/build_file.ts";
-import { Site } from "../site.ts";
+import { type Executable, Site } from "../site.ts";
 import { UnitHost } from "./unit_host.ts";
 
 const NAMES = ["nodeA", "nodeB", "witness", "client"];
@@ -23,7 +22,7 @@ export class SystemdSite extends Site<UnitHost> {
         shared: { outside: rack.given, inside: "/given" },
       });
     this.#rack = rack;
-    this.client = rack.network.prefix(NAMES.indexOf("client"));
+    this.client = rack.enterNetwork("client");
     this.nodes = [host("nodeA"), host("nodeB")];
     this.witness = host("witness");
     this.floating = rack.spareAddress(0);
@@ -54,8 +53,8 @@ export class SystemdSite extends Site<UnitHost> {
     await this.#rack.cutPower(name);
   }
 
-  async providePentad(): Promise<readonly string[]> {
-    await buildFile(`${this.#rack.given}/pentad`, { flags: UNPACKING });
+  async providePentad({ file }: Executable): Promise<readonly string[]> {
+    await Deno.copyFile(file, `${this.#rack.given}/pentad`);
     return ["env", "PENTAD_CACHE=/given/cache", "/given/pentad"];
   }
 
