@@ -421,6 +421,11 @@ export type StorageFact =
     readonly because: Reason;
   }
   /**
+   * Before a tie-break, this node may ask the witness to elect it, and then commit alone. That is no
+   * vote for its lease or its quorum. `register` is null when the right ends.
+   */
+  | { readonly fact: "storage.early-vote"; readonly register: WitnessRegister | null }
+  /**
    * Another node has removed this node's registration from a shared disk, or left it a poison pill
    * (an order to stop): all resources here must stop.
    */
@@ -512,8 +517,9 @@ export type Request =
   | { readonly request: "config.force-single"; readonly tag: Tag; readonly ask: ForceOptions }
   /**
    * Replace the witness register if its version is `expect`. This node must be registered on the
-   * witness disk. If `held` is true, it must also have won the tie-break, which is required for a
-   * write that casts the witness's Raft vote or reduces the set of nodes needed for a commit.
+   * witness disk. If `held` is true, it must also have won the tie-break or have the early vote, which
+   * is required for a write that casts the witness's Raft vote or reduces the set of nodes needed for a
+   * commit.
    */
   | {
     readonly request: "storage.swap";
@@ -538,6 +544,12 @@ export type Request =
    * events that other nodes have left there.
    */
   | { readonly request: "storage.distress"; readonly words: Uint8Array }
+  /** Says whether writes wait for a change of this record, which strikes another copy from it. */
+  | {
+    readonly request: "storage.await-record";
+    readonly path: string;
+    readonly areWritesWaiting: boolean;
+  }
   /** Write a pulse now, because a takeover waits for the witness to vouch for a silence. */
   | { readonly request: "storage.pulse-now" }
   /** Send an extra heartbeat as soon as this lost node has been silent for `silentMs`. */

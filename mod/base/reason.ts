@@ -269,6 +269,7 @@ export const REASONS = {
     "this node has the witness vote: it removed {node}, and then waited for writes that were " +
     "still pending",
   "storage.claim-alone": "this node has the witness vote: no other node is registered",
+  "storage.early-vote": "writes wait for the copy on {node}, which has missed two heartbeats",
   "storage.claim-lost": "the claim failed: {why}",
   "storage.registration-lost":
     "another host removed this node's registration from disk {disk}, as happens when a node " +

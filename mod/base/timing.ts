@@ -178,6 +178,11 @@ function derive(profile: ProfileName): Timing {
   return timing;
 }
 
+/** The silence in which a node has missed two heartbeats. It proves nothing, and only saves time. */
+export function suspicionMs({ beatMs }: Timing): Millis {
+  return 2.5 * beatMs;
+}
+
 /** True if addresses get a lifetime: it is useless where the watchdog is faster than the kernel. */
 export function addressesExpire({ addressGoneMs, deadMs, fenceWaitMs }: Timing): boolean {
   return addressGoneMs < deadMs + fenceWaitMs;

@@ -14,7 +14,7 @@ import { reason } from "../base/reason.ts";
 import { earliest, type Instant, NEVER } from "../base/time.ts";
 import type { Fact, Request, Saying } from "../streams.ts";
 import { ClientRequests } from "./client/requests.ts";
-import { onVote, onVoteReply, onWitness, tickElection } from "./raft/election.ts";
+import { onEarlyVote, onVote, onVoteReply, onWitness, tickElection } from "./raft/election.ts";
 import { isMajority } from "./raft/quorum.ts";
 import type { ConfigEffect, ConfigEvent, ConfigOptions, ConfigView, FuseEffect } from "./events.ts";
 import { compactTo, CONFIG_LIMITS, type ConfigLimits } from "./raft/compaction.ts";
@@ -449,6 +449,8 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
         return this.#leaving.onEmpty();
       case "storage.witness":
         return onWitness(this.#raft, fact.held, fact.register);
+      case "storage.early-vote":
+        return onEarlyVote(this.#raft, fact.register);
       case "storage.swapped":
         return this.#force.onSwapped(fact) ? undefined : onSwapped(this.#raft, fact);
       default:

@@ -49,6 +49,7 @@ export const HEARD_BY: Readonly<Record<Fact["fact"], readonly StreamName[]>> = {
   "storage.pulse": ["heartbeat", "ha"],
   "storage.echo": ["heartbeat"],
   "storage.witness": ["heartbeat", "config", "ha"],
+  "storage.early-vote": ["config"],
   "storage.witness-heard": ["heartbeat"],
   "storage.witness-reach": ["ha"],
   "storage.lost": ["ha"],
@@ -78,6 +79,7 @@ export const SERVED_BY: Readonly<Record<Request["request"], readonly StreamName[
   "storage.swap": ["storage"],
   "storage.fence": ["storage"],
   "storage.distress": ["storage"],
+  "storage.await-record": ["storage"],
   "storage.pulse-now": ["storage"],
   // Once the HA core reports that nothing runs here, the storage core writes the shutdown marker,
   // and the config core hands over leadership and stops standing for election.

@@ -8,6 +8,7 @@ import { predates } from "../base/build/build.ts";
 import { nameOf } from "../base/cluster/cluster.ts";
 import { databaseResource, type ReplicatedDatabase } from "../base/cluster/replicated_database.ts";
 import type { ReplicatedDisk } from "../base/cluster/replicated_disk.ts";
+import { suspicionMs, timingOf } from "../base/timing.ts";
 import {
   type DrbdStates,
   type MajorityRequests,
@@ -40,6 +41,14 @@ export function openDatabaseRecords(
   return new RecordStore(OWNABLE_DATABASE, describeRecordHost(runtime, isWriter), requests);
 }
 
+/** True if the named node has missed two heartbeats. */
+export function isSuspected(runtime: NodeRuntime, name: string): boolean {
+  const { spec, node } = runtime;
+  const peer = node.heartbeat.view().peers.find((each) => nameOf(spec, each.node) === name);
+  return peer !== undefined &&
+    runtime.now() - peer.lastHeard >= suspicionMs(timingOf(spec.profile));
+}
+
 /** Returns what a store needs to know about this node. */
 export function describeRecordHost(
   runtime: NodeRuntime,
@@ -47,6 +56,8 @@ export function describeRecordHost(
 ): RecordHost {
   return {
     isWriter,
+    onWritesWaiting: (path, areWritesWaiting) =>
+      runtime.request({ request: "storage.await-record", path, areWritesWaiting }),
     notes: runtime.notes,
     get incarnation() {
       return runtime.boot;

@@ -306,7 +306,9 @@ export class StorageCore implements Core<StorageEvent, StorageEffect>, LunListen
     } else if (request.request === "storage.distress") this.#distress.keep(request.words);
     else if (request.request === "storage.pulse-now") this.#luns.forEach((lun) => lun.hurry());
     else if (request.request === "storage.swap") this.#enqueue(request);
-    else if (request.request === "storage.fence") {
+    else if (request.request === "storage.await-record") {
+      this.#witness.early.onWrites(request.path, request.areWritesWaiting);
+    } else if (request.request === "storage.fence") {
       if (request.node !== this.#context.self) this.#mail.pill(request.node);
       this.#fences.fence(request.node, request.disks);
     }

@@ -70,6 +70,7 @@ import { LOAD_MUTANTS } from "./load.ts";
 import { RULES_MUTANTS } from "./rules.ts";
 import { SCHEDULED_MUTANTS } from "./scheduled_copies.ts";
 import { SNAPSHOT_MUTANTS } from "./snapshot.ts";
+import { EARLY_VOTE_MUTANTS } from "./ha/early_vote.ts";
 import { STORAGE_MUTANTS } from "./storage.ts";
 import { VM_DISK_MUTANTS } from "./vm_disks.ts";
 import { VOLUME_MUTANTS } from "./proxmox/volumes.ts";
@@ -294,6 +295,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...SNAPSHOT_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...EARLY_VOTE_MUTANTS,
   ...PACEMAKER_MUTANTS,
   ...JOB_MUTANTS,
   ...CLIENT_MUTANTS,

@@ -1,14 +1,13 @@
 /** Loads the daemon of the last release from the repository's history, for simulated hosts. @module */
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { FOURTH_RELEASE } from "../../mod/base/build/build.ts";
+import { FOURTH_RELEASE, type Release } from "../../mod/base/build/build.ts";
 import type { DaemonBuild } from "../../mod/sim/build.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const ENCRYPTION = "mod/base/codec/seal.ts";
 
 /** Returns the release's classes. Throws in a clone that lacks its commit. */
-export async function loadRelease(): Promise<DaemonBuild> {
-  const { build } = FOURTH_RELEASE;
+export async function loadRelease({ build }: Release = FOURTH_RELEASE): Promise<DaemonBuild> {
   const cache = Deno.env.get("XDG_CACHE_HOME") || `${Deno.env.get("HOME")}/.cache`;
   // The path is always the same, so that Deno translates the sources only once.
   const tree = `${cache}/pentad-releases/${build}-sources`;

@@ -68,6 +68,7 @@ export function tickElection(raft: Raft): void {
  */
 export function onWitness(raft: Raft, held: boolean, register: WitnessRegister | null): void {
   raft.witness.held = held;
+  raft.witness.isEarly = false;
   if (register !== null) raft.witness.register = register;
   if (!held) {
     raft.witness.swap = null;
@@ -79,6 +80,16 @@ export function onWitness(raft: Raft, held: boolean, register: WitnessRegister |
     raft.electionAt = raft.now;
     tickElection(raft);
   }
+}
+
+/**
+ * Called when this node may ask the witness before a tie-break, or no longer may. A change of votes
+ * waits for the tie-break, because the heartbeat core gives up the former votes only with its result.
+ */
+export function onEarlyVote(raft: Raft, register: WitnessRegister | null): void {
+  if (register !== null && raft.specAt.index > raft.commit) return;
+  onWitness(raft, register !== null, register);
+  raft.witness.isEarly = register !== null;
 }
 
 /** Called when another node asks for this node's vote or pre-vote. */

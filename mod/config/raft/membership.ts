@@ -37,6 +37,7 @@ export function changeSpec(raft: Raft, change: SpecChange): SpecAt | Problem {
   if (raft.commit < raft.termStart || raft.specAt.index > raft.commit) {
     return problem("config.membership-busy", "another change is not committed yet");
   }
+  if (raft.witness.isEarly) return problem("config.membership-busy", "a tie-break is imminent");
   if (raft.leadTransfer !== null) {
     return problem("config.membership-busy", "a leadership transfer is in progress");
   }

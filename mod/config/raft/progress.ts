@@ -117,6 +117,8 @@ export interface Barrier {
 export interface WitnessState {
   /** True if this node holds the witness vote. */
   held: boolean;
+  /** True if it has that vote only here, and not yet for its lease or its quorum. */
+  isEarly: boolean;
   /** The last known content of the witness register. */
   register: WitnessRegister | null;
   /**

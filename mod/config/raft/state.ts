@@ -149,6 +149,7 @@ export class Raft {
   readonly parting = new Map<NodeId, Instant>();
   readonly witness: WitnessState = {
     held: false,
+    isEarly: false,
     register: null,
     solo: false,
     shared: false,

@@ -36,7 +36,7 @@ import {
 import type { AgentPlaces } from "../../host/ports.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
-import { openDatabaseRecords } from "../../runtime/mod.ts";
+import { isSuspected, openDatabaseRecords } from "../../runtime/mod.ts";
 import { LEAVE_MS, type RecordStore } from "../../storage/mod.ts";
 import type { Fact } from "../../streams.ts";
 import type { ServerRestarts } from "../control/server_restarts.ts";
@@ -401,6 +401,7 @@ export class ReplicatedDatabases {
         awaitOutcome((done) => this.store.change(name, { next, version, reason }, done)),
       barrier: async () => void await awaitOutcome((done) => this.store.barrier(name, done)),
       isAlive: (node) => this.#peers.isAlive(node),
+      isSuspected: (node) => isSuspected(this.#parts.runtime, node),
       addressOf: (node) => this.#addressOf(name, node),
       isLeftAlone: () => this.#isLeftAlone(),
       questions: () => questions.open,

@@ -186,6 +186,11 @@ export const STORAGE: Explanations = {
     "the other node is down, and was not registered on the disk",
     "bring the other node back",
   ],
+  "storage.early-vote": [
+    "this node records with the witness that the other copy is old, so that writes can go on",
+    "the other node has stopped replicating and is silent: it is down, cut off or overloaded",
+    "nothing, if the other node returns: its copy then catches up",
+  ],
   "storage.claim-lost": [
     "this node failed to win the witness vote; without a quorum, it stops its resources",
     "the other node was faster, or the disk is not responding",

@@ -12,7 +12,7 @@ import {
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Millis } from "../../base/time.ts";
 import { touches } from "../../base/tree_paths.ts";
-import { openDatabaseRecords } from "../../runtime/mod.ts";
+import { isSuspected, openDatabaseRecords } from "../../runtime/mod.ts";
 import {
   attempt,
   type DatabaseQuestion,
@@ -130,13 +130,14 @@ export class DatabaseDaemon {
   }
 
   #describeNode(): KeeperParts {
-    const { world, node, questions, isAlive, say } = this.#parts;
+    const { world, node, runtime, questions, isAlive, say } = this.#parts;
     return {
       self: node.name,
       read: () => this.read() ?? { database: null, version: 0 },
       change: (next, version, reason) => perform(this.#change(next, version, reason)),
       barrier: () => perform(this.#barrier()),
       isAlive,
+      isSuspected: (name) => isSuspected(runtime, name),
       addressOf: (name) => name,
       isLeftAlone: () => false,
       questions: () => [...questions],

@@ -9,8 +9,10 @@ import type { Follower } from "./writer.ts";
 
 /** How long a follower may leave a transaction unacknowledged. */
 export const STALL_MS: Millis = 5000;
-/** After a pause, TCP may put off its next retransmission for up to two minutes. */
-const AFTER_PAUSE = { stallMs: 900, lastsMs: 120_000 } as const;
+/** The same, if there is another sign that its connection is of no use. */
+const SUSPECT_STALL_MS: Millis = 900;
+/** After a pause, TCP may put off its next retransmission for this long. */
+const AFTER_PAUSE_MS: Millis = 120_000;
 
 /** What the writer's server reports at one moment. */
 export interface ProgressSample {
@@ -33,16 +35,23 @@ export class FollowerProgress {
 
   /**
    * Returns the followers that have what the writer had {@link STALL_MS} ago. One that is `current`
-   * only has to advance, so that a bulk load does not cost the database its protection.
+   * only has to advance, so that a bulk load does not cost the database its protection. One whose node
+   * `isSuspected` gets less time.
    */
-  selectResponsive(sample: ProgressSample, current: readonly string[]): Map<string, Follower> {
-    const wasPaused = sample.at - this.#pausedAt < AFTER_PAUSE.lastsMs;
-    const limitMs = wasPaused ? AFTER_PAUSE.stallMs : STALL_MS;
-    const earlier = this.#samples.filter(({ epoch }) => epoch === sample.epoch);
-    const due = earlier.findLastIndex(({ at }) => sample.at - at >= limitMs);
-    this.#samples = [...earlier.slice(Math.max(0, due)), sample];
-    const [oldest = sample] = this.#samples;
+  selectResponsive(
+    sample: ProgressSample,
+    current: readonly string[],
+    isSuspected?: (node: string) => boolean,
+  ): Map<string, Follower> {
+    const samples = [...this.#samples.filter(({ epoch }) => epoch === sample.epoch), sample];
+    const findDue = (limitMs: Millis) =>
+      samples.findLastIndex(({ at }) => sample.at - at >= limitMs);
+    this.#samples = samples.slice(Math.max(0, findDue(STALL_MS)));
+
+    const wasPaused = sample.at - this.#pausedAt < AFTER_PAUSE_MS;
     const isResponsive = ([node, { index }]: readonly [string, Follower]) => {
+      const due = findDue(wasPaused || isSuspected?.(node) ? SUSPECT_STALL_MS : STALL_MS);
+      const oldest = samples[Math.max(0, due)] ?? sample;
       if (index >= Math.min(oldest.index, sample.index)) return true;
       if (!current.includes(node)) return false;
       return due < 0 || index > (oldest.followers.get(node)?.index ?? -1);

@@ -229,6 +229,11 @@ export class Standing {
     return this.#soundSince <= seenAt - timing.diskCallMs;
   }
 
+  /** True if the other node of a pair may have declared this one DOWN by now. */
+  mayBeDown(now: Instant, { deadMs }: Timing): boolean {
+    return now - this.#soundAt >= deadMs;
+  }
+
   /**
    * True if no other node can be treating this node as dead. This holds if a majority, not counting
    * the witness, has heard a recent heartbeat from this node, because a node that hears from it no

@@ -53,6 +53,8 @@ export interface RecordHost {
   readonly isRespected: boolean | null;
   /** True while this node writes to the data of that name, and is not meant to stop. */
   isWriter(name: string): boolean;
+  /** Is told when writes begin to wait for a change of the record at `path`, and when they cease to. */
+  onWritesWaiting?(path: string, areWaiting: boolean): void;
 }
 
 /** A record, which is null if it is missing or damaged. `version` is 0 if it is missing. */
@@ -108,7 +110,8 @@ export class RecordStore<R extends OwnableRecord> {
     const { record, version: present } = this.read(name);
     if (record === null || version !== present) return this.#requests.defer(() => done(false));
     if (!this.isSoleOwner(name) || !this.#isLocal(record, next)) {
-      return this.#commit(name, { next, reason }, done);
+      const finish = this.#dropsCopy(record, next) ? this.#announceWait(name, done) : done;
+      return this.#commit(name, { next, reason }, finish);
     }
 
     // A majority is not even tried, because it takes many seconds to find out that there is none.
@@ -217,6 +220,23 @@ export class RecordStore<R extends OwnableRecord> {
     const { self } = this.#host;
     return this.#kind.isEligible(next, self) &&
       printSorted(this.#kind.merge(record, next, self)) === printSorted(next);
+  }
+
+  /** True if this node is going on without another copy. */
+  #dropsCopy(record: R, next: R): boolean {
+    const kind = this.#kind;
+    return kind.countCurrent(next) < kind.countCurrent(record) &&
+      kind.isEligible(next, this.#host.self);
+  }
+
+  /** Tells the host that writes wait, until the returned function has passed the outcome on. */
+  #announceWait(name: string, done: RequestDone): RequestDone {
+    const path = `${this.#kind.folder}/${name}`;
+    this.#host.onWritesWaiting?.(path, true);
+    return (isDone) => {
+      this.#host.onWritesWaiting?.(path, false);
+      done(isDone);
+    };
   }
 
   /** True if this node should be the sole owner. Safety does not depend on the answer. */

@@ -67,6 +67,8 @@ export interface SwapPlace {
   /** The number of disks to which the witness register must be written. */
   readonly needed: number;
   readonly isHeld: () => boolean;
+  /** True if the write casts a vote while the other node is registered, and may write too. */
+  readonly isContested?: boolean;
   /**
    * The ballot (which orders writes across several disks) under which this node holds the witness
    * vote; null if a single disk carries the vote, or this node does not hold it.
@@ -135,20 +137,20 @@ function compareBallots(a: Ballot, b: Ballot): number {
 export function* writeSeat(
   { seat, bytes: there }: SeatRegister,
   stored: StoredRegister,
+  isContested = false,
 ): Procedure<string | null> {
   if (there === null) return "this node does not know the current register";
   const bytes = encodeRegister(stored.register, seat.uuid, stored.ballot);
-  return yield* on(seat.index, writeBlock(seat, there, bytes));
+  return yield* on(seat.index, writeBlock(seat, { there, bytes, isContested }));
 }
 
 function* writeBlock(
   { key, stands }: Seat,
-  there: Uint8Array,
-  bytes: Uint8Array,
+  { there, bytes, isContested }: { there: Uint8Array; bytes: Uint8Array; isContested: boolean },
 ): Procedure<string | null> {
   if (!stands()) return "this node's registration has changed";
   let written = yield { call: "compare-and-write", offset: OFFSET, expect: there, bytes };
-  if (isUnsupported(written)) {
+  if (isUnsupported(written) && !isContested) {
     // First wait for any unanswered earlier write of ours. If it landed after this one, it would
     // restore an outdated witness register, which could let a node commit even though it lacks the
     // changes committed since.
@@ -199,7 +201,7 @@ export function* swap(ask: SwapRequest, place: SwapPlace): Procedure<SwapEnd> {
   }
   let written = 0;
   for (const each of read) {
-    const failed = yield* writeSeat(each, { ballot, register: ask.register });
+    const failed = yield* writeSeat(each, { ballot, register: ask.register }, place.isContested);
     if (failed === null) written += 1;
     else why = failed;
   }

@@ -7,11 +7,12 @@
 import { SOLE_COPY_WEIGHT } from "../../base/cluster/vitals.ts";
 import type { NodeId } from "../../base/id.ts";
 import { type Reason, reason } from "../../base/reason.ts";
-import { after, EPOCH, type Instant, latest, NEVER } from "../../base/time.ts";
+import { after, earliest, EPOCH, type Instant, latest, NEVER } from "../../base/time.ts";
 import type { MemberHealth, MemberState, WitnessRegister } from "../../streams.ts";
 import { claim, claimAt, ejectNode, judge, opponent, partner, type Scales } from "./arbiter.ts";
 import { mergeWeights, slowText, verdictText } from "./arbiter.ts";
 import type { StorageContext } from "../context.ts";
+import { EarlyVote } from "./early_vote.ts";
 import type { Ballot } from "../layout/layout.ts";
 import type { Lun } from "../disk/lun.ts";
 import { type Panel, panelOf } from "./witness_disks.ts";
@@ -24,6 +25,7 @@ const REUNION_BEATS = 2;
 
 /** Claims, holds and releases the witness vote. */
 export class Witness {
+  readonly early: EarlyVote;
   readonly #context: StorageContext;
   readonly #procedures: Procedures;
   readonly #luns: readonly Lun[];
@@ -73,6 +75,7 @@ export class Witness {
     this.#procedures = parts.procedures;
     this.#luns = luns;
     this.#lose = lose;
+    this.early = new EarlyVote(parts.context);
     this.#peer = opponent(this.#context);
   }
 
@@ -168,7 +171,8 @@ export class Witness {
     const seats = this.#seats(panel).filter(({ uuid }) => !ours || this.#won.has(uuid));
     if (seats.length < panel.needed) return null;
     const ballot = ours ? this.#ballot : null;
-    return { seats, needed: panel.needed, isHeld: () => this.#held, ballot };
+    const isHeld = () => this.#held || this.early.isOpen;
+    return { seats, needed: panel.needed, isHeld, isContested: held && !ours, ballot };
   }
 
   /**
@@ -184,6 +188,7 @@ export class Witness {
       this.#said = "";
     }
     this.#peerState = health.state;
+    this.early.onPeer(health);
     this.#context.inTieBreak = health.state === "down";
     if (health.state !== "down") this.#cleared.clear();
     if (health.vitals !== null) this.#theirs = health.vitals.diskLocks;
@@ -211,6 +216,8 @@ export class Witness {
       this.#peer = peer;
       this.#peerState = "unknown";
       this.#context.inTieBreak = false;
+      this.early.onPeer(null);
+      this.early.close();
     }
     if (peer === null) this.release(reason("storage.witness-released"));
     this.#drop((uuid) => this.panel()?.order.includes(uuid) === true);
@@ -253,6 +260,7 @@ export class Witness {
    */
   onLost(lun: Lun, because: Reason): void {
     this.#cleared.delete(lun);
+    if (lun.isHome) this.early.close();
     if (lun.uuid !== null) this.#drop((uuid) => uuid !== lun.uuid, because);
   }
 
@@ -288,7 +296,8 @@ export class Witness {
       this.#sayStanding();
       this.#clearRest();
     }
-    if (this.#context.now() < this.deadline()) return;
+    this.#askEarly();
+    if (this.#context.now() < this.#claimDeadline()) return;
     const panel = this.panel();
     if (panel === null) return;
     const seats = this.#seats(panel);
@@ -301,8 +310,30 @@ export class Witness {
     this.#procedures.start(first.index, this.#claim(panel, seats));
   }
 
-  /** When this node should next try to claim the witness vote. */
+  /** When this node should next turn to the witness. */
   deadline(): Instant {
+    const early = this.early.deadline();
+    const isPossible = early !== NEVER && this.#findEarlySeat() !== null;
+    return earliest(this.#claimDeadline(), isPossible ? early : NEVER);
+  }
+
+  #askEarly(): void {
+    const seat = this.#context.now() < this.early.deadline() ? null : this.#findEarlySeat();
+    if (seat === null) return;
+    const onRegister = (register: WitnessRegister) => this.#register = register;
+    this.#procedures.start(seat.index, this.early.open(seat, onRegister));
+  }
+
+  /** Only the node that would win the tie-break asks early, and only a witness that is not a disk. */
+  #findEarlySeat(): Seat | null {
+    const [scales, panel] = [this.#scales(), this.panel()];
+    if (scales === null || panel === null || this.#held || this.#retired) return null;
+    if (judge(scales).first !== scales.self) return null;
+    return this.#seats(panel).find((seat) => this.#lun(seat)?.isHome) ?? null;
+  }
+
+  /** When this node should next try to claim the witness vote. */
+  #claimDeadline(): Instant {
     const scales = this.#scales();
     const idle = this.#retired || this.#claiming;
     if (scales === null || this.#peerState !== "down" || idle) return NEVER;
@@ -460,6 +491,7 @@ export class Witness {
     for (const { seat, state } of end.won) this.#lun(seat)?.observe(state, because);
     if (this.#held) return;
     this.#held = true;
+    this.early.supersede();
     this.#context.votedAt = this.#context.now();
     this.#ballot = ballot;
     this.#heardAt = EPOCH;
@@ -519,6 +551,7 @@ export class Witness {
   }
 
   #failed(why: string): void {
+    this.early.close();
     if (this.#said === why) return;
     this.#said = why;
     this.#context.say(`claim lost: ${why}`, reason("storage.claim-lost", { why }));
@@ -541,8 +574,9 @@ export class Witness {
    * then depends on the vote.
    */
   #releaseUnneeded(peer: NodeId): void {
-    if (!this.#held || this.#peerState !== "online") return;
     if (this.#register?.set.includes(peer) !== true) return;
+    if (this.early.isPeerBack) this.early.close();
+    if (!this.#held || this.#peerState !== "online") return;
     this.release(reason("storage.witness-released"));
   }
 }

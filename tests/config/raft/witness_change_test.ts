@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { type ClusterSpec, nameOf } from "../../../mod/base/cluster/cluster.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import { instant } from "../../../mod/base/time.ts";
+import { onEarlyVote } from "../../../mod/config/raft/election.ts";
 import { changeSpec, onSwapped, tendWitness } from "../../../mod/config/raft/membership.ts";
 import type { Raft } from "../../../mod/config/raft/state.ts";
 import { encodeEntry } from "../../../mod/config/wire/messages.ts";
@@ -179,4 +180,17 @@ Deno.test("a spec loaded at startup is no longer used once another leader discar
   desk.cut.clear();
   desk.until(() => told().length === 3);
   assert.equal(told().at(-1), name);
+});
+
+Deno.test("no change of the votes is committed with the early vote", () => {
+  const set = [nodeId(1), nodeId(2)];
+  const register = { version: 2, term: 1, vote: null, subterm: 0, set, lastTerm: 1, lastIndex: 1 };
+  const raft = leader(specOf(2, true));
+  onEarlyVote(raft, register);
+  assert.equal(verdict(raft, null), "config.membership-busy");
+
+  onEarlyVote(raft, null);
+  decide(raft, null);
+  onEarlyVote(raft, register);
+  assert.equal(raft.witness.held, false);
 });

@@ -42,3 +42,14 @@ Deno.test("FollowerProgress: soon after a pause, a follower that stands still go
     assert.deepEqual([look(since), look(since + 1000)], [true, counts]);
   }
 });
+
+Deno.test("FollowerProgress: a follower on a silent node goes in a second, unless it acknowledges", () => {
+  for (const [acknowledged, counts] of [[7, false], [8, true]] as const) {
+    const progress = new FollowerProgress();
+    const look = (at: number, index: number) => {
+      const followers = new Map([["b", { run: "", isDurable: true, isComplete: true, index }]]);
+      return progress.selectResponsive({ at, epoch: 1, index: 9, followers }, ["b"], () => true);
+    };
+    assert.deepEqual([look(0, 7).has("b"), look(1000, acknowledged).has("b")], [true, counts]);
+  }
+});

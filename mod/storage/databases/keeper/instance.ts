@@ -79,6 +79,8 @@ export interface KeptServer {
   look(): Pending<Instance>;
   answers?(): Pending<boolean>;
   close?(): void;
+  /** Called again and again while the server is frozen. */
+  onPaused?(): void;
   fault(isFirst: boolean): Pending<string | null>;
   isEmpty?(): Pending<boolean>;
   prepare(mayDiscard: boolean): Pending;

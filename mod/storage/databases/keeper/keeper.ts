@@ -116,6 +116,7 @@ export class InstanceKeeper {
   onPaused(): void {
     this.#pausedAt = this.#parts.monotonicNow();
     this.#progress.onPaused(this.#pausedAt);
+    this.#server?.onPaused?.();
     this.#failures = 0;
     this.#againAt = this.#lookAt = -Infinity;
   }
@@ -179,9 +180,10 @@ export class InstanceKeeper {
     }
   }
 
-  /** True if commits wait for a node that is down. Releasing them comes before all other work. */
+  /** True if commits may wait for a node that is silent. Releasing them comes before all other work. */
   get #isBlocked(): boolean {
-    return this.#waitsFor.some((node) => !this.#parts.isAlive(node));
+    const { isAlive, isSuspected } = this.#parts;
+    return this.#waitsFor.some((node) => !isAlive(node) || isSuspected?.(node));
   }
 
   /** True while commits may wait for a connection that has stood still since a pause. */
@@ -468,6 +470,7 @@ export class InstanceKeeper {
     const followers = this.#progress.selectResponsive(
       { at: this.#parts.monotonicNow(), epoch, index, followers: instance.followers },
       Object.keys(database.current),
+      this.#parts.isSuspected,
     );
     return nextOfWriter(database, {
       ...instance,

@@ -43,6 +43,8 @@ export interface DatabaseParts {
   readonly barrier: () => Pending;
   /** True if any node receives signs of life from the given node. */
   readonly isAlive: (node: string) => boolean;
+  /** True if that node has missed two heartbeats. Without it, a writer waits until the node is down. */
+  readonly isSuspected?: (node: string) => boolean;
   readonly addressOf: (node: string) => string;
   /** True while an administrator works on this node: it is in maintenance, or HA is disarmed. */
   readonly isLeftAlone: () => boolean;
