@@ -43,6 +43,7 @@ export class Client {
   readonly #programs: Programs;
   #standing: Connection | null = null;
   #queue: Promise<unknown> = Promise.resolve();
+  #pausedAt = -Infinity;
 
   constructor(programs: Programs) {
     this.#programs = programs;
@@ -84,6 +85,11 @@ export class Client {
       if (!(error instanceof RefusedLogin)) this.close();
       throw error;
     }
+  }
+
+  /** Begins all time limits again. A new login would hold up the commits that wait after a pause. */
+  onPaused(): void {
+    this.#pausedAt = performance.now();
   }
 
   /** Ends the standing connection after the statements that are under way. The next one opens it again. */
@@ -136,11 +142,8 @@ export class Client {
       ];
       const command = await this.#programs.formatClientCommand("psql", words);
       for (const login of logins) {
-        const session = new Session(command, {
-          ...login,
-          PGDATABASE: database,
-          PGOPTIONS: OPTIONS,
-        });
+        const variables = { ...login, PGDATABASE: database, PGOPTIONS: OPTIONS };
+        const session = new Session(command, variables, () => this.#pausedAt);
         const result = await session.run([NO_TIMEOUTS], limitMs);
         if (result.code !== NO_CONNECTION) {
           this.#programs.checkResult(result);

@@ -154,6 +154,10 @@ export class PostgreSql implements DatabaseServer {
     this.#upkeep.finish().then(() => this.#client.close());
   }
 
+  onPaused(): void {
+    this.#client.onPaused();
+  }
+
   async look(): Promise<Instance> {
     const running = await this.#running();
     if (running === null) return DOWN;

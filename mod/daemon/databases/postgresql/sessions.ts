@@ -18,8 +18,15 @@ export class Session {
   readonly #input: WritableStreamDefaultWriter<Uint8Array>;
   readonly #output: ReadableStreamDefaultReader<Uint8Array>;
   readonly #errors: Promise<string>;
+  readonly #pausedAt: () => number;
 
-  constructor(command: readonly string[], env: Readonly<Record<string, string>>) {
+  /** `pausedAt` returns when pentad last held the server frozen. */
+  constructor(
+    command: readonly string[],
+    env: Readonly<Record<string, string>>,
+    pausedAt: () => number,
+  ) {
+    this.#pausedAt = pausedAt;
     this.#child = commandOf(command, {
       env: { ...env, LC_ALL: "C", PGAPPNAME: "pentad" },
       stdin: "piped",
@@ -36,7 +43,12 @@ export class Session {
   async run(statements: readonly string[], limitMs: Millis): Promise<BoundedResult> {
     const late = Promise.withResolvers<never>();
     const why = `Its server did not answer within ${limitMs / 1000} s`;
-    const timer = setTimeout(() => late.reject(new Error(why)), limitMs);
+    const expire = () => {
+      const leftMs = this.#pausedAt() + limitMs - performance.now();
+      if (leftMs > 0) timer = setTimeout(expire, leftMs);
+      else late.reject(new Error(why));
+    };
+    let timer = setTimeout(expire, limitMs);
     const text = `${statements.map((each) => `${each};\n`).join("")}\\echo '${END}'\n`;
     // If psql has exited, its output says why.
     this.#input.write(encodeText(text)).catch(() => {});
