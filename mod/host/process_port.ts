@@ -268,6 +268,8 @@ export interface ProcessPort {
    * until its exit or until {@link free}.
    */
   watch?(id: ResourceId, main: MainProcess, onExit: () => void): void;
+  /** True if the resource has no main process, and its control group is empty; false without groups. */
+  isIdle?(id: ResourceId): boolean;
   /**
    * Tells the keeper, a separate process, to kill all resources at `until`, unless this deadline is
    * extended first.

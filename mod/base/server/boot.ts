@@ -71,6 +71,9 @@ export const UNIFIED_CGROUPS = {
   remedy: "boot with systemd.unified_cgroup_hierarchy=1",
 } as const;
 
+/** systemd keeps the file of a transient unit here for as long as it knows the unit. */
+export const TRANSIENT_UNITS = "/run/systemd/transient";
+
 /** The exit status of {@link enterCommand} if the server does not run: EX_UNAVAILABLE. */
 export const NOT_RUNNING = 69;
 

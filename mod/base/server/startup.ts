@@ -124,7 +124,7 @@ export function renderPreInit(
   // On a machine, a capability lifts this limit. In a user namespace, none does.
   if (!isPrivileged) steps.push(setUnitDefault("LimitMEMLOCK", "infinity"));
 
-  steps.push(`until [ -e ${SHARED}/connected ]; do sleep 0.02; done`);
+  steps.push(`until [ -e ${SHARED}/connected ]; do sleep 0.005; done`);
   return `${steps.join("\n")}\n${renderPreparation(traits)}${BOOT}\n`;
 }
 

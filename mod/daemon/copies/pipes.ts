@@ -4,6 +4,7 @@
  * @module
  */
 import { encodeText } from "../../base/codec/bytes.ts";
+import type { Millis } from "../../base/time.ts";
 import { isThere, smallText } from "../../host/linux/fs/files.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { runBounded } from "../../host/linux/system/command.ts";
@@ -37,6 +38,8 @@ export class AnswerPipes<Event extends string = CopyEvent> {
    * resent.
    */
   readonly #answers = new Map<string, { readonly status: number; readonly times: number }>();
+  /** The daemon's own queries, by their IDs. They need neither a program nor a pipe. */
+  readonly #own = new Map<string, { question: AskedQuestion<Event>; end(status: number): void }>();
 
   constructor(folder: string, events: readonly Event[]) {
     this.#folder = folder;
@@ -59,7 +62,23 @@ export class AnswerPipes<Event extends string = CopyEvent> {
     this.#pipes.set(disk, await inMemory(path, () => Deno.open(path, { read: true, write: true })));
   }
 
+  /** Adds a query of the daemon itself. Resolves with the reply, or with null after `limitMs`. */
+  async ask(about: string, event: Event, limitMs: Millis): Promise<number | null> {
+    const { promise, resolve } = Promise.withResolvers<number | null>();
+    const question = { event, about, id: crypto.randomUUID(), pid: Deno.pid, path: "" };
+    const timer = setTimeout(() => resolve(null), limitMs);
+    Deno.unrefTimer(timer);
+    this.#own.set(question.id, { question, end: resolve });
+
+    const status = await promise;
+    clearTimeout(timer);
+    this.#own.delete(question.id);
+    return status;
+  }
+
   answer(disk: string, { id }: Pick<CopyQuestion, "id">, status: number): void {
+    const own = this.#own.get(id);
+    if (own !== undefined) return own.end(status);
     const before = this.#answers.get(id);
     const times = before?.status === status ? before.times + 1 : 1;
     this.#answers.set(id, { status, times });
@@ -73,7 +92,7 @@ export class AnswerPipes<Event extends string = CopyEvent> {
    * Returns the queries of all running processes, and discards those of processes that have exited.
    */
   waiting(): readonly AskedQuestion<Event>[] {
-    const found: AskedQuestion<Event>[] = [];
+    const found = [...this.#own.values()].map(({ question }) => question);
     for (const { name } of inMemory(this.#folder, (folder) => [...Deno.readDirSync(folder)])) {
       const about = ASKED.exec(name)?.[1];
       if (about === undefined) continue;

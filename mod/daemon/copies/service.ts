@@ -15,10 +15,12 @@ import {
   diskAt,
   DISKS_FOLDER,
   distrustOtherCopy,
+  PROMOTION,
   type ReplicatedDisk,
 } from "../../base/cluster/replicated_disk.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
+import type { Millis } from "../../base/time.ts";
 import { commandOf } from "../../host/linux/system/command.ts";
 import { readVolume } from "../../operations/volumes/stored.ts";
 import type { Fact } from "../../streams.ts";
@@ -120,6 +122,7 @@ export class ReplicatedDisks {
    * and must run after it.
    */
   #isBehind = false;
+  #isCheckDue = false;
   #isClosed = false;
   #isSealed = false;
   #lastFault = "";
@@ -153,6 +156,15 @@ export class ReplicatedDisks {
   settle(name: string): Promise<void> {
     this.#enqueue(name);
     return this.#lane;
+  }
+
+  /** Answers in the place of {@link helper}, for a replicated disk that is set up on this host. */
+  ask([event, name = ""]: readonly string[], limitMs: Millis): Promise<number | null | "declined"> {
+    const isKnown = this.#own.has(name) && !this.#unfinished.has(name);
+    if (event !== PROMOTION || !isKnown) return Promise.resolve("declined");
+    const answer = this.#pipes.ask(name, event, limitMs);
+    this.#look();
+    return answer;
   }
 
   /** Called for every fact (notification) that the node's runtime emits. */
@@ -417,10 +429,12 @@ export class ReplicatedDisks {
     }
     if (this.#events === null) return;
     const names = this.#attention.names.filter((name) => this.#own.has(name));
+    const isCheckDue = this.#isCheckDue;
+    this.#isCheckDue = false;
     for (const name of names) {
       // DRBD never attaches a failed copy again, and the record of an old one does not change.
       if (this.#records.states.of(name)?.own === "Diskless") this.#unfinished.add(name);
-      this.#check(name);
+      if (isCheckDue || !this.#isSteady(name)) this.#check(name);
     }
     // Replies to DRBD come first, but the queue must also advance while they lack a majority.
     await this.#records.answerAll().finally(() => this.#work.lookAt(names));
@@ -432,6 +446,15 @@ export class ReplicatedDisks {
       if (disk?.sole?.node === this.#records.self) this.#report(name, disk);
       await this.#records.record(name);
     }
+  }
+
+  /** Equal copies begin no generation. So a move's changes of role leave their check to the next tick. */
+  #isSteady(name: string): boolean {
+    const { isConnected, own, peer } = this.#records.states.of(name) ?? {};
+    const { disk } = this.#records.read(name);
+    const isEqual = isConnected === true && own === "UpToDate" && peer === "UpToDate";
+    const isRecorded = disk?.nodes.every((node) => node in disk.generations) === true;
+    return isEqual && isRecorded && this.#records.isProven(name);
   }
 
   /** Checks this host's copy in the background, so that replies to DRBD are never delayed. */
@@ -462,6 +485,7 @@ export class ReplicatedDisks {
       this.#secrets.set(name, secret.value);
       this.#enqueue(name);
     }
+    this.#isCheckDue = true;
     this.#look();
     if (performance.now() < this.#hostWatchDueAt) return;
     this.#hostWatchDueAt = Infinity;

@@ -1,6 +1,7 @@
 /** A running member and the services that serve the API for it. @module */
 import type { ChangeRequest } from "../../api/node/running_node.ts";
 import type { PendingAddress } from "../../base/cluster/pending_address.ts";
+import { ASK_COMMAND } from "../../base/cluster/replicated_disk.ts";
 import type { Settings } from "../../base/settings.ts";
 import { DATABASE_NAME } from "../../host/linux/database/port.ts";
 import { LinuxFusePort } from "../../host/linux/fuse/port.ts";
@@ -113,6 +114,7 @@ export function surround(parts: RunningParts): Running {
   const copies = new ReplicatedDisks(common);
   const volumes = new Volumes({ runtime, member, copies, recorder });
   copies.onEvent = () => volumes.look();
+  ports.process.provide(ASK_COMMAND, (words, limitMs) => copies.ask(words, limitMs));
   const scheduled = new ScheduledCopies(common);
   const { places } = ports.process;
   const services: ProtectedServices = new ProtectedServices({

@@ -284,6 +284,16 @@ export function endHeld(processes: ProcessPort, id: ResourceId, done: Done): voi
 }
 
 /**
+ * Like {@link endHeld}, for a resource whose only processes are pentad's own commands. Those stay in
+ * their control group, so an empty group spares the searches of /proc.
+ */
+export function endCommands(processes: ProcessPort, id: ResourceId, done: Done): void {
+  if (processes.isIdle?.(id) !== true) return endHeld(processes, id, done);
+  processes.free(id);
+  done(null);
+}
+
+/**
  * Returns the health of a resource whose check gave no result. A missing result does not show that
  * the resource has failed, so it still counts as running.
  */

@@ -68,6 +68,8 @@ export interface ResourceKind<Of extends Action = Action> {
   inspect?(action: Of, host: Inspection): void;
   /** How long its driver's `prepare` takes, for which a planned move waits; 0 if it is not needed. */
   prepareMs?(action: Of): Millis;
+  /** Set if its driver's `prepare` runs only for a planned move, which does not wait for it. */
+  readonly preparesMove?: true;
   /** True if a planned move first calls its driver's `prepareStop`, and waits for that. */
   preparesStop?(action: Of): boolean;
   /** The directories that it fills for the resources after it; `unknown` if it may mount anything. */

@@ -138,7 +138,7 @@ export class Preparations {
           (entry.state !== "fence" && this.#moves.has(id));
         if (isMove && !hasFailed) moves.add(id);
       }
-      if (prepareMsOf(resource) === 0) continue;
+      if (prepareMsOf(resource) === 0 && !this.#isPreparedMove(resource, entry)) continue;
       const since = this.#expected.get(id) ?? now;
       expected.set(id, since);
       if (now - since < EXPECTED_MS && due.length < PREPARATIONS_MAX) due.push(resource);
@@ -154,6 +154,11 @@ export class Preparations {
     this.#moves = moves;
     this.#prepared = prepared;
     this.#awaitSilence(silent);
+  }
+
+  #isPreparedMove({ id, action }: Resource, { state }: ServiceEntry): boolean {
+    const isMove = state === "relocate" || (state === "started" && this.#prepared.has(id));
+    return isMove && kindOfAction(action).preparesMove === true;
   }
 
   #listSilences(resource: Resource, isProtected: boolean): readonly Millis[] {

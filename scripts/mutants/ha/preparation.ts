@@ -4,6 +4,8 @@ import { type Mutant } from "../mutant.ts";
 const HISTORY = { file: "base/probe_history.ts", shape: "tests/host/net/probe_history_test.ts" };
 const STORY = { shape: "tests/sim/scenario_test.ts", only: "the-target-prepares" };
 
+const MOVE_TEST = "tests/ha/agents/move_test.ts";
+
 export const PREPARATION_MUTANTS: readonly Mutant[] = [
   {
     ...HISTORY,
@@ -41,6 +43,30 @@ export const PREPARATION_MUTANTS: readonly Mutant[] = [
     file: "ha/node/preparations.ts",
     find: "...rules.together(id), ",
     put: "id, ",
+    seeds: 1,
+  },
+  {
+    name: "a unit that failed its early check starts unchecked",
+    file: "ha/agents/systemd/systemd_driver.ts",
+    find: "if (fault === null && !isOver)",
+    put: "if (!isOver)",
+    shape: MOVE_TEST,
+    seeds: 1,
+  },
+  {
+    name: "a stop leaves the processes in a control group that is not empty",
+    file: "ha/agents/agent_driver.ts",
+    find: "processes.isIdle?.(id) !== true",
+    put: "processes.isIdle === undefined",
+    shape: MOVE_TEST,
+    seeds: 1,
+  },
+  {
+    name: "a server counts as stopped before its links are gone",
+    file: "ha/agents/server/server_driver.ts",
+    find: "result === null ? void (isAwaited = true) : done(...result)",
+    put: "done(null)",
+    shape: MOVE_TEST,
     seeds: 1,
   },
 ];

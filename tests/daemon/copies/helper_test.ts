@@ -128,3 +128,18 @@ Deno.test("other events of pentad's disks need no answer", async () => {
     assert.equal((await ask("after-resync-target", "minor-200").status).code, 0);
   });
 });
+
+Deno.test("the daemon's own request needs no program, and ends with its answer or its time limit", async () => {
+  await withHelper(async ({ folder }) => {
+    const pipes = new AnswerPipes(folder, DISK_EVENTS);
+    const answer = pipes.ask("data", "before-promotion", 60_000);
+    const [question] = await asked(pipes, 1);
+    assert.ok(question !== undefined);
+    pipes.answer("data", question, 6);
+    assert.equal(await answer, 6);
+
+    const late = pipes.ask("data", "before-promotion", 1);
+    await asked(pipes, 0);
+    assert.equal(await late, null);
+  });
+});

@@ -9,7 +9,7 @@ import type { OperationResult, ProcessHealth, ProcessPort } from "../../../host/
 import type { DiskAction } from "../action.ts";
 import {
   type Done,
-  endHeld,
+  endCommands,
   holdFor,
   type KindDriver,
   type MonitorSpec,
@@ -86,7 +86,7 @@ export class DiskDriver implements KindDriver<DiskAction> {
     const command = changeOf("secondary", action.disk);
     this.#drbd.run({ id, command, timeoutMs, role: "undo" }, (result) => {
       if (result.status !== 0) return done(failureOf("secondary", result));
-      endHeld(this.#processes, id, done);
+      endCommands(this.#processes, id, done);
     });
   }
 

@@ -15,7 +15,7 @@ import type { OperationResult, ProcessHealth, ProcessPort, Undo } from "../../..
 import type { OcfAction } from "../action.ts";
 import {
   type Done,
-  endHeld,
+  endCommands,
   holdFor,
   type MonitorSpec,
   NOT_FOUND,
@@ -91,7 +91,7 @@ export class DatabaseDriver {
    */
   stop(spec: Spec, graceMs: Millis | null, done: Done): void {
     this.#ask("hand-over", spec, graceMs ?? HAND_OVER_MS, ({ status }) => {
-      if (status === DATABASE_ANSWERS.yes) endHeld(this.#processes, spec.id, done);
+      if (status === DATABASE_ANSWERS.yes) endCommands(this.#processes, spec.id, done);
       else undoHeld(this.#processes, spec.id, done);
     });
   }

@@ -6,7 +6,12 @@
  */
 import type { ResourceId } from "../../../base/id.ts";
 import { AWAITS_SHUTDOWN } from "../../../base/problem/running_faults.ts";
-import { serverLinks, type ServerStart, serverUnit } from "../../../base/server/boot.ts";
+import {
+  serverLinks,
+  type ServerStart,
+  serverUnit,
+  TRANSIENT_UNITS,
+} from "../../../base/server/boot.ts";
 import { parseDataResult, REQUEST_VARIABLE } from "../../../base/shell/data_verbs.ts";
 import { DATA_WORKER } from "../../../base/shell/data_worker.ts";
 import type { Millis } from "../../../base/time.ts";
@@ -21,6 +26,7 @@ import type {
 import {
   type Done,
   type DriverPorts,
+  endCommands,
   GRACE_MS,
   holdFor,
   type KindDriver,
@@ -44,8 +50,12 @@ export const SERVER_TIMEOUTS = { start: 100_000, stop: null, monitor: 20_000 } a
 
 const WORDS_MAX = 300;
 /** Takes a unit that has ended, and the links. */
-const REMOVE_REMAINS = `systemctl reset-failed -- "$0" 2> /dev/null
-for link; do ip link delete "$link" 2> /dev/null || [ ! -e "/sys/class/net/$link" ] || exit; done`;
+const REMOVE_REMAINS =
+  `[ ! -e "${TRANSIENT_UNITS}/$0" ] || systemctl reset-failed -- "$0" 2> /dev/null
+for link; do
+  path=/sys/class/net/$link
+  [ ! -e "$path" ] || ip link delete "$link" 2> /dev/null || [ ! -e "$path" ] || exit
+done`;
 
 type OperationListener = (result: OperationResult) => void;
 
@@ -114,13 +124,14 @@ export class ServerDriver implements KindDriver<ServerAction> {
 
   /** A server that has not shut down in time is killed, which its files survive like a power cut. */
   stop({ id, action }: StartSpec<ServerAction>, graceMs: Millis | null, done: Done): void {
-    const finish = () =>
-      undoHeld(this.#ports.process, id, (failure) => {
-        this.#announcements.end(id);
-        this.#runs.delete(id);
-        done(failure);
-      });
+    const end: Done = (failure) => {
+      this.#announcements.end(id);
+      this.#runs.delete(id);
+      done(failure);
+    };
+    let finish = () => undoHeld(this.#ports.process, id, end);
     if (graceMs === 0) return finish();
+    const onEnded = () => finish = this.#beginCleanup({ id, action }, end);
 
     // These run as checks, so they can never get in the way of the cleanup after a lost lease.
     const run = (command: readonly string[], timeoutMs: Millis, next: OperationListener) =>
@@ -129,7 +140,7 @@ export class ServerDriver implements KindDriver<ServerAction> {
     // Without a network, units may wait in vain, while the clients wait for the other host.
     const limitMs = graceMs ?? (this.#findLinkFault(action) === null ? null : SILENCE_MAX_MS);
 
-    new ServerShutdown({ clock: this.#ports.clock, run, onWaiting }, action, limitMs).run(
+    new ServerShutdown({ clock: this.#ports.clock, run, onWaiting, onEnded }, action, limitMs).run(
       (kill) => {
         if (kill === null) return finish();
         this.#onForcedStop(id, kill);
@@ -177,6 +188,27 @@ export class ServerDriver implements KindDriver<ServerAction> {
     processes.made(id);
     this.#announcements.end(id);
     this.#announce(id, action);
+  }
+
+  /**
+   * Removes the remains of a server whose unit has ended, while its shutdown still reads the journal.
+   * Once the returned function has been called too, `done` gets the result.
+   */
+  #beginCleanup({ id, action }: Pick<StartSpec<ServerAction>, "id" | "action">, done: Done) {
+    const { process: processes } = this.#ports;
+    const kill = SYSTEMCTL.end(serverUnit(action.name)).join();
+    const undo = this.#listUndoSteps(action)
+      .filter((step) => step.undo !== "command" || step.command.join() !== kill);
+    processes.amend({ id, undo, note: processes.note(id) ?? "" });
+
+    let result: Parameters<Done> | null = null;
+    let isAwaited = false;
+    const conclude: Done = (failure) => isAwaited ? done(failure) : result = [failure];
+    processes.undo(
+      id,
+      (why) => why === null ? endCommands(processes, id, conclude) : conclude(once(why)),
+    );
+    return () => result === null ? void (isAwaited = true) : done(...result);
   }
 
   /** Probes all addresses at once. `holders` has those further ones for which a machine answers. */

@@ -49,6 +49,8 @@ export interface ShutdownHost {
   run(command: readonly string[], timeoutMs: Millis, done: (result: OperationResult) => void): void;
   /** Called when the shutdown waits for something else than before. */
   onWaiting(what: string): void;
+  /** Called when the server's unit has ended by itself, before the shutdown has read its outcome. */
+  onEnded?(): void;
 }
 
 /** One shutdown of one server. The caller kills whatever is left after it. */
@@ -89,7 +91,10 @@ export class ServerShutdown {
     const roundEnd = after(clock.now(), roundMs);
 
     this.#host.run(SYSTEMCTL.stop(this.#unit), roundMs, ({ status }) => {
-      if (status === 0 || status === NOT_LOADED) return this.#listKilledUnits(done);
+      if (status === 0 || status === NOT_LOADED) {
+        this.#host.onEnded?.();
+        return this.#listKilledUnits(done);
+      }
       // If the host's systemd has refused at once, the round still takes its time.
       clock.timer(() => this.#endRound(done)).set(roundEnd);
     });

@@ -34,6 +34,7 @@ export const systemdKind: ResourceKind<SystemdAction> = {
   provides: ({ unit }) => unit.endsWith(".mount") ? mountsOfUnit(unit) : "unknown",
   freezeTarget: ({ unit }) => ({ by: "unit", unit }),
   driver: (ports) => new SystemdDriver(ports.process),
+  preparesMove: true,
   hasSlowChecks: true,
   isProbed: true,
   isProbedWhileRunning: true,

@@ -11,7 +11,7 @@ import type { SystemdAction } from "../action.ts";
 import { askBoot, type ShowUnits } from "./boot.ts";
 import {
   type Done,
-  endHeld,
+  endCommands,
   GRACE_MS,
   holdFor,
   type KindDriver,
@@ -53,6 +53,8 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
   /** Running resources whose unit has a problem that has already been reported. */
   readonly #remarked = new Set<ResourceId>();
   readonly #protected = new Map<ResourceId, ProtectedUnit>();
+  /** The units that are on their way here, and that {@link #check} has found in order. */
+  readonly #checked = new Map<ResourceId, string>();
   #onSuspected: (id: ResourceId) => void = () => {};
   #onProgress: (id: ResourceId, text: string) => void = () => {};
 
@@ -68,26 +70,49 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
     this.#onProgress = listener;
   }
 
+  /** Only a good result is kept, because a unit's file may come with a disk that is yet to move. */
+  prepare(spec: StartSpec<SystemdAction>): () => void {
+    let isOver = false;
+    this.#check(spec, (fault) => {
+      if (fault === null && !isOver) this.#checked.set(spec.id, JSON.stringify(spec.action));
+    });
+    return () => {
+      isOver = true;
+      this.#checked.delete(spec.id);
+    };
+  }
+
   start(spec: Starting<SystemdAction>, done: Done): void {
     const { unit } = spec.action;
     const timeoutMs = spec.timeoutMs ?? SYSTEMD_TIMEOUTS.start;
     this.#protected.delete(spec.id);
-    this.#run({ spec, command: SYSTEMCTL.show(unit), timeoutMs: LOOK_MS, role: "look" }, (seen) => {
-      const state = readUnit(seen);
-      if ("why" in state) return done(state);
-      this.#judge(spec, state, (fault) => {
-        if (fault !== null) return done(fault);
-        holdFor(this.#processes, { spec, undo: this.#undoOf(spec) }, (refused) => {
-          if (refused !== null) return done(once(refused));
-          const command = spec.service?.children
-            ? SYSTEMCTL.startWrapper(unit)
-            : SYSTEMCTL.start(unit);
-          this.#run({ spec, command, timeoutMs, role: "start" }, (result) => {
-            if (failureOf("start", result) === null) done(null);
-            else this.#explainStart(spec, result, done);
-          });
+    const launch: Done = (fault) => {
+      if (fault !== null) return done(fault);
+      holdFor(this.#processes, { spec, undo: this.#undoOf(spec) }, (refused) => {
+        if (refused !== null) return done(once(refused));
+        const command = spec.service?.children
+          ? SYSTEMCTL.startWrapper(unit)
+          : SYSTEMCTL.start(unit);
+        this.#run({ spec, command, timeoutMs, role: "start" }, (result) => {
+          if (failureOf("start", result) === null) done(null);
+          else this.#explainStart(spec, result, done);
         });
       });
+    };
+
+    const isChecked = this.#checked.get(spec.id) === JSON.stringify(spec.action);
+    this.#checked.delete(spec.id);
+    if (isChecked) launch(null);
+    else this.#check(spec, launch);
+  }
+
+  /** Asks systemd whether pentad may start the unit. */
+  #check(spec: StartSpec<SystemdAction>, done: Done): void {
+    const command = SYSTEMCTL.show(spec.action.unit);
+    this.#run({ spec, command, timeoutMs: LOOK_MS, role: "look" }, (seen) => {
+      const state = readUnit(seen);
+      if ("why" in state) done(state);
+      else this.#judge(spec, state, done);
     });
   }
 
@@ -117,7 +142,7 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
     const conclude = (result: OperationResult) => {
       const { status } = result;
       if (status !== 0 && status !== NOT_LOADED) return done(once(wordsOf("stop", result)));
-      endHeld(this.#processes, spec.id, done);
+      endCommands(this.#processes, spec.id, done);
     };
 
     this.#run({ spec, command, timeoutMs: graceMs ?? STOP_MS, role: "undo" }, (result) => {

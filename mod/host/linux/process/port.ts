@@ -59,8 +59,14 @@ interface Entry {
   quiet: boolean;
 }
 
-/** A command that the daemon carries out itself. Resolves with null if it runs out of time. */
-export type BuiltInCommand = (words: readonly string[], limitMs: Millis) => Promise<number | null>;
+/**
+ * A command that the daemon carries out itself. Resolves with null if it runs out of time, and with
+ * `declined` if the program of that name must run after all.
+ */
+export type BuiltInCommand = (
+  words: readonly string[],
+  limitMs: Millis,
+) => Promise<number | null | "declined">;
 
 /** Runs the resources of a Linux host. */
 export class LinuxProcessPort implements ProcessPort {
@@ -153,14 +159,15 @@ export class LinuxProcessPort implements ProcessPort {
   operate(operation: Operation, done: (result: OperationResult) => void): void {
     const { id, role, command: [program = "", ...words], timeoutMs } = operation;
     const builtIn = this.#builtIns.get(program);
-    if (builtIn !== undefined) {
-      const late = { absent: false, why: `it did not finish in ${timeoutMs} ms` };
-      return void this.#ready.then(() => builtIn(words, timeoutMs))
-        .then((status) => done({ status, failure: status === null ? late : null, output: "" }));
-    }
     const run = () => this.#operate(operation);
-    const ended = role === "look" ? this.#look(id, run) : this.#ready.then(run);
-    ended.then(done);
+    const launch = () => (role === "look" ? this.#look(id, run) : this.#ready.then(run)).then(done);
+    if (builtIn === undefined) return void launch();
+
+    const late = { absent: false, why: `it did not finish in ${timeoutMs} ms` };
+    this.#ready.then(() => builtIn(words, timeoutMs)).then((status) => {
+      if (status === "declined") launch();
+      else done({ status, failure: status === null ? late : null, output: "" });
+    });
   }
 
   /** Makes {@link operate} call `run` in place of the program with this name. */
@@ -170,6 +177,10 @@ export class LinuxProcessPort implements ProcessPort {
 
   watch(id: ResourceId, main: MainProcess, onExit: () => void): void {
     if (!this.#closed) void this.#watches.add(id, main, onExit);
+  }
+
+  isIdle(id: ResourceId): boolean {
+    return !this.#entries.has(id) && this.#hunt.groups?.isBusy(id) === false;
   }
 
   hold(held: Held, done: (failure: string | null) => void): void {

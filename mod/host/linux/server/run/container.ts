@@ -10,6 +10,7 @@ import {
   type ServerBoot,
   type ServerStart,
   serverUnit,
+  TRANSIENT_UNITS,
 } from "../../../../base/server/boot.ts";
 import { type Allowance, planAllowance } from "../../../../base/server/limits.ts";
 import { listRuntimeFiles } from "../../../../base/server/runtime_files.ts";
@@ -17,8 +18,9 @@ import { renderPreInit, SHARED } from "../../../../base/server/startup.ts";
 import { run } from "../../data/programs.ts";
 import { folderOf, isThere } from "../../fs/files.ts";
 import { nullIfAbsent } from "../../fs/off_thread.ts";
-import { readableText } from "../../fs/readable.ts";
+import { readableText, readableValue } from "../../fs/readable.ts";
 import { exemptFromNeedrestart } from "../../jobs/needrestart.ts";
+import { listTasks } from "../../process/cgroup.ts";
 import { type BoundedResult, outputOf, resultOf } from "../../system/command.ts";
 import { loadTraits } from "../source/traits.ts";
 import { raiseSharedLimits, separateProfiles } from "./host_kernel.ts";
@@ -119,7 +121,8 @@ export async function startServer(server: ServerStart): Promise<number> {
 export async function bootContainer(server: ServerBoot, setup: ContainerSetup): Promise<number> {
   const folder = `/run/${setup.unit}`;
   // A failed run keeps the unit's name.
-  await outputOf(["systemctl", "reset-failed", "--", setup.unit]);
+  const isLoaded = isThere(`${TRANSIENT_UNITS}/${setup.unit}`);
+  if (isLoaded) await outputOf(["systemctl", "reset-failed", "--", setup.unit]);
   const allowance = planAllowance(await raiseSharedLimits());
   await writeSharedFiles(server, folder, allowance);
 
@@ -137,13 +140,19 @@ async function writeSharedFiles(
 ): Promise<void> {
   const traits = await loadTraits({ root: server.root, boot: server });
   await Deno.remove(folder, { recursive: true }).catch(nullIfAbsent);
-  for (const [name, text] of listRuntimeFiles(server, traits)) {
-    const path = `${folder}/systemd/${name}`;
-    await Deno.mkdir(folderOf(path), { recursive: true });
-    await Deno.writeTextFile(path, text);
+
+  // The server's root is not the host's, so everyone must be able to read them.
+  const umask = Deno.umask(0o022);
+  try {
+    for (const [name, text] of listRuntimeFiles(server, traits)) {
+      const path = `${folder}/systemd/${name}`;
+      Deno.mkdirSync(folderOf(path), { recursive: true });
+      Deno.writeTextFileSync(path, text);
+    }
+    Deno.writeTextFileSync(`${folder}/pre-init`, renderPreInit(server, traits, allowance));
+  } finally {
+    Deno.umask(umask);
   }
-  await Deno.writeTextFile(`${folder}/pre-init`, renderPreInit(server, traits, allowance));
-  await run("chmod", "-R", "a+rX", folder);
 }
 
 async function launchContainer(
@@ -202,9 +211,17 @@ export function mustHaveNoTrialWrites({ root }: Pick<ServerBoot, "root">): void 
 }
 
 async function findProcesses(unit: string): Promise<ContainerProcesses | null> {
-  const supervisor = Number(await showProperty(unit, "MainPID"));
+  const supervisor = readSupervisor(unit) ?? Number(await showProperty(unit, "MainPID"));
   const init = parseInt(readableText(`/proc/${supervisor}/task/${supervisor}/children`) ?? "");
   return init > 0 ? { init, supervisor } : null;
+}
+
+/** Returns the ID of systemd-nspawn, unless a command that has entered the server shares its group. */
+function readSupervisor(unit: string): number | null {
+  const group = `/sys/fs/cgroup/machine.slice/${unit}/supervisor`;
+  const [pid, ...others] = listTasks(group, "procs");
+  const isAlone = pid !== undefined && others.length === 0;
+  return isAlone && readableValue(`/proc/${pid}/comm`) === "systemd-nspawn" ? pid : null;
 }
 
 /** Returns the last lines that the unit's present run has printed. */
