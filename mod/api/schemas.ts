@@ -23,6 +23,7 @@ import type {
   TransactionDetail,
   TreeEntry,
 } from "./node/running_node.ts";
+import { describePoolObstacles, describeSnapshotFields } from "./snapshots/schemas.ts";
 import { describeJobFields } from "./document/job_schemas.ts";
 
 /** How soon other nodes can take over from a node. */
@@ -225,6 +226,7 @@ export const STATUS = z.lazy(() =>
     ...configFields(),
     ...troubleFields(),
     ...copyFields(),
+    ...describeSnapshotFields(),
     mount: z.strictObject({
       path: z.string().nullable(),
       state: z.enum(["mounted", "off", "failed"]),
@@ -411,6 +413,7 @@ function copyFields() {
         .optional().meta({ description: "The copies whose sector size differs from the disk's" }),
       unfit_kernels: z.array(z.strictObject({ node: z.string(), kernel: z.string() })).optional()
         .meta({ description: "The kernels without DRBD 8.4 that its nodes would boot next" }),
+      pool_obstacles: describePoolObstacles(),
       public_addresses: z.array(z.string()).optional(),
       sole_owner: z.string().optional(),
       kept_copy: keptCopySchema(),

@@ -306,6 +306,8 @@ export class Daemon implements RunningNode {
       serverDifferences: this.#running?.services.serverDifferences ?? [],
       jobs: this.#running?.jobs.status() ?? [],
       jobFindings: this.#running?.jobs.findings ?? [],
+      snapshots: this.#running?.snapshots.status() ?? [],
+      plainDisks: this.#running?.snapshots.plainDisks ?? [],
       recordFaults: this.#running ? recordFaults(this.#running.runtime.node.config) : [],
       newAddresses: this.#running?.addresses.status() ?? [],
       failedBoots: this.#bootTests.failed,
@@ -383,6 +385,10 @@ export class Daemon implements RunningNode {
     this.#member().services.expect(watch);
   readonly callVolume: RunningNode["callVolume"] = (name, call) =>
     this.#member().volumes.call(name, call);
+  readonly listSnapshots: RunningNode["listSnapshots"] = (service) =>
+    this.#member().snapshots.list(service);
+  readonly changeSnapshots: RunningNode["changeSnapshots"] = (service, call) =>
+    this.#member().snapshots.change(service, call);
   readonly checkAddress: RunningNode["checkAddress"] = (request) =>
     checkAddressRequest(this.#reader().ports, request);
   simulate(request: string, limitMs?: number): Promise<string> {
@@ -880,6 +886,7 @@ export class Daemon implements RunningNode {
     running.control.close();
     running.services.close();
     running.jobs.close();
+    running.snapshots.close();
     await running.volumes.close();
     await running.copies.close();
     await running.scheduled.close();

@@ -66,6 +66,7 @@ import { warnOfElectable } from "./services/removed_node.ts";
 import { awaitsProtect } from "./services/under_way.ts";
 import { describeTakeover, replaceCommand } from "./services/waiting.ts";
 import { noteServerDifferences } from "./services/server_differences.ts";
+import { notePlainDisks, warnOfSnapshots } from "./services/snapshot_warnings.ts";
 import { noteLimitedFeatures } from "./states/limits.ts";
 import type { Warning } from "./warning.ts";
 import { FORMER, needsConfirmation, wordOf } from "./outlook.ts";
@@ -130,6 +131,7 @@ export function notesOf(status: StatusDocument): Note[] {
     ...noteLimitedFeatures(status),
     ...notePublicLinks(status),
     ...noteKeptCopies(status),
+    ...notePlainDisks(status),
     ...noteGuestsOutsideHa(status),
     ...status.drive_notes ?? [],
     ...ofDeath(status),
@@ -312,6 +314,7 @@ function warnOfMember(status: StatusDocument): Warning[] {
     ...warnOfElectable(status),
     ...warningsOfHost(status),
     ...warningsOfDisks(status),
+    ...warnOfSnapshots(status),
     ...warningsOfScheduled(status),
     ...warningsOfDatabases(status),
     ...warnOfServices(status),

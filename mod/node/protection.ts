@@ -84,7 +84,7 @@ export function groundsOf(ha: HaView, overview: Overview): string | null {
     .map((id) => [lossOf(id, false), lossOf(id, true), leaseGap(id)]);
   const findings = [
     overview.services_unreadable,
-    overview.disks?.map((disk) => disk.unfit_kernels),
+    overview.disks?.map((disk) => [disk.unfit_kernels, disk.pool_obstacles]),
     overview.databases?.map((database) => database.findings),
     overview.services?.map((
       service,
@@ -134,6 +134,7 @@ export function surroundingsOf(overview: Overview, ha: HaView): Surroundings {
   const losses = new Map<NodeId, readonly [Millis | Gap, Millis | Gap]>();
   const leases = new Map<NodeId, Gap | null>();
   const endangered = overview.disks?.filter((disk) => disk.unfit_kernels !== undefined) ?? [];
+  const unmountable = overview.disks?.filter((disk) => disk.pool_obstacles !== undefined) ?? [];
   const lossOf = (host: NodeId, acceptsStorage: boolean): Millis | Gap => {
     const node = overview.nodes.find(({ id }) => id === host);
     if (node === undefined) return FORMER_MEMBER;
@@ -153,6 +154,7 @@ export function surroundingsOf(overview: Overview, ha: HaView): Surroundings {
     },
     copyGap: (id, node, outageMs) =>
       snapshotGap(overview, { id, node, outageMs }) ?? bootGap(overview, id, node) ??
+        findPoolGap(unmountable.find(({ name }) => ha.disksOf(id).includes(name)), node) ??
         findRequirementGap(overview, id, node) ?? findFootprintGap(overview, id, node, ha) ??
         findKernelGap(overview, endangered.find(({ name }) => ha.disksOf(id).includes(name))),
   };
@@ -279,6 +281,16 @@ function snapshotGap(
       ? `raise the permitted loss of ${name} above ${formatMillis(everyMs + outageMs)}, which is ` +
         "its interval plus the time to prove a death: use pentad export and pentad apply"
       : "see pentad disk list for the state of the transfer",
+  };
+}
+
+function findPoolGap(disk: DiskStatus | undefined, node: string): Gap | null {
+  const obstacle = disk?.pool_obstacles?.find((each) => each.node === node);
+  if (obstacle === undefined) return null;
+  return {
+    cause: "thin-pool",
+    reason: `${node} could not mount a disk with snapshots, because ${obstacle.cause}`,
+    remedy: `on ${node}, install dmsetup, thin-provisioning-tools, and a kernel with dm-thin-pool`,
   };
 }
 

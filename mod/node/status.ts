@@ -87,6 +87,8 @@ export interface StatusHead {
   readonly services?: Overview["services"];
   readonly isServiceRecordDamaged?: boolean;
   readonly serverDifferences?: Overview["server_differences"];
+  readonly snapshots?: Overview["snapshots"];
+  readonly plainDisks?: Overview["plain_disks"];
   readonly jobs?: Overview["jobs"];
   readonly jobFindings?: Overview["job_findings"];
   readonly recordFaults?: readonly RecordFaultStatus[];
@@ -159,6 +161,8 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(services.length > 0 && { services }),
     ...(head.isServiceRecordDamaged && { services_unreadable: true as const }),
     ...(head.serverDifferences?.length && { server_differences: head.serverDifferences }),
+    ...(head.snapshots?.length && { snapshots: head.snapshots }),
+    ...(head.plainDisks?.length && { plain_disks: head.plainDisks }),
     ...(jobs.length > 0 && { jobs }),
     ...(jobFindings.length > 0 && { job_findings: jobFindings }),
     ...(recordFaults.length > 0 && { record_faults: recordFaults }),

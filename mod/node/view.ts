@@ -11,6 +11,7 @@ import type { DiskUsage } from "../base/requirements/inspector_calls.ts";
 import type { ServiceFinding } from "../base/requirements/record.ts";
 import type { Verdict } from "../ha/mod.ts";
 import type { StreamName } from "../streams.ts";
+import type { PlainDiskStatus, SnapshotsStatus } from "../base/snapshots/status.ts";
 import type { JobFinding, JobStatus } from "../base/jobs/status.ts";
 
 /** The response to `GET /v1/status` and the output of `pentad status --json`. */
@@ -142,6 +143,9 @@ export interface StatusDocument {
   readonly services_unreadable?: true | undefined;
   /** The whole servers that differ from their sources; absent if there are none. */
   readonly server_differences?: readonly ServerDifferences[] | undefined;
+  /** The services that have snapshots, and those that could; each is absent if there are none. */
+  readonly snapshots?: readonly SnapshotsStatus[] | undefined;
+  readonly plain_disks?: readonly PlainDiskStatus[] | undefined;
   /** The timers and cron jobs that follow a service; absent if there are none. */
   readonly jobs?: readonly JobStatus[] | undefined;
   readonly job_findings?: readonly JobFinding[] | undefined;
@@ -246,6 +250,10 @@ export interface DiskStatus {
   /** The kernels without DRBD 8.4 that its nodes would boot next. */
   readonly unfit_kernels?:
     | readonly { readonly node: string; readonly kernel: string }[]
+    | undefined;
+  /** The nodes that could not mount its pool of snapshots. */
+  readonly pool_obstacles?:
+    | readonly { readonly node: string; readonly cause: string }[]
     | undefined;
   /** Those of the addresses between which it is replicated that the internet routes. */
   readonly public_addresses?: readonly string[] | undefined;

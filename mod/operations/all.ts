@@ -18,6 +18,7 @@ import { UNMANAGE } from "./protect/handover/unmanage.ts";
 import { PROTECT } from "./protect/protect.ts";
 import { UNPROTECT } from "./protect/unprotect.ts";
 import { RESTORE_OPERATIONS } from "./restore/operations.ts";
+import { SNAPSHOT_SET } from "./snapshots/settings.ts";
 import { ROLLING_UPDATE } from "./update/update.ts";
 
 export const OPERATIONS: readonly AnyOperation[] = [
@@ -40,4 +41,5 @@ export const OPERATIONS: readonly AnyOperation[] = [
   MANAGE,
   UPDATE,
   ...RESTORE_OPERATIONS,
+  SNAPSHOT_SET,
 ];

@@ -13,7 +13,7 @@ export const SERIES_ONLY: readonly string[] = [
   "tests/lab: two machines and a witness",
   ...nameTests("lab", "machines", "san", "thin_copies", "judgement"),
   ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin", "booted/single_unit"),
-  ...nameTests("lab", "booted/servers/shared_kernel"),
+  ...nameTests("lab", "booted/servers/shared_kernel", "booted/snapshots/released"),
   ...nameTests(
     "lab",
     "volumes/alone",

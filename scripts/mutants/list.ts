@@ -12,6 +12,7 @@ import { CHECK_MUTANTS } from "./ha/checks.ts";
 import { SOLE_NODE_MUTANTS } from "./ha/sole_owner.ts";
 import { CLONE_MUTANTS } from "./clones.ts";
 import { CLUSTER_OPERATION_MUTANTS } from "./operations/cluster.ts";
+import { RETENTION_MUTANTS } from "./operations/snapshots.ts";
 import { UPDATE_MUTANTS } from "./operations/update.ts";
 import { CLUSTER_FILE_MUTANTS } from "./operations/cluster_file.ts";
 import { CONSOLE_MUTANTS } from "./console/server.ts";
@@ -359,6 +360,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLUSTER_FILE_MUTANTS,
   ...CLUSTER_OPERATION_MUTANTS,
   ...UPDATE_MUTANTS,
+  ...RETENTION_MUTANTS,
   ...LOAD_MUTANTS,
   ...REQUEST_MUTANTS,
   ...RESTART_MUTANTS,

@@ -39,6 +39,7 @@ const SERVICES: Readonly<Record<keyof Running, Rows>> = {
   databases: ["takeover", "crash-restart", "inspection"],
   services: ["inspection", "service-checks"],
   jobs: ["jobs", "job-run"],
+  snapshots: ["snapshots"],
   control: ["logs", "restart"],
   proxmox: ["start-stop", "moves", "config-changes", "notifications"],
   ports: "foundation",
@@ -65,6 +66,7 @@ const FOLDERS: Readonly<Record<string, Rows>> = {
   protect: ["protect", "unprotect", "update"],
   recorder: ["history"],
   requirements: SERVICES.services,
+  snapshots: SERVICES.snapshots,
   volumes: SERVICES.volumes,
 };
 

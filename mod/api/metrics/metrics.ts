@@ -12,6 +12,7 @@ import { servicesOf, VERDICTS } from "../../explain/protection.ts";
 import type { NodeStatus, Overview, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { gauge, type Labels, type Metric, type Sample } from "./exposition.ts";
 import { measureJobs } from "./job_metrics.ts";
+import { measureSnapshots } from "./snapshot_metrics.ts";
 
 /**
  * All possible states of a node (`MemberState`). Each state is always exported as a time series,
@@ -94,6 +95,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
     ...configMetrics(status),
     ...measureServices(status),
     ...measureJobs(status.jobs ?? []),
+    ...measureSnapshots(status.snapshots ?? []),
   ];
 }
 

@@ -13,6 +13,8 @@ import type { TimingRow } from "../../base/timing.ts";
 import type { FileDiffs, Point } from "../../config/mod.ts";
 import type { DeviceAnswer, FenceAction, FenceDevice, StoryLine } from "../../ha/mod.ts";
 import type { MemberCall } from "../../operations/control/calls.ts";
+import type { ListedSnapshot, SnapshotList } from "../../base/snapshots/status.ts";
+import type { SnapshotCall } from "../../operations/snapshots/calls.ts";
 import type { NewContainer, Prepared } from "../../operations/files/new_container.ts";
 import type {
   AddressRequest,
@@ -355,6 +357,9 @@ export interface RunningNode {
   expectService(watch: Watch): Promise<void>;
   /** Acts on a volume of a Proxmox VE storage. A rollback may take minutes. */
   callVolume(name: string, call: VolumeCall): Promise<void>;
+  listSnapshots(service: string): Promise<SnapshotList>;
+  /** Has the host with the service's disk act. Returns the snapshot that was taken or removed. */
+  changeSnapshots(service: string, call: SnapshotCall): Promise<ListedSnapshot | null>;
   /** Says why this node could not take an address; null if it could. */
   checkAddress(request: AddressRequest): Promise<Lack | null>;
   /**

@@ -1,5 +1,6 @@
 /** The list of all routes. @module */
 import { askServiceRoute } from "../diagnosis/service_answers.ts";
+import { serviceSnapshotRoutes } from "../snapshots/routes.ts";
 import { volumeRoutes } from "../volumes/routes.ts";
 import { checkRoutes } from "../checks/routes.ts";
 import { consoleRoutes } from "../console/routes.ts";
@@ -45,6 +46,7 @@ export const ROUTES: readonly Route[] = [
   ...diagnosisRoutes,
   hostServicesRoute,
   askServiceRoute,
+  ...serviceSnapshotRoutes,
   ...sampleRoutes,
   ...captureRoutes,
   ...notificationRoutes,

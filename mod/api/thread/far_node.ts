@@ -109,6 +109,8 @@ export class FarNode implements RunningNode {
   readonly runOnHost = this.#later("node", "runOnHost");
   readonly askInspector = this.#later("node", "askInspector");
   readonly callVolume = this.#later("node", "callVolume");
+  readonly listSnapshots = this.#later("node", "listSnapshots");
+  readonly changeSnapshots = this.#later("node", "changeSnapshots");
   readonly expectService = this.#later("node", "expectService");
   readonly checkAddress = this.#later("node", "checkAddress");
   readonly simulate = this.#later("node", "simulate");

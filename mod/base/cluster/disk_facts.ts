@@ -26,6 +26,8 @@ export interface CopyIdentity {
   readonly isZeroed?: true | undefined;
   /** The kernel that its host would boot next, if that has no DRBD that pentad can drive. */
   readonly unfitKernel?: string | undefined;
+  /** Why its host could not mount the disk's pool. */
+  readonly poolObstacle?: string | undefined;
   /** The sector size of its device. Version 0.4.0 keeps this field and the next, but sets neither. */
   readonly sectorBytes?: number | undefined;
   /** Absent if its host could not find that out. */
@@ -168,7 +170,8 @@ export function isSectorSize(value: unknown): value is number {
 }
 
 function isIdentity(value: unknown): value is CopyIdentity {
-  const { uuid, path, pool, sectorBytes, isEncrypted = false } = Object(value);
+  const { uuid, path, pool, sectorBytes, isEncrypted = false, poolObstacle = "" } = Object(value);
+  if (typeof poolObstacle !== "string") return false;
   if (sectorBytes !== undefined && !isSectorSize(sectorBytes)) return false;
   if (typeof isEncrypted !== "boolean") return false;
   const isPool = pool === undefined ||

@@ -46,4 +46,6 @@ export interface TrialReport extends VolumeReport {
   readonly states: readonly PortState[];
   /** Only looked for if there are targets. */
   readonly firewall: Firewall | null;
+  /** With `module`: why the host could not mount a disk with snapshots. Version 0.4.0 omits it. */
+  readonly poolObstacle?: string | null;
 }

@@ -12,6 +12,7 @@ import type { GuestServerVerbs } from "../server/guest.ts";
 import type { SourceVerbs } from "../server/source/verbs.ts";
 import type { ServerStart } from "../server/boot.ts";
 import type { RestoreVerbs } from "../snapshots/restore_verbs.ts";
+import type { KeeperVerbs } from "../snapshots/keeper_verbs.ts";
 import type { PoolVerbs } from "../snapshots/verbs.ts";
 import type {
   PackageQuery,
@@ -94,7 +95,8 @@ export interface DataVerbs
     NewServerVerbs,
     InPlaceVerbs,
     PoolVerbs,
-    RestoreVerbs {
+    RestoreVerbs,
+    KeeperVerbs {
   "start-server"(request: ServerStart): number;
   "format-disk"(request: DiskFormat): void;
   /** On a disk with snapshots, the file system grows to `volumeBytes`, or as far as the pool allows. */

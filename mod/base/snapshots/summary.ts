@@ -22,9 +22,11 @@ export interface Shortage {
   readonly poolBytes: number;
 }
 
-export interface SnapshotSummary extends PoolState {
+export interface SnapshotSummary extends Omit<PoolState, "notes"> {
   /** The snapshots that are kept because the service replaced many of its files after them. */
   readonly pinned: readonly number[];
+  /** The one of them that precedes the earliest rewrite of nearly all files. */
+  readonly beforeRewrite: number | null;
   readonly shortage: Shortage | null;
   /** What the pool lacks to keep its named snapshots and its newest one through a rewrite. */
   readonly missingBytes: number;

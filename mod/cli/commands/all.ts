@@ -33,6 +33,7 @@ const PARTS: readonly Part[] = [
     names: ["list", "start", "stop", "restart", "logs", "shell", "move"],
     load: async (cli) => (await import("../everyday/mod.ts")).everydayCommands(cli),
   },
+  part("snapshot", async (cli) => (await import("./protect/snapshot.ts")).snapshotCommand(cli)),
   part("job", async (cli) => (await import("./protect/job.ts")).jobCommand(cli)),
   part("update", async (cli) => (await import("./node/update.ts")).updateCommand(cli)),
   part("service", async (cli) => (await import("./protect/service.ts")).serviceCommand(cli)),

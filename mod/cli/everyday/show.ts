@@ -9,6 +9,8 @@ import { safeText } from "../output/print.ts";
 import { findService, readCatalog } from "./catalog.ts";
 import { type NamedService, summarizeService } from "../../explain/services/names.ts";
 import { listDifferences } from "../../explain/services/server_differences.ts";
+import { describeSnapshots } from "../../explain/services/snapshot_warnings.ts";
+import { localDate } from "../output/status.ts";
 import { selectConcerns } from "./concerns.ts";
 import { describeKind } from "./names.ts";
 import { describeResult, gradeState, nameProtection, viewService } from "./wording.ts";
@@ -51,6 +53,7 @@ export async function printServiceStatus(cli: Cli, word: string, clear = ""): Pr
   }
 
   const whole = summarizeService(service, status);
+  const snapshots = status.snapshots?.find((each) => service.id === `group:${each.service}`);
   const isCalm = shown.state === "running" || shown.state === "stopped";
   const facts = {
     kind: `${shown.kind} (${service.id})`,
@@ -59,6 +62,7 @@ export async function printServiceStatus(cli: Cli, word: string, clear = ""): Pr
     reason: isCalm ? null : whole.reason,
     [isPastFailure(whole) ? "last error" : "detail"]: whole.detail,
     protection: shown.state === "running" && shown.protection && protectionText(shown.protection),
+    snapshots: snapshots && describeSnapshots(snapshots, localDate),
   };
   cli.io.out(clear);
   print.line(print.paint(safeText(describeResult(shown)), gradeState(shown.state)));

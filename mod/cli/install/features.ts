@@ -393,6 +393,13 @@ export const FEATURES: readonly Feature[] = [
         .flatMap(({ recipe, service }) => recipe === CREATED_SERVER ? [`${service?.name}`] : []),
   },
   {
+    // An older daemon cannot mount such a disk, and the pool cannot be taken away in place.
+    name: "snapshots",
+    what: "disks with snapshots",
+    remedy: "pentad unprotect NAME, or pentad disk discard NAME for a kept copy",
+    uses: (cluster) => recordsIn(cluster, DISKS_FOLDER, (record) => "hasPool" in record),
+  },
+  {
     // When such a volume grows, an older daemon gives it a mapping that does not copy writes.
     name: "direct-io",
     what: "direct I/O for the guests that run on this host",

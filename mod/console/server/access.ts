@@ -24,6 +24,7 @@ const VIEW = `
   GET /v1/config-members
   GET /v1/disks
   GET /v1/disks/{name}
+  GET /v1/services/{name}/snapshots
   GET /v1/drills
   GET /v1/drills/schedule
   GET /v1/openapi.json
@@ -125,6 +126,8 @@ const CHANGE = `
   POST /v1/services/{name}/ask
   POST /v1/services/{name}/restore
   POST /v1/services/{name}/restore-paths
+  POST PATCH /v1/services/{name}/snapshots
+  DELETE /v1/services/{name}/snapshots/{snapshot}
 `;
 
 /**

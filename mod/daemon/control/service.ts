@@ -30,6 +30,7 @@ import type { ProtectedServices } from "../requirements/services.ts";
 import { LVM } from "../copies/managers/lvm.ts";
 import { ZFS } from "../copies/managers/zfs.ts";
 import { runTrial } from "../requirements/trial.ts";
+import type { Snapshots } from "../snapshots/service.ts";
 import { logCommand, type LogRange } from "./log_commands.ts";
 import { LogReaders } from "./log_readers.ts";
 import { MemberCalls } from "./member_calls.ts";
@@ -51,6 +52,7 @@ export interface ControlParts {
   readonly member: NodeRequests;
   readonly databases: ReplicatedDatabases;
   readonly services: Pick<ProtectedServices, "askService">;
+  readonly snapshots: Pick<Snapshots, "serve">;
   readonly processes: ProcessPort;
   /** The node's run directory. */
   readonly run: string;
@@ -141,6 +143,8 @@ export class ResourceControl {
         const reply = await askAsClient(call.request, memberOf(spec, self)?.name ?? "");
         return { ...DONE, text: JSON.stringify(reply) };
       }
+      case "snapshots":
+        return await this.#parts.snapshots.serve(call.name, call.call);
       case "read-log":
         return await this.#logs.read(call.reader);
       case "close-log":

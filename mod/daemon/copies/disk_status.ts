@@ -33,6 +33,9 @@ export function diskStatus(
   const kernels = Object.entries(identities).flatMap(([node, { unfitKernel: kernel }]) =>
     isKernelRelease(kernel) ? [{ node, kernel }] : []
   );
+  const obstacles = Object.entries(identities).flatMap(([node, { poolObstacle: cause }]) =>
+    cause === undefined ? [] : [{ node, cause }]
+  );
   const wrongSectors = listWrongSectors(disk);
   const missing = volume === null
     ? []
@@ -52,6 +55,7 @@ export function diskStatus(
     ...(pools.length > 0 && { pools }),
     ...(wrongSectors.length > 0 && { wrong_sectors: wrongSectors }),
     ...(kernels.length > 0 && { unfit_kernels: kernels }),
+    ...(obstacles.length > 0 && { pool_obstacles: obstacles }),
     ...(current.length === 0 && { last_current: lastCurrent }),
   };
 }

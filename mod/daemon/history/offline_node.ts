@@ -183,6 +183,8 @@ export class OfflineNode implements RunningNode {
   readonly runOnHost = refused;
   readonly askInspector = refused;
   readonly callVolume = refused;
+  readonly listSnapshots = refused;
+  readonly changeSnapshots = refused;
   readonly expectService = refused;
   readonly checkAddress = refused;
   readonly simulate = refused;

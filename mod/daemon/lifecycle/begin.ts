@@ -166,6 +166,7 @@ function tellServices(running: Running, fact: Fact): void {
   running.databases.onFact(fact);
   running.services.onFact(fact);
   running.jobs.onFact(fact);
+  running.snapshots.onFact(fact);
   running.proxmox?.onFact(fact);
 }
 

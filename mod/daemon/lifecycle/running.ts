@@ -36,6 +36,7 @@ import { drain } from "./leave.ts";
 import { whyStopped } from "./why_stopped.ts";
 import type { ProxmoxModule } from "./load_proxmox.ts";
 import { Jobs } from "../jobs/service.ts";
+import { Snapshots } from "../snapshots/service.ts";
 
 /** Path of the FUSE device; see fuse(4). */
 const FUSE_DEVICE = "/dev/fuse";
@@ -59,6 +60,7 @@ export interface Running {
   readonly databases: ReplicatedDatabases;
   readonly services: ProtectedServices;
   readonly jobs: Jobs;
+  readonly snapshots: Snapshots;
   readonly control: ResourceControl;
   /** Null unless this node serves Proxmox VE. */
   readonly proxmox: ProxmoxService | null;
@@ -126,11 +128,16 @@ export function surround(parts: RunningParts): Running {
   const databases = new ReplicatedDatabases({ ...common, places, inspect });
   ports.process.provide(DATABASE_COMMAND, (words, limitMs) => databases.ask(words, limitMs));
   const folders = settings.mount === "off" ? null : new OwnFolders({ runtime, member });
+  const snapshots: Snapshots = new Snapshots({
+    ...common,
+    callMember: (node, call) => control.call(node, call),
+  });
   const control: ResourceControl = new ResourceControl({
     runtime,
     member,
     databases,
     services,
+    snapshots,
     processes: ports.process,
     run: settings.run,
   });
@@ -140,6 +147,7 @@ export function surround(parts: RunningParts): Running {
     addresses,
     services,
     jobs: new Jobs({ ...common, processes: ports.process, inspect }),
+    snapshots,
     control,
     proxmox: proxmoxOf(parts, member, copies),
     ...{ runtime, member, membership, tickets, disks, tests, renewal, desk },

@@ -10,6 +10,7 @@ import type { Trial, TrialFinding, TrialReport, VolumeReport } from "../../base/
 import { messageOf } from "../../base/problem/message_of.ts";
 import { readableNames, readableValue } from "../../host/linux/fs/readable.ts";
 import { probePort } from "../../host/linux/net/port_probe.ts";
+import { findPoolObstacle } from "../../host/linux/pool/device_mapper.ts";
 import { within } from "../../host/waiting.ts";
 import { listFasterPlaces } from "../copies/host/faster_place.ts";
 import { run } from "../copies/programs.ts";
@@ -47,15 +48,16 @@ const UNSTABLE_WRITES: TrialFinding = {
 let lastVolume: Promise<VolumeReport | null> = Promise.resolve(null);
 
 export async function runTrial({ module, volume, watchdog, targets }: Trial): Promise<TrialReport> {
-  const [states, firewall, ofModule, place, ofWatchdog] = await Promise.all([
+  const [states, firewall, ofModule, place, ofWatchdog, poolObstacle] = await Promise.all([
     Promise.all(targets.map(({ host, port }) => probePort(host, port))),
     targets.length === 0 ? null : readOutput("sh", "-c", FIND_FIREWALL).then(parseFirewall),
     module ? tryModule() : [],
     volume === null ? null : lastVolume = lastVolume.then(() => tryPlace(volume)),
     watchdog ? askAboutWatchdog() : [],
+    module ? findPoolObstacle() : null,
   ]);
   const findings = [...ofModule, ...place?.findings ?? [], ...ofWatchdog];
-  return { ...place, states, firewall, findings };
+  return { ...place, states, firewall, findings, ...module && { poolObstacle } };
 }
 
 async function tryModule(): Promise<TrialFinding[]> {

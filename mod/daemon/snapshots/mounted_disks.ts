@@ -1,6 +1,7 @@
 /** Finds the services that have snapshots, and those whose disks this host has. @module */
 import { diskPath, parseDisk } from "../../base/cluster/replicated_disk.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
+import { findPoolDevice } from "../../base/snapshots/mappings.ts";
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import { mountAt, readMounts } from "../../host/linux/fuse/mountinfo.ts";
 import { rootOf } from "../../operations/protect/group/members.ts";
@@ -29,5 +30,5 @@ export function listMountedDisks(
   disks = listPoolDisks(runtime),
 ): readonly PoolDisk[] {
   const mounts = disks.length === 0 ? [] : readMounts();
-  return disks.filter(({ root }) => mountAt(mounts, root) !== null);
+  return disks.filter(({ root }) => findPoolDevice(mountAt(mounts, root)?.source ?? "") !== null);
 }

@@ -31,6 +31,26 @@ export const COPIES: Explanations = {
     "pentad protect server:NAME has failed or was cancelled",
     "repeat pentad protect, or free the room with pentad disk discard NAME",
   ],
+  "storage.plain-disk": [
+    "the service cannot return to an earlier state, except from a backup",
+    "its disk was made without enough room, without dm-thin, or by an earlier version",
+    "run pentad protect NAME --snapshots, which restarts the service once",
+  ],
+  "storage.snapshots-thinned": [
+    "the service keeps running; it keeps its named snapshots, and the last one before a rewrite",
+    "it has replaced much of its data, as a large update or ransomware does, or its disk is nearly full",
+    "check its files, and add room with pentad disk grow; the warning ends after a day",
+  ],
+  "storage.snapshots-failing": [
+    "the service may get no new snapshot, and old ones may not make room for its writes",
+    "its pool is damaged or does not answer, or its conversion was interrupted",
+    "remove the cause that the warning names",
+  ],
+  "storage.snapshot-reserve": [
+    "if the service rewrote all its files, every snapshot without a name would have to go",
+    "much has changed since a named snapshot was taken",
+    "remove a named snapshot, or add room with pentad disk grow",
+  ],
   "storage.public-link": [
     "a disk or database is replicated between addresses that the internet routes; without " +
     "encryption, anyone on the way can read and change the data",

@@ -83,6 +83,7 @@ export const FEATURES = {
     operations: [],
     cells: { ...ALWAYS, "disarmed": "waits", "moving": "waits" },
   },
+  "snapshots": { title: "snapshots", needs: "services", operations: [], cells: ALWAYS },
   "health-checks": { title: "health checks", needs: null, operations: [], cells: ALWAYS },
   "service-checks": {
     title: "runs of protect --check",
@@ -145,6 +146,7 @@ export const FEATURES = {
       "drill schedule",
       "drill boot --nightly",
       "job remove",
+      "snapshot set",
       "disk tune",
       "disk use",
       "database use",

@@ -5,6 +5,7 @@ import { allDisks } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
 import { findPlace, isGuestServer, isWaived, needsNewVolume, type Plan } from "../protect/plan.ts";
 import { recipeOf } from "../protect/recipes.ts";
+import { planPool } from "../snapshots/planning.ts";
 import { describeFileCost, fitSize } from "./places.ts";
 import { listFlows } from "./ports.ts";
 import { formatFinding, reportBlocked, runTrials } from "./trials.ts";
@@ -62,7 +63,8 @@ export function* tryPlan(
     else if (!WAIVABLE.includes(key)) lacks.push(line);
     else if (!isWaived(key, request)) lacks.push(`${line}; or accept that with --waive ${key}`);
   }
-  return { plan: { ...plan, service: { ...service, notes } }, lacks };
+  const tried = { ...plan, service: { ...service, notes } };
+  return { plan: yield* planPool(tried, trials.reports, cluster), lacks };
 }
 
 function listPorts(plan: Plan, { files, status, now }: Cluster): readonly number[] {

@@ -5,13 +5,14 @@ import { printScheduled, scheduledPath } from "../../base/cluster/scheduled_copy
 import { parseIp, sameNetwork } from "../../base/ip.ts";
 import { formatBytes, parseSize } from "../../base/size.ts";
 import { beginDisk, type NewDisk, startDisk, undoDisk } from "../disks/add.ts";
-import { definitionIn, type DiskDefinition, originOf } from "../disks/definition.ts";
+import { definitionIn, type DiskDefinition, exactSize, originOf } from "../disks/definition.ts";
 import { DISK_KIND } from "../disks/kind.ts";
 import { isAt } from "../disks/new_disk.ts";
 import { diskIn, partsOf, usage, writeDisk } from "../disks/stored.ts";
 import type { Cluster } from "../operation.ts";
 import { SCHEDULED_KIND } from "../scheduled/kind.ts";
 import { copyIn } from "../scheduled/stored.ts";
+import { findUsableSize } from "../snapshots/stored.ts";
 import { durationText, secondsIn } from "./durations.ts";
 import { type Entry, entryOf, isSame, listAt } from "./entries.ts";
 import type { MadeFor } from "./parts.ts";
@@ -33,7 +34,8 @@ export const DISKS: StorageKind<NewDisk> = {
   record: DISK_KIND,
   describe(ground, name) {
     const { name: _, ...definition } = definitionIn(ground, name);
-    return entryOf(definition);
+    const usable = findUsableSize(ground.files, name);
+    return entryOf(usable === null ? definition : { ...definition, size: exactSize(usable) });
   },
   madeFor({ files }, name, entry) {
     return madeFor(name, entry, diskIn(files, name).nodes);
@@ -44,7 +46,8 @@ export const DISKS: StorageKind<NewDisk> = {
     const { tuning = {} } = given;
     if (!isSame(disk.tuning, tuning)) writeDisk(files, name, { ...disk, tuning });
     const refusals = [placeRefusal, sizeRefusal, networkRefusal];
-    return refusals.flatMap((refusal) => refusal(name, disk, given) ?? []);
+    const compared = { ...disk, size: findUsableSize(files, name) ?? disk.size };
+    return refusals.flatMap((refusal) => refusal(name, compared, given) ?? []);
   },
   begin: (cluster, name, entry) => beginDisk({ ...entry, name }, cluster),
   ...STEPS,
@@ -132,9 +135,10 @@ function sizeRefusal(name: string, disk: ReplicatedDisk, { size }: DiskEntry): R
   if (bytes === null) throw usage(`"${size}" is not a valid size (for example, 100G)`);
   if (bytes === disk.size) return null;
   const now = disk.size === null ? "the size of its devices" : formatBytes(disk.size);
+  const growth = disk.hasPool ? `protect ${name} --size` : `disk grow ${name}`;
   const why = disk.size !== null && bytes < disk.size
     ? `it has ${now}, and shrinking it would cut off data; pentad export shows its size`
-    : `it has ${now}; to enlarge it, run pentad disk grow ${name} ${size.replaceAll(" ", "")}`;
+    : `it has ${now}; to enlarge it, run pentad ${growth} ${size.replaceAll(" ", "")}`;
   return { key: "size", why };
 }
 

@@ -19,6 +19,7 @@ import { definitionShape as diskShape, tuningTable } from "../disks/definition.t
 import { DAY_MAX } from "../drills/schedule_file.ts";
 import { WEBHOOK_FORMATS } from "../files/webhook_formats.ts";
 import { LINE, RESOURCE_PROPERTIES } from "../resource_properties.ts";
+import { buildSnapshotOptions } from "../snapshots/settings.ts";
 import { DURATION, durationText, secondsIn } from "./durations.ts";
 import { PAIR_KEYS, type SectionName, SECTIONS } from "./entries.ts";
 
@@ -269,6 +270,7 @@ function services(): SectionSchema {
     disk: onOff(),
     recover_on: z.enum(["death", "storage"]).optional(),
     size: asText(size),
+    ...buildSnapshotOptions(),
     place: LINE.optional(),
     standby: asText(LINE).optional(),
     standby_device: LINE.optional(),

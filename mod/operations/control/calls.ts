@@ -7,6 +7,7 @@ import { TRIAL } from "../../base/platform/trial.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { RESOURCES_MAX } from "../../ha/mod.ts";
 import type { NodeStatus } from "../../node/view.ts";
+import { SNAPSHOT_CALL } from "../snapshots/calls.ts";
 import { STORAGE_QUESTION } from "../../base/replication/storage_traits.ts";
 
 /** The most lines that a reader may ask for from the end of a log. */
@@ -67,6 +68,8 @@ export const MEMBER_CALL = union({
   "ask-service": [40, struct({ name: ID })],
   /** Asks a service from this host. The answer is a `Reply` as JSON. */
   "be-client": [41, struct({ request: CLIENT_REQUEST })],
+  /** For the host that has the service's disk mounted. The answer is a snapshot or a problem, as JSON. */
+  snapshots: [50, struct({ name: ID, call: SNAPSHOT_CALL })],
 });
 export type MemberCall = Infer<typeof MEMBER_CALL>;
 /** The calls that change nothing. */

@@ -114,7 +114,7 @@ export function originOf(name: string, device: string): string {
 }
 
 /** Uses the largest unit that needs no rounding. */
-function exactSize(bytes: number): string {
+export function exactSize(bytes: number): string {
   const power = UNITS.findLastIndex((_, at) => bytes % 1024 ** at === 0);
   return `${bytes / 1024 ** power}${UNITS[power]}`;
 }

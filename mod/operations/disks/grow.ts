@@ -175,7 +175,9 @@ function outcomeOf({ name, size }: Growth, cluster: Cluster): Grown["outcome"] |
 
 function finish(growth: Growth, outcome: Grown["outcome"], cluster: Cluster): Finish<Grown> {
   const disk = diskIn(cluster.files, growth.name);
-  const next = `enlarge the file system on it, for example with resize2fs ${deviceOf(disk)}`;
+  const next = disk.hasPool
+    ? `its snapshots have the new room; to enlarge its file system, run pentad protect ${growth.name} --size SIZE`
+    : `enlarge the file system on it, for example with resize2fs ${deviceOf(disk)}`;
   cluster.note(
     outcome === "grown"
       ? `now ${next}`

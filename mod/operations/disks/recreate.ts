@@ -7,6 +7,7 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { retryFailed } from "../files/definitions.ts";
 import { operation } from "../operation.ts";
 import { LOSS_ACCEPTED } from "../record_writes.ts";
+import { forgetPool } from "../snapshots/stored.ts";
 import { deviceOf, diskIn, diskName, membersOf, writeDisk } from "./stored.ts";
 
 export const DISK_RECREATE = operation({
@@ -31,6 +32,7 @@ export const DISK_RECREATE = operation({
       throw new ProblemError("storage.would-lose", `the disk ${name} would begin again, empty`);
     }
     writeDisk(files, name, empty);
+    if (disk.hasPool) forgetPool(files, name);
     const device = deviceOf(disk);
     const absent = disk.nodes.find((node) => !members.includes(node));
     cluster.note(`the disk ${name} begins again, empty; ${device} needs a new file system`);
@@ -79,8 +81,9 @@ export function recreated(
       present.includes(node) ? place : encodePool(pools[node] ?? homeOf(place, name) ?? place),
     ] as const
   );
+  const { hasPool: _, ...plain } = disk;
   return {
-    ...disk,
+    ...plain,
     ...NO_FACTS,
     formerPools: pools,
     isNew: true,

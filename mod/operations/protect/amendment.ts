@@ -22,6 +22,7 @@ import { readRequirements } from "./outline.ts";
 import { isServer, type Plan, type ProtectRequest, readUnitLayout, type Recovery } from "./plan.ts";
 import { writeRecord } from "./record.ts";
 import { warnOfUnknownWaivers } from "./server/waivers.ts";
+import { amendSnapshots } from "../snapshots/settings.ts";
 import { planJobs } from "../jobs/plan.ts";
 
 const NAMED_MAX = 5;
@@ -38,10 +39,11 @@ export interface Amendment {
 }
 
 export function* planAmendment(
-  plan: Plan,
+  recorded: Plan,
   { request, revoked }: { readonly request: ProtectRequest; readonly revoked: readonly string[] },
   cluster: Cluster,
 ): Asking<Amendment> {
+  const { plan, lines: snapshotLines } = amendSnapshots(recorded, request);
   const record = readRequirements(cluster.files, plan.service.resource);
   const waived = [...new Set([...record.waived, ...request.waive ?? []])]
     .filter((key) => !revoked.includes(key)).sort();
@@ -65,6 +67,7 @@ export function* planAmendment(
   const { check } = request;
   const lines = [
     ...describeCheck(plan, check, cluster),
+    ...snapshotLines,
     ...recovery === undefined ? [] : describeRecovery(plan, recovery, cluster),
     ...links.map(describeLinkChange),
     ...waived.filter((key) => !record.waived.includes(key)).map((key) =>

@@ -30,6 +30,7 @@ import { mustBeManaged } from "./record.ts";
 import { lookForLines } from "./task.ts";
 import { existingDirectories } from "./units/unit_facts.ts";
 import { resourceIn } from "../files/definitions.ts";
+import { mustBeConvertible, planChangedPool, wantsConversion } from "../snapshots/conversion.ts";
 
 /** A name alone may also be that of a unit, which is then protected under another `--name`. */
 export function findPlan(
@@ -94,6 +95,10 @@ export function wantsChange(
       `them, first run pentad unprotect ${name}`;
     throw new ProblemError("ha.exists", why);
   }
+  if (wantsConversion(plan, request)) {
+    mustBeConvertible(plan, isLarger(plan, request) || namesMore(plan, request), cluster);
+    return true;
+  }
   const addsFindings = takesFindings && hasCandidates(plan, request, cluster);
   if (!isLarger(plan, request) && !namesMore(plan, request) && !addsFindings) return false;
   // A restore may need a larger disk.
@@ -129,7 +134,8 @@ export function isBare(
   { service: _, ...options }: ProtectRequest,
   revoked: readonly string[],
 ): boolean {
-  return options.check === undefined &&
+  const { check, snapshots, keep_hourly: hourly, keep_daily: daily } = options;
+  return [check, snapshots, hourly, daily].every((value) => value === undefined) &&
     [...Object.values(options), revoked].flat().every((value) => !value);
 }
 
@@ -161,7 +167,8 @@ export function* lookAgain(
   const { name, resource } = before.service;
   const source = cluster.status.node?.name ?? "";
   const { inspectAgain } = recipeOf(before);
-  const isGrowthOnly = isLarger(before, request) && !namesMore(before, request);
+  const isGrowthOnly = wantsConversion(before, request) ||
+    (isLarger(before, request) && !namesMore(before, request));
   const service = inspectAgain !== undefined && !isGrowthOnly
     ? yield* inspectAgain(request, before, cluster)
     : { ...before.service, units: [], directories: [], notes: [] };
@@ -196,7 +203,7 @@ export function* lookAgain(
     disk,
     started,
   };
-  return yield* addNeeds(addNotes(plan, notes), owners, cluster);
+  return yield* addNeeds(yield* planChangedPool(addNotes(plan, notes), cluster), owners, cluster);
 }
 
 /** After a change whose start has failed, such a copy may be the only one with some writes. */

@@ -14,6 +14,7 @@ import type { GivenFile } from "../cluster_file/given.ts";
 import type { Plan as Comparison } from "../cluster_file/plan.ts";
 import type { Draft } from "../draft.ts";
 import { resourceIn } from "../files/definitions.ts";
+import { applySettings, pickSettings } from "../snapshots/settings.ts";
 import { hasPath, hasUnit, readSize } from "./change.ts";
 import { checkAddress } from "./first_look.ts";
 import { partsOfService } from "./group/members.ts";
@@ -58,6 +59,8 @@ function describeService(plan: Plan, files: Draft): Entry {
     disk: request.disk,
     // A size would ask a new cluster to copy the volume.
     size: disk === null || plan.inPlace ? undefined : `${disk.size / bytes}${unit}`,
+    snapshots: request.snapshots === false && !disk?.deviceBytes ? false : undefined,
+    ...pickSettings(request),
     recover_on: disk !== null && readRecovery(plan, { files }) === "storage"
       ? "storage"
       : undefined,
@@ -144,6 +147,7 @@ function extend(plan: Plan, before: Entry, wanted: Entry): Entry {
   const isSameAddress = [undefined, request.address, address].some((each) =>
     each === wanted.address
   );
+  const isNewWish = wanted.snapshots === false || (wanted.snapshots === true && !disk?.deviceBytes);
   return entryOf({
     ...before,
     with: unite("with", (unit) => hasUnit(plan, unit)),
@@ -153,6 +157,8 @@ function extend(plan: Plan, before: Entry, wanted: Entry): Entry {
     waive: unite("waive", (key) => listAt(before, "waive").includes(key)),
     recover_on: (wanted.recover_on ?? before.recover_on) === "storage" ? "storage" : undefined,
     ...(isLarger && { size: wanted.size }),
+    ...isNewWish && { snapshots: wanted.snapshots },
+    ...pickSettings(applySettings(plan, wanted).request),
     interface: wanted.interface ?? before.interface,
     provider: wanted.provider ?? before.provider,
     check: wanted.check ?? before.check,

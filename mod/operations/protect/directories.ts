@@ -123,6 +123,8 @@ export function* mustStay(place: string, services: readonly Service[]): Asking<v
   throw cannotProtect(`the disk cannot be inside "${moving}", which moves; choose another --place`);
 }
 
+type Sum = "bytes" | "files" | "busyBytes" | "copyMs";
+
 interface TreeFindings {
   /** Such as `user 33` and `group 33`. */
   readonly owners: readonly string[];
@@ -140,7 +142,7 @@ export interface Measured extends TreeFindings {
 
 export function* measureTrees(
   directories: readonly Pick<Directory, "path" | "hasForeignOwners">[],
-): Asking<TreeFindings & { readonly sums: Required<Omit<DiskPlan, "size">> }> {
+): Asking<TreeFindings & { readonly sums: Required<Pick<DiskPlan, Sum>> }> {
   const paths = directories.map(({ path }) => path);
   const trees = paths.length === 0 ? [] : yield* askDataWorker("measure-trees", { paths });
 

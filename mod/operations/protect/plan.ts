@@ -4,6 +4,7 @@ import { readProtectedRecord } from "../../base/requirements/protected_record.ts
 import { matchesWaiver } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import { CREATED_SERVER } from "../../base/server/create/verbs.ts";
+import type { SnapshotSettings } from "../../base/snapshots/policy.ts";
 import type { Link } from "../links/choice.ts";
 import type { EncryptionFinding } from "../../base/replication/storage_traits.ts";
 import { ANYWHERE } from "../../base/cluster/disk_place.ts";
@@ -16,7 +17,7 @@ export const PROTECT_LOCK = "protect";
 
 export type Recovery = "death" | "storage";
 
-export interface ProtectRequest {
+export interface ProtectRequest extends SnapshotSettings {
   /** A unit, or the absolute path of a file. */
   readonly service: string;
   /** For a whole server: the SSH login of the machine that is copied; by default, this node's host. */
@@ -46,6 +47,8 @@ export interface ProtectRequest {
   /** The client command; an empty one removes it. */
   readonly check?: string | undefined;
   readonly size?: string | undefined;
+  /** True demands snapshots, and false declines them. By default, a new disk gets them if it can. */
+  readonly snapshots?: boolean | undefined;
   readonly recover_on?: Recovery | undefined;
   /** The volume group or directory in which each host creates the disk. */
   readonly place?: string | undefined;
@@ -136,7 +139,12 @@ export interface HostFacts {
 }
 
 export interface DiskPlan {
+  /** Of its file system. */
   readonly size: number;
+  /** Present if it has snapshots: the size of the replicated device, which includes their room. */
+  readonly deviceBytes?: number | undefined;
+  /** Why it got no snapshots, unless the administrator has declined them. */
+  readonly whyPlain?: string | undefined;
   /** What the directories held when they were inspected. */
   readonly bytes: number;
   readonly files: number;
@@ -211,6 +219,8 @@ export function applyChange({ before, attempt: _attempt, ...given }: Plan): Plan
     directories: [...before.hosts[node]?.directories ?? [], ...directories],
     volume: before.hosts[node]?.volume ?? null,
   }]);
+  const deviceBytes = plan.disk?.deviceBytes;
+  const pool = deviceBytes === undefined ? {} : { deviceBytes, whyPlain: undefined };
   const unite = (
     field: "data" | "config" | "with",
   ) => [...new Set([...request[field] ?? [], ...plan.request[field] ?? []])];
@@ -223,7 +233,7 @@ export function applyChange({ before, attempt: _attempt, ...given }: Plan): Plan
       directories: [...service.directories, ...plan.service.directories],
     },
     hosts: { ...before.hosts, ...Object.fromEntries(hosts) },
-    disk: disk && { ...disk, size: plan.disk?.size ?? disk.size },
+    disk: disk && { ...disk, size: plan.disk?.size ?? disk.size, ...pool },
   };
 }
 
@@ -281,6 +291,17 @@ export function isWaived(key: string, { waive = [] }: ProtectRequest): boolean {
 
 export function isGrowing({ before, disk }: Plan): boolean {
   return (disk?.size ?? 0) > (before?.disk?.size ?? Infinity);
+}
+
+/** True for a change that gives a plain disk its snapshots. */
+export function isConverting({ before, disk }: Plan): boolean {
+  return before !== undefined && before.disk?.deviceBytes === undefined &&
+    disk?.deviceBytes !== undefined;
+}
+
+/** Returns how much of each host's room the disk takes. */
+export function sizeOfDevice({ size, deviceBytes }: DiskPlan): number {
+  return deviceBytes ?? size;
 }
 
 /** False for a change that adds nothing. */

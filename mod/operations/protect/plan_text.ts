@@ -7,6 +7,7 @@ import { formatBytes } from "../../base/size.ts";
 import { counted } from "../../base/text/counted.ts";
 import { listLinkLines } from "./link.ts";
 import {
+  isConverting,
   isCopiedServer,
   isCreatedServer,
   isGrowing,
@@ -61,7 +62,7 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
   const subject = isServer(plan.request) ? "server" : "service";
   const pause = `the ${subject} pauses for about ${pauseS} s, plus the time that it needs to ` +
     "stop and start";
-  const hasPause = isRestarting(plan) && !isCreatedServer(plan);
+  const hasPause = isConverting(plan) || (isRestarting(plan) && !isCreatedServer(plan));
   const essence = [
     service.resource,
     service.units,
@@ -74,6 +75,7 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     ...plan.request.privileged ? ["privileged"] : [],
     ...plan.request.keep_mac ? ["keep-mac"] : [],
     ...isCreatedServer(plan) ? [service.details] : [],
+    ...plan.disk?.deviceBytes ? ["snapshots"] : [],
     ...plan.inPlace ? [plan.inPlace.device, plan.request.standby_device] : [],
   ];
   return {

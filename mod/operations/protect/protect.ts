@@ -23,6 +23,8 @@ import {
 } from "../operation.ts";
 import { linkText } from "../links/choice.ts";
 import { LINE } from "../resource_properties.ts";
+import { listConversionTasks } from "../snapshots/conversion.ts";
+import { buildSnapshotOptions } from "../snapshots/settings.ts";
 import { compareStorage, inspectSourceStorage } from "../storage/protect.ts";
 import { describeLacks, describeOutlook } from "./advice.ts";
 import { addJobs, amend, planAmendment, recordProof } from "./amendment.ts";
@@ -34,6 +36,7 @@ import { explainCopy } from "./in_place/planning.ts";
 import type { Needs } from "./needs.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import {
+  isConverting,
   isCopiedServer,
   isGrowing,
   isRestarting,
@@ -146,6 +149,7 @@ export const PROTECT = operation({
       size: z.string().max(64).optional().meta({
         description: "Default: twice the data, if there is room",
       }),
+      ...buildSnapshotOptions(),
       recover_on: z.enum(["death", "storage"]).optional().meta({
         description: "storage: take over as soon as the old host can no longer write to the disk",
       }),
@@ -279,7 +283,8 @@ function* locate(state: Locating, cluster: Cluster): Asking<Step<State, Outcome>
   const compared = yield* compareStorage(yield* inspectSourceStorage(found.plan, cluster), cluster);
   const inspecting = { ...found, ...compared, isPlanOnly, agreed };
   if (isRestarting(found.plan)) return { state: yield* inspect(inspecting, cluster), progress };
-  return isGrowing(found.plan) ? beginTasks(inspecting, cluster) : keep(plan, cluster);
+  const hasTasks = isGrowing(found.plan) || isConverting(found.plan);
+  return hasTasks ? beginTasks(inspecting, cluster) : keep(plan, cluster);
 }
 
 function* next(state: State, cluster: Cluster): Asking<Step<State, Outcome>> {
@@ -377,6 +382,7 @@ function advance(plan: Plan, { position, ...rest }: Move): Advance<State, Outcom
 
 function tasksOf(plan: Plan): readonly Task[] {
   if (plan.before === undefined) return recipeOf(plan).protect(plan);
+  if (isConverting(plan)) return listConversionTasks(plan);
   return [
     ...isGrowing(plan) ? growDisk(plan) : [],
     ...isRestarting(plan) ? recipeOf(plan).extend?.(plan) ?? [] : [],

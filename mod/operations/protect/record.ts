@@ -9,6 +9,7 @@ import {
   requirementsPath,
 } from "../../base/requirements/record.ts";
 import { locateWayBack } from "../../base/server/guest.ts";
+import { locateSummary } from "../../base/snapshots/summary.ts";
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import { locateSkewRecord } from "../../base/updates/skew_record.ts";
 import type { Draft } from "../draft.ts";
@@ -99,6 +100,7 @@ export function removeRecord(files: Draft, plan: Plan, heir: string | null = pla
   writePlans(files, othersThan(plan, files));
   files.remove(requirementsPath(plan.service.resource));
   files.remove(locateSkewRecord(plan.service.resource));
+  files.remove(locateSummary(plan.service.name));
 }
 
 function othersThan({ service }: Plan, files: Draft): readonly Plan[] {

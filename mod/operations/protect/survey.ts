@@ -16,6 +16,7 @@ import {
   needsNewVolume,
   pickRouting,
   type Plan,
+  sizeOfDevice,
   type UnitFacts,
 } from "./plan.ts";
 import { handsAddressOver } from "./server/source_node.ts";
@@ -113,7 +114,7 @@ function* volumeOf(plan: Plan, node: string): Asking<string | Lack | null> {
     return yield* ask("planVolume", {
       name,
       from: placeOf(findPlace(plan, node), true),
-      size: disk.size,
+      size: sizeOfDevice(disk),
     });
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error;

@@ -219,7 +219,9 @@ function outcome(plan: Plan): Outcome {
 }
 
 function describe(plan: Plan): readonly string[] {
-  return recipeOf(plan).describeAll?.(plan, "unprotect") ?? unprotectLines(plan);
+  const lines = recipeOf(plan).describeAll?.(plan, "unprotect") ?? unprotectLines(plan);
+  if (plan.disk?.deviceBytes === undefined) return lines;
+  return [...lines, "its snapshots go with the disk, also the named ones"];
 }
 
 function refusal(why: string): ProblemError {

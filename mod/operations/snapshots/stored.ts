@@ -8,9 +8,9 @@ import type { Draft } from "../draft.ts";
 import type { Ground } from "../operation.ts";
 import { listLivePlans } from "../protect/outline.ts";
 import type { Plan } from "../protect/plan.ts";
-import { listGuestServers } from "../protect/record.ts";
+import { listGuestServers, plansIn, writeRecord } from "../protect/record.ts";
 
-const IN_PROXMOX = "use the snapshots and backups of Proxmox VE, as for any other guest";
+export const IN_PROXMOX = "use the snapshots and backups of Proxmox VE, as for any other guest";
 
 /** Returns the plan of a service that has snapshots. Otherwise the error says what it has instead. */
 export function findSnapshotService(given: string, { files }: Pick<Ground, "files">): Plan {
@@ -58,6 +58,24 @@ export function hasPool(files: Draft, { service, disk }: Plan): boolean {
 /** Returns what the disk's host has last reported; null before its first report. */
 export function readSummary(files: Draft, name: string): SnapshotSummary | null {
   return parseSummary(files.text(locateSummary(name)));
+}
+
+/**
+ * Returns the size that a disk with a pool gives its service; null for any other disk. A cluster file
+ * has this size, so that it also fits a cluster in which the same service gets a plain disk.
+ */
+export function findUsableSize(files: Draft, name: string): number | null {
+  if (!readDisk(files, name)?.hasPool) return null;
+  return plansIn(files).find(({ service }) => service.name === name)?.disk?.size ?? null;
+}
+
+/** Records that a service's disk begins again without a pool. Its new file system fills the device. */
+export function forgetPool(files: Draft, name: string): void {
+  const plan = plansIn(files).find(({ service }) => service.name === name);
+  if (plan?.disk?.deviceBytes === undefined) return;
+  const { deviceBytes: size, ...disk } = plan.disk;
+  writeRecord(files, { ...plan, disk: { ...disk, size, whyPlain: "its disk was made again" } });
+  files.remove(locateSummary(name));
 }
 
 function explainDatabase(name: string): string {

@@ -18,6 +18,7 @@ import {
   listCopied,
   needsNewVolume,
   type Plan,
+  sizeOfDevice,
 } from "../protect/plan.ts";
 import { recipeOf } from "../protect/recipes.ts";
 import { compareEncryption, compareSectors, type StorageVerdict } from "./comparison.ts";
@@ -68,7 +69,8 @@ export function* compareStorage(
   const isNewDisk = disk !== null && before === undefined;
   if (!isNewDisk && sources.length === 0) return { plan, lacks: [] };
 
-  const copies = yield* inspectCopies(listPlaces(plan, ground), { size: disk?.size ?? 0 }, ground);
+  const size = disk === null ? 0 : sizeOfDevice(disk);
+  const copies = yield* inspectCopies(listPlaces(plan, ground), { size }, ground);
   const encryption = yield* compareEncryption({
     sources,
     copies,

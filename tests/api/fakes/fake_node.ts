@@ -74,6 +74,8 @@ interface Row {
   version: number;
 }
 
+const NO_SNAPSHOTS = new ProblemError("storage.snapshots-unavailable", "it has a plain disk");
+
 const LINE = {
   ...{ txn_id: 0x7f3e, term: 2, author: "root@nodeA", reason: "api PUT", time: 1 },
   ...{ diff: ["ha/resources.cfg +120"], problem: null },
@@ -194,6 +196,8 @@ export class FakeNode implements RunningNode, MembershipNode {
   runOnHost: RunningNode["runOnHost"] = () => Promise.resolve({ code: 0, err: "" });
   askInspector: RunningNode["askInspector"] = () => Promise.reject(new Error("It has no host"));
   callVolume: RunningNode["callVolume"] = () => Promise.resolve();
+  listSnapshots: RunningNode["listSnapshots"] = () => Promise.reject(NO_SNAPSHOTS);
+  changeSnapshots: RunningNode["changeSnapshots"] = () => Promise.reject(NO_SNAPSHOTS);
   expectService: RunningNode["expectService"] = () => Promise.resolve();
   checkAddress: RunningNode["checkAddress"] = () => Promise.resolve(null);
   /** Runs the real simulator, in this process. */

@@ -151,6 +151,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
       ]),
     },
   }, "web"],
+  "snapshots": [{ files: { "ha/disks/a": '{"hasPool": true}', "ha/disks/b": "{}" } }, "a"],
   "direct-io": [{ directMachines: ["vm:100"] }, "vm:100"],
   "direct-cache-modes": [{
     files: {

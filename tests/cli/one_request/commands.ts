@@ -65,6 +65,10 @@ const WITH_RULE = after("ha add exec:web --command httpd", RULE);
 const WITH_TARGET = after("notify set log script command=true");
 const WITH_LOGIN = { prepare: (node: FakeNode) => putLogins(node, { alice: "view" }) };
 const WITH_DEVICES = { prepare: withFenceDevices };
+const SNAPSHOT = { id: 2, name: null, taken_at: "", origin: "request", pinned: false } as const;
+const WITH_SNAPSHOT = {
+  prepare: (node: FakeNode) => node.changeSnapshots = () => Promise.resolve(SNAPSHOT),
+};
 
 /** Otherwise the command would try to connect to them. */
 function withoutAddresses(node: FakeNode): void {
@@ -221,6 +225,9 @@ export const CHANGES: readonly Change[] = [
   operation("database remove", "shop"),
   operation("job run", "certbot"),
   operation("job remove", "certbot.timer"),
+  operation("snapshot set", "nginx --daily 30"),
+  use("snapshot take", "nginx --name before-upgrade", WITH_SNAPSHOT),
+  use("snapshot remove", "nginx before-upgrade", WITH_SNAPSHOT),
   operation("protect", "nginx --data /var/www --yes", { prepare: withHostsInTurn }),
   operation("unprotect", "nginx --yes"),
   operation("service fetch", "nodeB /etc/nginx --yes", {
@@ -353,6 +360,7 @@ export const UNCHANGING: readonly string[] = [
   "metrics rules",
   "node fence-device show",
   "job list",
+  "snapshot list",
   "service paths",
   "node list",
   "node ok-to-stop",

@@ -71,7 +71,7 @@ async function observe({ host }: LabNode) {
   const seen = await host.must("ps -e -o comm=; cat /proc/mounts; ip -o link");
   return {
     runs: /^redis-server$/m.test(seen),
-    hasDisk: /^\/dev\/drbd\d+ /m.test(seen),
+    hasDisk: /^\/dev\/\S*drbd\d+\S* /m.test(seen),
     hasLink: /^\d+: pentad/m.test(seen),
   };
 }

@@ -278,9 +278,13 @@ async function cutDuringResynchronization(stage: Stage): Promise<void> {
 /** ext4 records an error, which `status` must report, and the next start must repair. */
 async function damageFileSystem(stage: Stage): Promise<void> {
   const { site, active } = stage;
-  const readState = () => runBesideNginx(stage, "dumpe2fs -h /dev/drbd200 | grep state:");
+  const device = "$(findmnt -nvo SOURCE /var/www)";
+  const readState = () => runBesideNginx(stage, `dumpe2fs -h ${device} | grep state:`);
   await stage.measure(async () => {
-    await site.run(active, "echo test > /sys/fs/ext4/drbd200/trigger_fs_error");
+    await site.run(
+      active,
+      `cd /sys/fs/ext4/$(lsblk -ndo KNAME ${device}); echo test > trigger_fs_error`,
+    );
     await site.until("status reports the error", async () => {
       await stage.last(5);
       return (await site.host(active).run("pentad status")).out.includes("file system has errors");

@@ -77,7 +77,7 @@ async function observe({ host }: LabNode) {
   const seen = await host.must("ps -e -o comm=; cat /proc/mounts; ip -o addr");
   return {
     runs: /^nginx$/m.test(seen),
-    hasDisk: /^\/dev\/drbd\d+ \/var\/www /m.test(seen),
+    hasDisk: /^\/dev\/\S*drbd\d+\S* \/var\/www /m.test(seen),
     hasAddress: seen.includes(` ${ADDRESS}/`),
   };
 }

@@ -7,6 +7,7 @@ import { CONTROL_ROWS } from "./control.ts";
 import { DATABASE_ROWS } from "./databases.ts";
 import { DISK_ROWS } from "./disks.ts";
 import { DRILL_ROWS } from "./drills.ts";
+import { SNAPSHOT_ROWS } from "./snapshots.ts";
 import { JOB_ROWS } from "./jobs.ts";
 import { PROTECT_ROWS } from "./protect.ts";
 import { PROTECT_DATABASE_ROWS } from "./protect_database.ts";
@@ -24,6 +25,7 @@ export const ROWS: readonly Row[] = [
   ...DRILL_ROWS,
   ...DISK_ROWS,
   ...JOB_ROWS,
+  ...SNAPSHOT_ROWS,
   ...PROTECT_ROWS,
   ...COMPOSE_ROWS,
   ...PROTECT_DATABASE_ROWS,

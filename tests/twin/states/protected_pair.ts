@@ -1,6 +1,6 @@
 /**
  * A pair of hosts with systemd that can be brought into each state of the table. It protects the
- * unit `shop`, with a disk, an address, a check and two jobs. The stop of that unit can be held up,
+ * unit `shop`, with a disk, snapshots, an address, a check and two jobs. The stop of that unit can be held up,
  * so that a move lasts as long as a test needs.
  *
  * @module
@@ -75,6 +75,7 @@ export class ProtectedPair {
         --check 'curl -sSm 20 $PENTAD_ADDRESS:${SHOP_PORT} | grep open'
       pentad ha set systemd:shop --stop-timeout 900
       pentad snapshot shop --name first
+      pentad snapshot set shop --every 20s --hourly 2
       pentad ha health-url on`,
     );
   }
@@ -136,7 +137,8 @@ export class ProtectedPair {
     );
     // The shared device plays the content of a new volume.
     if (this.spare === null) await this.bed.shell("nodeA", "blkdiscard -fz /dev/drbd201");
-    return { name, protect: `pentad protect ${name} --data /var/lib/${name} --size 64M --yes` };
+    const options = `--data /var/lib/${name} --size 64M --no-snapshots --yes`;
+    return { name, protect: `pentad protect ${name} ${options}` };
   }
 
   async #protectSpare(): Promise<void> {

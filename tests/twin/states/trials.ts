@@ -53,6 +53,18 @@ export const WATCHING_TRIALS = {
     return cell.watch(() => countRuns(pair, "often") >= goal, 35);
   },
 
+  async "snapshots"(pair, cell) {
+    const readNewest = async () => (await pair.readStatus()).snapshots?.[0]?.newest_at ?? "";
+    const since = new Date().toISOString();
+    const outcome = await cell.watch(async () => await readNewest() > since, 35);
+    if (outcome !== "works") return outcome;
+
+    const named = `pentad snapshot shop --name ${pair.state}`;
+    const { code, said } = await pair.command(`${named}; pentad snapshot rm shop ${pair.state}`);
+    cell.detail = said;
+    return code === 0 ? "works" : "refuses";
+  },
+
   "job-run"(pair, cell) {
     const before = countRuns(pair, "never");
     return cell.command(

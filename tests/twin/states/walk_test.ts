@@ -26,7 +26,7 @@ async function visitState(pair: ProtectedPair, state: PairState): Promise<readon
 }
 
 async function walkRoute(deb: string, states: readonly PairState[]): Promise<readonly string[]> {
-  const bed = await Bed.make({ disks: 3 });
+  const bed = await Bed.make({ disks: 3, hasMapper: true });
   try {
     await bed.open(deb, []);
     const pair = new ProtectedPair(bed);

@@ -71,6 +71,8 @@ export function protectCommands(cli: Cli): readonly CommandUnknownOpts[] {
       "the volume group, thin pool or directory for that disk on each host",
     )
     .addOption(new Option("--from <place>", "the same as --place").conflicts("place"))
+    .option("--snapshots", "insist on snapshots, or give them to a service that is protected")
+    .option("--no-snapshots", "give it a plain disk, which takes half the room")
     .option("--standby <node>", "the node that takes over, if there are more than two")
     .option("--standby-device <device>", "an empty device there, for data on a volume of its own")
     .option("--link <link>", "the interface or network for replication; default: a private one")

@@ -37,6 +37,7 @@ import {
   uptimeOf,
   verdictOf,
 } from "./service.ts";
+import { SnapshotsCard } from "./snapshots_card.tsx";
 
 const RELOAD_MS = 3000;
 const STORY_LINES = 12;
@@ -72,6 +73,7 @@ export function ServiceScreen({ id }: { readonly id: string }) {
         <div class="stack wide">
           {isGroup(id) ? <Members service={service} /> : mayChange && <DefinitionCard id={id} />}
           <CopiesCard copies={copies} />
+          <SnapshotsCard id={id} />
           <TakeoverCard service={service} hasCopies={copies.length > 0} />
         </div>
       </div>

@@ -7,6 +7,7 @@
  */
 import type { CopyIdentity } from "../../../base/cluster/disk_facts.ts";
 import { readSmallText } from "../../../host/linux/fs/off_thread.ts";
+import { findPoolObstacle } from "../../../host/linux/pool/device_mapper.ts";
 import type { CopyRecords } from "../records.ts";
 import { deviceIn } from "../resource_file.ts";
 import { resourceFile } from "../setup.ts";
@@ -27,7 +28,16 @@ export class HostWatch {
   /** Brings the records of these disks up to date. */
   record(names: readonly string[]): Promise<void> {
     return this.#recordPools(names).finally(() => this.#recordNextBoot(names))
-      .finally(() => this.#recordDevices(names));
+      .finally(() => this.#recordDevices(names)).finally(() => this.#recordPoolObstacle(names));
+  }
+
+  async #recordPoolObstacle(names: readonly string[]): Promise<void> {
+    const pooled = names.filter((name) => this.#records.read(name).disk?.hasPool);
+    if (pooled.length === 0) return;
+
+    const poolObstacle = await findPoolObstacle() ?? undefined;
+    const reason = `${this.#records.self} has checked that it can mount disks with snapshots`;
+    for (const name of pooled) await this.#amend(name, { poolObstacle }, reason);
   }
 
   /** Measures each copy once, because an older version may have set it up, or its device may have moved. */

@@ -25,6 +25,7 @@ import { listServicePackages } from "../packages/service_packages.ts";
 import { findSkippedUpdates } from "../packages/skipped_updates.ts";
 import { POOL_HANDLERS } from "../pool/handlers.ts";
 import { RESTORE_HANDLERS } from "../restore/handlers.ts";
+import { KEEPER_HANDLERS } from "../snapshots/handlers.ts";
 import {
   adoptVolumes,
   copyVolumes,
@@ -54,6 +55,7 @@ import { DataWorkerError } from "./worker_call.ts";
 const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
   ...POOL_HANDLERS,
   ...RESTORE_HANDLERS,
+  ...KEEPER_HANDLERS,
   "format-disk": formatDisk,
   "grow-file-system": growFileSystem,
   "delete-volume": deleteVolume,

@@ -37,7 +37,7 @@ import {
 } from "../../files/definitions.ts";
 import { type Cluster, waitOrFail } from "../../operation.ts";
 import { countInodes } from "../directories.ts";
-import { type DiskPlan, findPlace, type Plan } from "../plan.ts";
+import { type DiskPlan, findPlace, type Plan, sizeOfDevice } from "../plan.ts";
 import { deleteCommand } from "../survey.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
 import {
@@ -91,7 +91,8 @@ function formatTask(plan: Plan, disk: DiskPlan): Task {
       // A new thin volume reads as zeros, and so does the copy that is filled from it.
       const isZeroed = record.identities[source]?.pool !== undefined;
       const isInFiles = Object.values(record.devices).every(isFilePath);
-      const request = { device: deviceOf(record), inodes, isZeroed, isInFiles };
+      const pool = disk.deviceBytes === undefined ? {} : { volumeBytes: disk.size };
+      const request = { device: deviceOf(record), inodes, isZeroed, isInFiles, ...pool };
       return runJob(
         plan,
         { name: "creating the file system", verb: "format-disk", request },
@@ -161,14 +162,14 @@ function checkDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): void {
   defineStorage(plan, deviceOf(disk), cluster);
 }
 
-function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<TaskStep> {
+function* createDisk(plan: Plan, planned: DiskPlan, cluster: Cluster): Asking<TaskStep> {
   const { source, standby, service: { name } } = plan;
   const waiting = `waiting for ${source} and ${standby} to set up their copies`;
   if (!hasOwnDisk(plan, cluster)) {
     const definition = {
       name,
       ...choosePlaces(plan),
-      size: String(size),
+      size: String(sizeOfDevice(planned)),
       addresses: plan.link?.addresses,
       resource: false,
       sectorBytes: plan.sectorBytes,
@@ -176,7 +177,7 @@ function* createDisk(plan: Plan, { size }: DiskPlan, cluster: Cluster): Asking<T
     yield* beginDisk(definition, { ...cluster, note: () => {} });
     // Only the copy that the other one is filled from can be used at once.
     const disk = { ...diskIn(cluster.files, name), current: [source], ...describeOrigin(plan) };
-    writeDisk(cluster.files, name, disk);
+    writeDisk(cluster.files, name, planned.deviceBytes ? { ...disk, hasPool: true } : disk);
     defineStorage(plan, deviceOf(disk), cluster);
     return { wait: waiting };
   }

@@ -5,7 +5,7 @@ import { awaitGrowth, beginGrowth, undoGrowth } from "../../disks/grow.ts";
 import { deviceOf, diskIn } from "../../disks/stored.ts";
 import { defineResource, dropResource, editGroup, setResource } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
-import { applyChange, type Plan } from "../plan.ts";
+import { applyChange, type Plan, sizeOfDevice } from "../plan.ts";
 import { endWithPreflight } from "../preflight.ts";
 import { plansIn, writeRecord } from "../record.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
@@ -30,10 +30,22 @@ import { planJobWait } from "../../jobs/waiting.ts";
 /** The service keeps running. A disk that has grown stays so, also if the change is taken back. */
 export function growDisk(plan: Plan): readonly Task[] {
   const { source: node, service: { name } } = plan;
-  const size = plan.disk?.size ?? 0;
-  const growth = { name, size, formerSize: null, isOrdered: false };
   const resizing = "growing the file system";
-  return failIfMoved(plan, [{
+  return failIfMoved(plan, [growDevice(plan), {
+    name: resizing,
+    node,
+    run(cluster) {
+      const device = deviceOf(diskIn(cluster.files, name));
+      const request = { root: rootOf(plan), device, volumeBytes: plan.disk?.size ?? 0 };
+      return runJob(plan, { name: resizing, verb: "grow-file-system", request }, cluster);
+    },
+  }]);
+}
+
+export function growDevice({ source: node, disk: planned, service: { name } }: Plan): Task {
+  const size = planned === null ? 0 : sizeOfDevice(planned);
+  const growth = { name, size, formerSize: null, isOrdered: false };
+  return {
     name: "growing the disk",
     runsOn: node,
     run(cluster) {
@@ -49,14 +61,7 @@ export function growDisk(plan: Plan): readonly Task[] {
       if (disk.growth?.size === size) undoGrowth({ ...growth, formerSize: disk.size }, cluster);
       return DONE;
     },
-  }, {
-    name: resizing,
-    node,
-    run(cluster) {
-      const request = { root: rootOf(plan), device: deviceOf(diskIn(cluster.files, name)) };
-      return runJob(plan, { name: resizing, verb: "grow-file-system", request }, cluster);
-    },
-  }]);
+  };
 }
 
 /** The same cutover as the first one, for what is added. `members` are those of the whole service. */

@@ -2,6 +2,8 @@
 import { isWithin } from "../../../base/requirements/places.ts";
 import type { CopyPass, WorkerCall } from "../../../base/shell/data_verbs.ts";
 import { CONFIG_BACKUPS } from "../../../base/shell/database_functions.ts";
+import { readPolicy, UNMANAGE_PREFIX } from "../../../base/snapshots/policy.ts";
+import { ask } from "../../calls.ts";
 import { diskIn, partsOf } from "../../disks/stored.ts";
 import { resourceIn } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
@@ -22,7 +24,7 @@ import {
 import type { Script } from "../host_calls.ts";
 import type { Plan } from "../plan.ts";
 import { restartInspection } from "../record.ts";
-import { hostTask, type Task } from "../task.ts";
+import { hostTask, runJob, type Task } from "../task.ts";
 import { partsOfService, rootOf } from "./members.ts";
 
 export interface GroupHandover<Details> extends Pick<Handover<Details>, "inspect"> {
@@ -38,12 +40,7 @@ export interface GroupHandover<Details> extends Pick<Handover<Details>, "inspect
 export function handOverGroup<Details>(recipe: GroupHandover<Details>): Handover<Details> {
   return {
     locate: locateGroup,
-    describeKept: (transfer, { wantsCopy }) =>
-      wantsCopy && transfer.plan.disk !== null
-        ? `${transfer.plan.source} keeps the files from before in ${
-          locateCopy(transfer)
-        }, until you delete them`
-        : null,
+    describeKept: (transfer, { wantsCopy }) => wantsCopy ? describeKept(transfer) : null,
     unmanage: (transfer, options) => listReleaseTasks(recipe, transfer, options),
     inspect: recipe.inspect,
     manage(transfer) {
@@ -101,7 +98,8 @@ function listReleaseTasks<Details>(
     run,
     defer() {},
   };
-  const isCopied = wantsCopy && plan.disk !== null;
+  const hasPool = plan.disk?.deviceBytes !== undefined;
+  const isCopied = wantsCopy && plan.disk !== null && !hasPool;
   return [
     ...isMoving ? [withdraw] : [],
     pinService(transfer),
@@ -109,6 +107,7 @@ function listReleaseTasks<Details>(
     releasePrograms(transfer),
     awaitSupports(transfer),
     ...isCopied ? [copyFiles(transfer, "copying the last changes", "last")] : [],
+    ...wantsCopy && hasPool ? [keepSnapshot(transfer)] : [],
     { ...startByHand(transfer, recipe.release(plan, isRunning)), isPointOfNoReturn: true },
   ];
 }
@@ -126,15 +125,45 @@ function copyFiles(transfer: Transfer, name: string, pass: CopyPass): Task {
   const copy = locateCopy(transfer);
   const run: WorkerCall = { verb: "keep-disk", request: { root: rootOf(plan), copy, pass } };
   const undo: WorkerCall = { verb: "drop-kept-disk", request: { copy } };
+  const task = hostTask(plan, { name, node: plan.source, run, undo });
+  return { ...task, check: () => mustLieOutside(transfer) };
+}
+
+/** An undo leaves the snapshot, which its list shows. */
+function keepSnapshot(transfer: Transfer): Task {
+  const { plan, stamp } = transfer;
+  const disk = { service: plan.service.name, root: rootOf(plan), policy: readPolicy(plan.request) };
+  const request = { ...disk, name: UNMANAGE_PREFIX + stamp };
+  const name = "taking a snapshot";
   return {
-    ...hostTask(plan, { name, node: plan.source, run, undo }),
-    check() {
-      if (!plan.service.directories.some(({ path }) => isWithin(copy, path))) return;
-      throw cannotHandOver(`${CONFIG_BACKUPS} is on the service's own disk; add --no-copy`);
+    name,
+    node: plan.source,
+    check: () => mustLieOutside(transfer),
+    *run(cluster) {
+      const step = yield* runJob(plan, { name, verb: "keep-snapshot", request }, cluster);
+      if ("wait" in step) return step;
+      const refresh = { kind: "snapshots", name: disk.service, call: { kind: "refresh" } } as const;
+      yield* ask("callMember", plan.source, refresh);
+      return step;
     },
   };
 }
 
+function mustLieOutside(transfer: Transfer): void {
+  const copy = locateCopy(transfer);
+  if (!transfer.plan.service.directories.some(({ path }) => isWithin(copy, path))) return;
+  throw cannotHandOver(`${CONFIG_BACKUPS} is on the service's own disk; add --no-copy`);
+}
+
+function describeKept(transfer: Transfer): string | null {
+  const { plan: { disk, source, service }, stamp } = transfer;
+  if (disk === null) return null;
+  const kept = `keeps the files from before in ${locateCopy(transfer)}`;
+  if (disk.deviceBytes === undefined) return `${source} ${kept}, until you delete them`;
+  return `the service's host ${kept}, until you run pentad snapshot remove ${service.name} ` +
+    UNMANAGE_PREFIX + stamp;
+}
+
 function locateCopy({ plan, stamp }: Transfer): string {
-  return `${CONFIG_BACKUPS}/${plan.service.name}/before-unmanage.${stamp}`;
+  return `${CONFIG_BACKUPS}/${plan.service.name}/${UNMANAGE_PREFIX}${stamp}`;
 }

@@ -39,6 +39,8 @@ import {
   readDefinition,
   readStorages,
 } from "./guest.ts";
+import { IN_PROXMOX } from "../../snapshots/stored.ts";
+import { cannotProtect } from "../recipe.ts";
 import { inspectHost } from "./inspection.ts";
 import { type GuestPlan, planGuest, readHaState } from "./plan.ts";
 import { describePlan } from "./plan_text.ts";
@@ -53,6 +55,7 @@ const ONLY_FOR_SERVICES =
 
 interface GuestRequest extends Wish {
   readonly service: string;
+  readonly snapshots?: boolean | undefined;
   readonly link?: string | undefined;
   readonly waive?: readonly string[] | undefined;
   readonly plan_only?: boolean | undefined;
@@ -78,6 +81,7 @@ export function beginGuest(
     Object.entries(request).find(([key, value]) =>
       ONLY_FOR_SERVICES.includes(key) && [value ?? []].flat().length > 0
     ) ?? [];
+  if (request.snapshots) throw cannotProtect(`${request.service} is a guest; ${IN_PROXMOX}`);
   if (odd !== undefined) {
     throw new ProblemError(
       "cli.usage",

@@ -15,6 +15,7 @@ import {
   isSameMachine,
 } from "../../../base/server/kept_copy.ts";
 import { formatBytes } from "../../../base/size.ts";
+import { roundUp, sizeVolumeIn } from "../../../base/snapshots/layout.ts";
 import { findLeastSize } from "../../abilities/places.ts";
 import { isAt } from "../../disks/new_disk.ts";
 import { diskExists, diskIn, partsOf, readDisk, writeDisk } from "../../disks/stored.ts";
@@ -58,7 +59,7 @@ export function planAttempt(plan: Plan, cluster: Cluster): Plan {
   }
 
   const planned = plan.disk as DiskPlan;
-  const keptSize = disk.size ?? 0;
+  const keptSize = measureKept(disk);
   const isEnough = plan.request.size === undefined && findLeastSize(planned) <= keptSize;
   const size = isEnough ? keptSize : Math.max(keptSize, planned.size);
   return { ...plan, disk: { ...planned, size }, attempt: { id: cluster.now, keptSize } };
@@ -134,6 +135,11 @@ export function findKeptCopy(name: string, cluster: Ground): KeptCopy | null {
     : disk as KeptCopy;
 }
 
+/** Returns the size of its file system. */
+function measureKept({ size, hasPool }: KeptCopy): number {
+  return hasPool ? sizeVolumeIn(size ?? 0) : size ?? 0;
+}
+
 function findOldNode({ status }: Ground): string | undefined {
   return status.nodes.find(({ version }) => predates(version, FIRST_VERSION))?.name;
 }
@@ -153,8 +159,12 @@ function findObstacle(plan: Plan, disk: KeptCopy): string | null {
   if (place !== undefined && !disk.nodes.every((node) => isAt(name, { disk, node }, place))) {
     return `it is not in ${place}, so leave out --place`;
   }
-  if (size !== undefined && (plan.disk?.size ?? 0) < (disk.size ?? 0)) {
-    return `it cannot shrink to ${formatBytes(plan.disk?.size ?? 0)}, so leave out --size`;
+  if (disk.hasPool && request.snapshots === false) {
+    return "it has the room for snapshots, so leave out --no-snapshots";
+  }
+  const wanted = plan.disk?.size ?? 0;
+  if (size !== undefined && (disk.hasPool ? roundUp(wanted) : wanted) < measureKept(disk)) {
+    return `it cannot shrink to ${formatBytes(wanted)}, so leave out --size`;
   }
   if (disk.nodes.some((node) => disk.addresses[node] !== link?.addresses[node])) {
     return `it is replicated over another link, so change that with pentad storage link LINK ${name}`;

@@ -2,7 +2,9 @@
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { SourceLogin } from "../../../base/server/source/verbs.ts";
 import { checkName, usage } from "../../disks/stored.ts";
+import { IN_PROXMOX } from "../../snapshots/stored.ts";
 import { isServer, type Plan, type ProtectRequest } from "../plan.ts";
+import { cannotProtect } from "../recipe.ts";
 
 /** A host cannot begin with a dash, so ssh never takes it for an option. */
 const LOGIN = /^(?:root@)?(?:(\w[\w.-]*)|\[([\da-f:]+)\])(?::([1-9]\d{0,4}))?$/i;
@@ -49,6 +51,7 @@ function checkCreation({ create, release, source, address }: ProtectRequest): vo
 
 /** Throws if a repeated command would change a server that Proxmox VE runs. */
 export function mustAskForSame({ request: first, service }: Plan, request: ProtectRequest): void {
+  if (request.snapshots) throw cannotProtect(`it has become ${service.resource}; ${IN_PROXMOX}`);
   const other = ([...SERVER_OPTIONS, "address", "size", "place", "standby", "link"] as const)
     .find((key) => request[key] && request[key] !== first[key]);
   if (other === undefined) return;

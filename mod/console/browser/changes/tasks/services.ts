@@ -9,7 +9,7 @@ import {
   serviceNamed,
 } from "../../services/service.ts";
 import { shownState } from "../../ui/states.ts";
-import { fieldOf } from "../fields.ts";
+import { bodyOf, fieldOf, fieldsOf, optionsOf } from "../fields.ts";
 import {
   post,
   type Progress,
@@ -64,6 +64,19 @@ export function restartTask({ id }: Service): Task {
     change: () => ({
       command: ["ha", "restart", id],
       ...withDryRun(post(`/v1/ha/resources/${encodeURIComponent(id)}/restart`)),
+    }),
+  };
+}
+
+export function snapshotTask(service: string): Task {
+  return {
+    title: `Take a snapshot of ${service}`,
+    verb: "Take",
+    form: { fields: (api) => ({ main: fieldsOf(api, "post /v1/services/{name}/snapshots") }) },
+    change: (entries) => ({
+      command: ["snapshot", "take", service, ...optionsOf(entries)],
+      request: post(`/v1/services/${encodeURIComponent(service)}/snapshots`, bodyOf(entries)),
+      dryRun: null,
     }),
   };
 }
