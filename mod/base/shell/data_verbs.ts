@@ -39,7 +39,7 @@ export interface DiskFormat {
   readonly isZeroed?: boolean;
   readonly isInFiles?: boolean;
   /** If given, the disk gets a pool for snapshots, and a file system of this size in it. */
-  readonly volumeBytes?: number;
+  readonly volumeBytes?: number | undefined;
 }
 
 export interface TreeMeasures {
