@@ -41,7 +41,7 @@ for (const { machine } of TARGETS) {
     assert.ok(rpm.includes("\0tar\0"), "the executable unpacks itself with tar");
     assert.match(
       control,
-      /^Recommends: esmtp-run \|.* drbd-utils,.* systemd-container, thin-.*, mmdebstrap\nSuggests: .* resource-agents$/m,
+      /^Recommends: esmtp-run \|.* drbd-utils,.* rsync,.* thin-.*, mmdebstrap\nSuggests: .* resource-agents$/m,
     );
     const npm = new TextDecoder().decode(gunzipSync(of(`pentad-1.2.3-${names.npm}.tgz`)));
     assert.match(npm, new RegExp(`"cpu": \\[\\s*"${names.npm}"\\s*\\]`));

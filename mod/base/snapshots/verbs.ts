@@ -20,6 +20,8 @@ export interface PoolVerbs {
   "drop-snapshots"(request: { root: string; ids: readonly number[] }): void;
   /** Returns the bytes that these snapshots occupy together. */
   "measure-snapshots"(request: { root: string; ids: readonly number[] }): number;
+  /** Makes room in a pool that is not mounted yet. `volume` is the path of its live volume. */
+  "relieve-pool"(request: { volume: string }): void;
   /** Gives the pool whatever its device has gained. */
   "grow-pool"(request: { root: string }): void;
   /** Prepares a plain disk whose device has grown. Its next mount completes the conversion. */

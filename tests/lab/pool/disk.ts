@@ -50,14 +50,11 @@ export function failureOf(
 /** DRBD without a peer, on a file. */
 export class LabDisk {
   readonly processes: LinuxProcessPort;
-  /** The command that starts the program which plays the scenes. */
-  readonly program: readonly string[];
   readonly #driver: OcfDriver;
   #parameters: Record<string, string> = {};
 
-  constructor(processes: LinuxProcessPort, program: readonly string[]) {
+  constructor(processes: LinuxProcessPort) {
     this.processes = processes;
-    this.program = program;
     this.#driver = new OcfDriver(processes);
   }
 

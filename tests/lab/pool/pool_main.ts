@@ -5,17 +5,18 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { runDataWorker } from "../../../mod/host/linux/data/data_worker.ts";
+import { useSelfCommand } from "../../../mod/host/linux/data/worker_command.ts";
 import { Keeper } from "../../../mod/host/linux/keeper/client.ts";
 import { keeperMain } from "../../../mod/host/linux/keeper/keeper_main.ts";
 import { LinuxProcessPort } from "../../../mod/host/linux/process/port.ts";
-import { takeSnapshot } from "../../../mod/host/linux/pool/snapshots.ts";
 import * as cuts from "./cuts.ts";
-import { LabDisk, ROOT, shell, UNNAMED } from "./disk.ts";
+import { LabDisk, shell } from "./disk.ts";
 import * as everyday from "./everyday.ts";
 import * as troubles from "./troubles.ts";
 
 if (Deno.args[0] === "keeper") Deno.exit(await keeperMain(Deno.args));
-if (Deno.args[0] === "take") Deno.exit((await takeSnapshot(ROOT, UNNAMED)).id);
+if (Deno.args[0] === "data-worker") Deno.exit(await runDataWorker(Deno.args.slice(1)));
 
 const SCENES: Record<string, (disk: LabDisk) => Promise<void>> = {
   ...everyday,
@@ -24,8 +25,9 @@ const SCENES: Record<string, (disk: LabDisk) => Promise<void>> = {
 };
 const border = Deno.args.indexOf("--");
 const selfCommand = Deno.args.slice(border + 1);
+useSelfCommand(selfCommand);
 const keeper = new Keeper({ selfCommand, runDirectory: "/run/pool" });
-const disk = new LabDisk(new LinuxProcessPort(keeper, {}), selfCommand);
+const disk = new LabDisk(new LinuxProcessPort(keeper, {}));
 
 await shell(`grep -q cgroup2 /proc/mounts || mount -t cgroup2 none /sys/fs/cgroup
   modprobe loop; modprobe drbd usermode_helper=/bin/true`);

@@ -1,11 +1,14 @@
 /** A pool that is full or damaged, and a worker that dies at the worst moment. @module */
 import assert from "node:assert/strict";
+import { readNotes } from "../../../mod/base/snapshots/notes.ts";
 import { sizeDeviceFor } from "../../../mod/base/snapshots/layout.ts";
 import { locateMapping, nameMapping } from "../../../mod/base/snapshots/mappings.ts";
+import { prepareWorkerCall } from "../../../mod/host/linux/data/worker_call.ts";
 import { growPool, preparePool } from "../../../mod/host/linux/pool/creation.ts";
 import { readAt, readHeader, writeAt } from "../../../mod/host/linux/pool/header.ts";
 import { dropSnapshots, takeSnapshot } from "../../../mod/host/linux/pool/snapshots.ts";
 import { returnTo } from "../../../mod/host/linux/pool/views.ts";
+import { outputOf } from "../../../mod/host/linux/system/command.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import {
   DEVICE,
@@ -58,6 +61,26 @@ export async function playFullPool(disk: LabDisk): Promise<void> {
   await growPool(ROOT);
   await second.write;
   assert.equal(await shell("cat /sys/fs/ext4/dm-*/errors_count"), "0");
+}
+
+/** The host fails while its pool is full, and the next mount has a journal to replay. */
+export async function playMountWhenFull(disk: LabDisk): Promise<void> {
+  await disk.create("pool");
+  await shell(`echo kept > ${ROOT}/file`);
+  const { write } = await fillPool();
+  const { snapshots } = await readState();
+  await shell(`dd if=${DEVICE} of=/disk/crashed bs=1M iflag=direct conv=sparse status=none`);
+  await dropSnapshots(ROOT, snapshots.map(({ id }) => id));
+  await write;
+
+  await disk.killAll();
+  await disk.promote();
+  await shell(`dd if=/disk/crashed of=${DEVICE} bs=1M oflag=direct status=none`);
+  assert.equal(await disk.mount(), null);
+  const state = await readState();
+  assert.equal(Deno.readTextFileSync(`${ROOT}/file`), "kept\n");
+  assert.deepEqual(state.snapshots, snapshots.slice(1));
+  assert.equal(readNotes(state).shortage?.count, 1);
 }
 
 /** pentad stops short of full metadata. If something else fills it, growth is the way out. */
@@ -187,8 +210,10 @@ export async function playDeathWhileSuspended(disk: LabDisk): Promise<void> {
 case "$*" in *create_snap*) kill -KILL -- ${victim} ;; esac; exec /usr/sbin/dmsetup "$@"`;
     await shell("mkdir -p /disk/bin");
     Deno.writeTextFileSync("/disk/bin/dmsetup", dmsetup, { mode: 0o755 });
-    const take = `echo $$ > /run/worker; PATH=/disk/bin:$PATH exec ${disk.program.join(" ")} take`;
-    await shell(`setsid -w sh -c '${take}' || :`);
+    const request = { root: ROOT, ...UNNAMED };
+    const { command, env } = prepareWorkerCall({ verb: "take-snapshot", request });
+    const take = 'echo $$ > /run/worker; PATH=/disk/bin:$PATH exec "$@"';
+    await outputOf(["setsid", "--wait", "sh", "-c", take, "sh", ...command], { env });
 
     const isActive = async () =>
       await shell(`dmsetup info -c --noheadings -o suspended ${LIVE}`) === "Active";

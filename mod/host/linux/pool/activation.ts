@@ -10,14 +10,17 @@ import { messageOf } from "../../../base/problem/message_of.ts";
 import { ProblemError, PROBLEMS } from "../../../base/problem/problem.ts";
 import { CHUNK_BYTES } from "../../../base/snapshots/layout.ts";
 import { locateMapping } from "../../../base/snapshots/mappings.ts";
+import { findPressure } from "../../../base/snapshots/retention.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { Activation, PoolPort } from "../../process_port.ts";
+import { callDataWorker } from "../data/worker_call.ts";
 import { printLine } from "../fs/off_thread.ts";
 import { readMounts } from "../fuse/mountinfo.ts";
 import {
   createMappings,
   describePool,
   describeVolume,
+  readPoolStatus,
   releaseMappings,
   runTool,
   type Tables,
@@ -70,8 +73,17 @@ export async function activateDisk(device: string): Promise<string> {
   if (contents === null) return device;
   if (contents.kind === "plain") return await convertIfPrepared(device, contents.fileSystemBytes);
 
-  await completeHeader(device, await mapAfresh(device, () => readHeader(device)));
+  const catalog = await completeHeader(device, await mapAfresh(device, () => readHeader(device)));
+  await makeRoom(device, catalog).catch((error) => {
+    printLine(`cannot make room in the pool on ${device}: ${messageOf(error)}`);
+  });
   return live;
+}
+
+/** A mount writes, so on a full pool it would wait for the room that retention makes only after it. */
+async function makeRoom(device: string, { volumeBytes }: Catalog): Promise<void> {
+  if (findPressure({ ...await readPoolStatus(device), volumeBytes }) !== "critical") return;
+  await callDataWorker("relieve-pool", { volume: locateMapping(device, "live") });
 }
 
 export function describeTables(device: string, catalog: Catalog): Tables {

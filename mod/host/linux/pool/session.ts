@@ -160,8 +160,12 @@ export class PoolSession implements Disposable {
   }
 }
 
-/** Returns the device that is mounted at `root`. It does not access the file system. */
+/**
+ * Returns the device that is mounted at `root`, without accessing the file system. Before the mount,
+ * the live volume's own path may stand for `root`.
+ */
 export function findSource(root: string): string {
+  if (findPoolDevice(root) !== null) return root;
   const mount = mountAt(readMounts(), root);
   if (mount === null) throw notMounted(root);
   return mount.source;
@@ -200,7 +204,7 @@ export async function closeView(device: string, id: number): Promise<void> {
   await removePath(locateRunFile(device, `view${id}`));
 }
 
-function mustBeWritable({ isWritable }: PoolStatus): void {
+export function mustBeWritable({ isWritable }: PoolStatus): void {
   if (isWritable) return;
   throw new ProblemError("storage.pool-read-only", "the pool's metadata is full, or has an error");
 }

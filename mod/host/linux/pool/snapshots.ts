@@ -9,7 +9,7 @@ import { DataWorkerError } from "../data/worker_call.ts";
 import { commandOf, textOf } from "../system/command.ts";
 import { buildEnvironment, readPoolStatus, runTool, tellPool } from "./device_mapper.ts";
 import { type Catalog, SNAPSHOTS_MAX } from "./header.ts";
-import { findSource, isLocked, PoolSession, takeLock } from "./session.ts";
+import { findSource, isLocked, mustBeWritable, PoolSession, takeLock } from "./session.ts";
 
 /** A snapshot does not wait longer for the trim. The next one goes on where it has stopped. */
 const TRIM_SECONDS = 20;
@@ -57,6 +57,7 @@ export async function takeSnapshot(root: string, request: SnapshotRequest): Prom
 /** Deletes snapshots, and closes their views by force: room comes before a backup. */
 export async function dropSnapshots(root: string, ids: readonly number[]): Promise<void> {
   using session = await PoolSession.open(root);
+  mustBeWritable(await readPoolStatus(session.device));
   const { snapshots, loose } = session.catalog;
   // After a return to a snapshot, the replaced volume is mounted until the service has stopped.
   const mounted = await session.findMounted();
