@@ -37,9 +37,15 @@ export function locateRunFile(device: string, name: string): string {
  * Defines the shell function `release_pool DEVICE`, which succeeds once the pool has let go of the
  * device. It changes nothing while the file system is mounted. A view that is in use fails its
  * readers from then on, and whoever holds one of the pool's locks is killed, as by a crash.
+ * The usual case comes first, because each program lengthens the pause of a move.
  */
 export const RELEASE_POOL = `release_pool() {
   dm="${DMSETUP.join(" ")}" pool=pentad.\${1#/dev/} files=${POOLS_FOLDER}/\${1#/dev/}
+  set -- "/dev/mapper/$pool".view*
+  [ ! -e "$1" ] && [ -e "/dev/mapper/$pool.live" ] &&
+    $dm remove "$pool.live" "$pool.pool" "$pool.data" "$pool.meta" &&
+    flock -n 9 9>> "$files.main.lock" && return
+
   names=$($dm ls) || return
   case $names in *"$pool.live"*) $dm remove "$pool.live" || return ;; esac
   for name in $names; do
