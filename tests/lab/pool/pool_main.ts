@@ -33,11 +33,7 @@ await shell(`grep -q cgroup2 /proc/mounts || mount -t cgroup2 none /sys/fs/cgrou
   modprobe loop; modprobe drbd usermode_helper=/bin/true`);
 for (const name of Deno.args.slice(0, border)) {
   const began = performance.now();
-  try {
-    await (SCENES[name] ?? assert.fail(name))(disk);
-    console.log(`${name} has passed after ${Math.round((performance.now() - began) / 1000)} s`);
-  } catch (error) {
-    console.log(`${name} has failed:`, error, await shell("dmsetup status; dmesg | tail -n 15"));
-  }
+  await (SCENES[name] ?? assert.fail(name))(disk);
+  console.log(`${name} has passed after ${Math.round((performance.now() - began) / 1000)} s`);
 }
 Deno.exit(0);

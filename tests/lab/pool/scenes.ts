@@ -17,7 +17,7 @@ export function testScenes(name: string, scenes: readonly string[]): void {
       const lab = await Lab.make({ hosts: 1, memory: "512M" });
       try {
         const program = (await lab.program(PROGRAM)).join(" ");
-        const traces = "cat /run/pool/keeper.log; dmsetup table; dmesg | tail -n 30";
+        const traces = "cat /run/pool/keeper.log; dmsetup status; dmesg | tail -n 30";
         const play = `timeout ${SECONDS} ${program} ${scenes.join(" ")} -- ${program}`;
         const output = await lab.host(1).must(
           `${play} > /run/out 2>&1 || (${traces}); cat /run/out`,
