@@ -24,6 +24,7 @@ import type {
   TreeEntry,
 } from "./node/running_node.ts";
 import { describePoolObstacles, describeSnapshotFields } from "./snapshots/schemas.ts";
+import { describeBackupFields } from "./document/backup_schemas.ts";
 import { describeJobFields } from "./document/job_schemas.ts";
 
 /** How soon other nodes can take over from a node. */
@@ -227,6 +228,7 @@ export const STATUS = z.lazy(() =>
     ...troubleFields(),
     ...copyFields(),
     ...describeSnapshotFields(),
+    ...describeBackupFields(),
     mount: z.strictObject({
       path: z.string().nullable(),
       state: z.enum(["mounted", "off", "failed"]),

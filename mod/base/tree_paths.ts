@@ -23,6 +23,11 @@ export const RELEASED_JOBS_FILE = "ha/released-jobs";
 /** What `unprotect` has left for absent nodes to do. */
 export const DEFERRED_FILE = "priv/deferred-jobs";
 
+/** How the backups of services have gone. */
+export const BACKUPS_FOLDER = "ha/backups";
+/** Their repositories and settings, with passwords and keys. */
+export const BACKUP_SECRETS_FOLDER = "priv/backups";
+
 export const DISKS_FOLDER = "ha/disks";
 export const SCHEDULED_FOLDER = "ha/copies";
 export const VOLUMES_FOLDER = "ha/volumes";

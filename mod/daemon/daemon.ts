@@ -305,6 +305,7 @@ export class Daemon implements RunningNode {
       isServiceRecordDamaged: this.#running?.services.isRecordDamaged ?? false,
       serverDifferences: this.#running?.services.serverDifferences ?? [],
       jobs: this.#running?.jobs.status() ?? [],
+      serviceBackups: this.#running?.serviceBackups.status() ?? {},
       jobFindings: this.#running?.jobs.findings ?? [],
       snapshots: this.#running?.snapshots.status() ?? [],
       plainDisks: this.#running?.snapshots.plainDisks ?? [],
@@ -887,6 +888,7 @@ export class Daemon implements RunningNode {
     running.services.close();
     running.jobs.close();
     running.snapshots.close();
+    running.serviceBackups.close();
     await running.volumes.close();
     await running.copies.close();
     await running.scheduled.close();

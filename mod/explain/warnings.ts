@@ -60,6 +60,7 @@ import {
 import { warningsOfRecords } from "./record_warnings.ts";
 import { noteGuestsOutsideHa, noteSoleOwners, warningsOfHost } from "./host_warnings.ts";
 import { awaitedBy, awaitsStop, noteSlowStops, startsOf, startsUnderWay } from "./starts.ts";
+import { noteMissingBackups, warnOfBackups } from "./services/backup_warnings.ts";
 import { warnOfFileSystem } from "./services/file_system_warnings.ts";
 import { noteWaitingJobs } from "./services/job_warnings.ts";
 import { warnOfElectable } from "./services/removed_node.ts";
@@ -128,6 +129,7 @@ export function notesOf(status: StatusDocument): Note[] {
     ...noteServerDifferences(status),
     ...noteSoleOwners(status),
     ...noteWaitingJobs(status),
+    ...noteMissingBackups(status),
     ...noteLimitedFeatures(status),
     ...notePublicLinks(status),
     ...noteKeptCopies(status),
@@ -318,6 +320,7 @@ function warnOfMember(status: StatusDocument): Warning[] {
     ...warningsOfScheduled(status),
     ...warningsOfDatabases(status),
     ...warnOfServices(status),
+    ...warnOfBackups(status),
     ...warningsOfBootTests(status),
     ...ofPaths(status),
     ...ofLoss(status),

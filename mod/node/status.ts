@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { BackupOverview } from "../base/backups/status.ts";
 import { buildName, THIS_BUILD } from "../base/build/build.ts";
 import { ELECTABLE_FILE, findElectable } from "../base/cluster/force.ts";
 import { decodeText } from "../base/codec/bytes.ts";
@@ -90,6 +91,7 @@ export interface StatusHead {
   readonly snapshots?: Overview["snapshots"];
   readonly plainDisks?: Overview["plain_disks"];
   readonly jobs?: Overview["jobs"];
+  readonly serviceBackups?: BackupOverview;
   readonly jobFindings?: Overview["job_findings"];
   readonly recordFaults?: readonly RecordFaultStatus[];
   readonly failedBoots?: readonly BootTestStatus[];
@@ -165,6 +167,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(head.plainDisks?.length && { plain_disks: head.plainDisks }),
     ...(jobs.length > 0 && { jobs }),
     ...(jobFindings.length > 0 && { job_findings: jobFindings }),
+    ...head.serviceBackups,
     ...(recordFaults.length > 0 && { record_faults: recordFaults }),
     ...(failedBoots.length > 0 && { failed_boot_tests: failedBoots }),
     ...(driveFaults.length > 0 && { drive_faults: driveFaults }),

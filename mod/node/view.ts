@@ -12,10 +12,11 @@ import type { ServiceFinding } from "../base/requirements/record.ts";
 import type { Verdict } from "../ha/mod.ts";
 import type { StreamName } from "../streams.ts";
 import type { PlainDiskStatus, SnapshotsStatus } from "../base/snapshots/status.ts";
+import type { BackupOverview } from "../base/backups/status.ts";
 import type { JobFinding, JobStatus } from "../base/jobs/status.ts";
 
 /** The response to `GET /v1/status` and the output of `pentad status --json`. */
-export interface StatusDocument {
+export interface StatusDocument extends BackupOverview {
   readonly schema: "pentad.status/1";
   /** Null on a host that is not a member of a cluster. */
   readonly cluster: { readonly name: string; readonly id: string; readonly profile: string } | null;

@@ -1,6 +1,7 @@
 /** The table of operations, from which their routes are made. Pure. @module */
 import { VOLUME_ADD } from "./volumes/add.ts";
 import { VOLUME_RENAME } from "./volumes/rename.ts";
+import { BACKUP_OPERATIONS } from "./backups/operations.ts";
 import { CHECK_OPERATIONS } from "./checks/operations.ts";
 import { CLUSTER_OPERATIONS } from "./cluster/operations.ts";
 import { APPLY } from "./cluster_file/apply.ts";
@@ -32,6 +33,7 @@ export const OPERATIONS: readonly AnyOperation[] = [
   ...DISK_OPERATIONS,
   STORAGE_LINK,
   ...JOB_OPERATIONS,
+  ...BACKUP_OPERATIONS,
   VOLUME_ADD,
   VOLUME_RENAME,
   PROTECT,

@@ -109,6 +109,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "explain/group_status.ts",
     "explain/incident_summary.ts",
     "explain/outlook.ts",
+    "explain/services/backup_ages.ts",
     "explain/services/evidence.ts",
     "explain/services/folding.ts",
     "explain/services/names.ts",

@@ -40,6 +40,7 @@ export const SERIES_ONLY: readonly string[] = [
     "released",
   ),
   ...nameTests("twin/stories", "programs", "life", "backups", "hands_on", "older_release"),
+  ...nameTests("twin/stories", "restic"),
   ...nameTests(
     "twin/servers",
     "run/life",

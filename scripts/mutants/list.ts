@@ -43,6 +43,7 @@ import { RESTORE_MUTANTS } from "./operations/restore.ts";
 import { RUNNER_MUTANTS } from "./operations/runner.ts";
 import { PACEMAKER_MUTANTS } from "./operations/pacemaker.ts";
 import { IN_PLACE_MUTANTS } from "./operations/in_place.ts";
+import { BACKUP_MUTANTS } from "./operations/backups.ts";
 import { JOB_MUTANTS } from "./operations/jobs.ts";
 import { PROTECT_MUTANTS } from "./operations/protect.ts";
 import { SERVER_COMPARISON_MUTANTS } from "./operations/server_comparison.ts";
@@ -299,6 +300,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...EARLY_VOTE_MUTANTS,
   ...PACEMAKER_MUTANTS,
   ...JOB_MUTANTS,
+  ...BACKUP_MUTANTS,
   ...CLIENT_MUTANTS,
   ...PROTECT_MUTANTS,
   ...IN_PLACE_MUTANTS,

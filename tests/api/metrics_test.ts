@@ -76,9 +76,24 @@ Deno.test("user-supplied text stays within one label, whatever it contains", () 
 
 Deno.test("every metric that a rule or the dashboard reads is served", async () => {
   const job = { name: "x", source: "x", service: "shop", node: null, fault: null, entries: [] };
+  const task = { succeeded_at: "2027-01-01T00:00:00.000Z", due_at: null, overdue: true };
+  const backups = {
+    service: "shop",
+    repository: "/",
+    node: null,
+    backup: task,
+    trial: task,
+    failures: [],
+  };
   const witness = { places: ["nas"], votes: true, held: false, reached_by: [] };
-  const served = await metricsOf({ ...withVerdict(PROTECTED), jobs: [job], witness });
+  const served = await metricsOf({
+    ...withVerdict(PROTECTED),
+    jobs: [job],
+    service_backups: [backups],
+    witness,
+  });
   has(served, "pentad_witness_reachable 0");
+  has(served, 'pentad_service_backup_last_success_timestamp_seconds{service="shop"} 1798761600');
   const read = `${alertRules()}${JSON.stringify(dashboard())}`.match(/pentad_[a-z_]+/g) ?? [];
   assert.ok(read.length > 20);
   for (const name of new Set(read)) assert.ok(served.includes(`# TYPE ${name} `), name);

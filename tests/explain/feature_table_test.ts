@@ -40,6 +40,7 @@ const SERVICES: Readonly<Record<keyof Running, Rows>> = {
   services: ["inspection", "service-checks"],
   jobs: ["jobs", "job-run"],
   snapshots: ["snapshots"],
+  serviceBackups: ["backups", "backup-trials", "backup-run"],
   control: ["logs", "restart"],
   proxmox: ["start-stop", "moves", "config-changes", "notifications"],
   ports: "foundation",
@@ -67,6 +68,7 @@ const FOLDERS: Readonly<Record<string, Rows>> = {
   recorder: ["history"],
   requirements: SERVICES.services,
   snapshots: SERVICES.snapshots,
+  service_backups: SERVICES.serviceBackups,
   volumes: SERVICES.volumes,
 };
 

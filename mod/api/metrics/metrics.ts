@@ -11,6 +11,7 @@ import { warningsOf } from "../../explain/mod.ts";
 import { servicesOf, VERDICTS } from "../../explain/protection.ts";
 import type { NodeStatus, Overview, ResourceStatus, StatusDocument } from "../../node/view.ts";
 import { gauge, type Labels, type Metric, type Sample } from "./exposition.ts";
+import { measureBackups } from "./backup_metrics.ts";
 import { measureJobs } from "./job_metrics.ts";
 import { measureSnapshots } from "./snapshot_metrics.ts";
 
@@ -96,6 +97,7 @@ function memberMetrics(status: Overview): readonly Metric[] {
     ...measureServices(status),
     ...measureJobs(status.jobs ?? []),
     ...measureSnapshots(status.snapshots ?? []),
+    ...measureBackups(status.service_backups ?? []),
   ];
 }
 

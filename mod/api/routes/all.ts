@@ -11,6 +11,7 @@ import { diagnosisRoutes } from "../diagnosis/routes.ts";
 import { hostServicesRoute } from "../diagnosis/host_services.ts";
 import { sampleRoutes } from "../diagnosis/samples.ts";
 import { clusterFileRoutes } from "../cluster_file/routes.ts";
+import { serviceBackupRoutes } from "../operations/backup_routes.ts";
 import { operationRoutes } from "../operations/routes.ts";
 import { simulationRoutes } from "../operations/simulation_routes.ts";
 import type { Route } from "../route.ts";
@@ -78,5 +79,6 @@ export const ROUTES: readonly Route[] = [
   ...joinRoutes,
   ...ticketRoutes,
   ...consoleRoutes,
+  ...serviceBackupRoutes,
   ...operationRoutes,
 ];

@@ -6,9 +6,13 @@
  */
 import * as z from "zod/mini";
 import type { Problem, ProblemCode } from "../problem/problem.ts";
+import { formatMillis, type Millis } from "../time.ts";
 
 /** The exit status of a backup that lacks some files. */
 export const INCOMPLETE = 3;
+
+const RETRIES_MAX = 3;
+const REFUSALS: readonly ProblemCode[] = ["backup.full", "backup.denied", "backup.no-repository"];
 
 /** The first pattern that matches any line decides. */
 const PATTERNS: readonly (readonly [ProblemCode, RegExp])[] = [
@@ -38,8 +42,8 @@ const PATTERNS: readonly (readonly [ProblemCode, RegExp])[] = [
     /ciphertext verification failed|contains errors|invalid data returned/,
   ],
   ["backup.damaged", /not found in (the )?(index|repo)|ID does not match/],
-  ["backup.damaged", /(<|\/)(data|index)\/.*(no such file|does not exist|EOF|too short)/],
-  ["backup.no-repository", /unable to open config file|repository does not exist/],
+  ["backup.damaged", /Load\(<(data|index)\/.*(no such file|does not exist|EOF|too short)/],
+  ["backup.no-repository", /unable to open config file|(repository|bucket) does not exist/],
 ];
 
 const JSON_COMPLAINT = z.object({
@@ -68,6 +72,32 @@ export function recognizeFailure(complaints: readonly string[]): Problem | null 
   return null;
 }
 
+/**
+ * restic retries every error for up to a quarter of an hour. Returns the failure if that is of no use,
+ * because it keeps getting a refusal. With `isPatient`, it may go on waiting for a server.
+ */
+export function findLastingFailure(
+  complaints: readonly string[],
+  isPatient: boolean,
+): Problem | null {
+  const failures = complaints.filter(isRetry).slice(-RETRIES_MAX).map((line) =>
+    recognizeFailure([line])
+  );
+  const last = failures.at(-1) ?? null;
+  if (last === null || failures.filter((each) => each?.code === last.code).length < RETRIES_MAX) {
+    return null;
+  }
+  return isPatient && !REFUSALS.includes(last.code) ? null : last;
+}
+
+/** Explains why restic has got nowhere for this long. */
+export function explainSilence(silenceMs: Millis, complaints: readonly string[]): Problem {
+  const retry = complaints.findLast(isRetry);
+  const cause = retry === undefined ? "" : `, after ${dropPreamble(retry)}`;
+  const why = `restic has had no answer for ${formatMillis(silenceMs)}${cause}`;
+  return { code: "backup.unreachable", why };
+}
+
 /** Explains an exit status other than 0. */
 export function explainExit(status: number, complaints: readonly string[]): Problem {
   // A service chooses the names of its files, so these complaints must not decide the code.
@@ -75,8 +105,14 @@ export function explainExit(status: number, complaints: readonly string[]): Prob
     return { code: "backup.incomplete", why: dropPreamble(complaints[0] ?? "files are missing") };
   }
   const last = complaints.findLast((line) => line.startsWith("Fatal: ")) ?? complaints.at(-1);
-  return recognizeFailure(complaints) ??
+  // A retry may have succeeded, and then says nothing about the end.
+  return recognizeFailure(complaints.filter((line) => !isRetry(line))) ??
+    recognizeFailure(complaints) ??
     { code: "backup.failed", why: dropPreamble(last ?? `restic has exited with ${status}`) };
+}
+
+function isRetry(line: string): boolean {
+  return line.includes("returned error, retrying");
 }
 
 function dropPreamble(line: string): string {

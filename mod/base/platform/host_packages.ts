@@ -10,6 +10,7 @@ export const HOST_PACKAGES: Readonly<Record<string, string>> = {
   "openssh-client": "ssh",
   "openssh-server": "sshd",
   "psmisc": "fuser",
+  "restic": "restic",
   "rsync": "rsync",
   "systemd-container": "systemd-nspawn",
   "thin-provisioning-tools": "thin_dump",

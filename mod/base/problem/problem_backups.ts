@@ -28,7 +28,8 @@ export const BACKUP_PROBLEMS = {
   },
   "backup.unknown-host": {
     title: "Cannot trust the repository's server",
-    remedy: "find out why its SSH host key is not the known one",
+    remedy: "if it was reinstalled, confirm its new SSH host key by logging in to it, and " +
+      "repeat pentad backup set NAME --repository REPOSITORY",
     status: 502,
     exit: EXIT.unsafe,
   },
@@ -40,7 +41,7 @@ export const BACKUP_PROBLEMS = {
   },
   "backup.full": {
     title: "Cannot write to the repository, because it is full",
-    remedy: "make room there, or keep fewer backups",
+    remedy: "make room there, or keep fewer backups with pentad backup set NAME --keep-daily N",
     status: 507,
     exit: EXIT.failed,
   },
@@ -96,6 +97,38 @@ export const BACKUP_PROBLEMS = {
     title: "Cannot boot the restored server as the real one runs",
     remedy: "look at it with pentad restore NAME --as COPY; pentad protect NAME takes a --waive",
     status: 500,
+    exit: EXIT.failed,
+  },
+  "backup.not-set": {
+    title: "Cannot do that for a service without backups",
+    remedy: "run pentad backup set NAME --repository REPOSITORY",
+    status: 404,
+    exit: EXIT.notFound,
+  },
+  "backup.bad-repository": {
+    title: "Cannot use that as a repository",
+    remedy:
+      "name it as for restic, such as sftp:backup@nas:/pentad, and put secrets into --env-file",
+    status: 400,
+    exit: EXIT.usage,
+  },
+  "backup.one-host": {
+    title: "Cannot use a repository that only one host has",
+    remedy:
+      "mount the same file server there on both hosts, or name the place as sftp:USER@HOST:PATH",
+    status: 409,
+    exit: EXIT.unsafe,
+  },
+  "backup.password-shown": {
+    title: "Cannot show the repository's password again",
+    remedy: "take it from where you have kept it; root can also read that file",
+    status: 409,
+    exit: EXIT.failed,
+  },
+  "backup.no-room": {
+    title: "Cannot try the backup for lack of room on the host",
+    remedy: "make room there, or turn the trials off with pentad backup set NAME --trial-every off",
+    status: 507,
     exit: EXIT.failed,
   },
   "backup.failed": {

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { BackupVerbs } from "../backups/verbs.ts";
 import type { Ext4Misfit } from "../replication/ext4_limits.ts";
 import type { InPlaceVerbs } from "../replication/in_place.ts";
 import type { ComparisonVerbs } from "../server/comparison_verbs.ts";
@@ -96,7 +97,8 @@ export interface DataVerbs
     InPlaceVerbs,
     PoolVerbs,
     RestoreVerbs,
-    KeeperVerbs {
+    KeeperVerbs,
+    BackupVerbs {
   "start-server"(request: ServerStart): number;
   "format-disk"(request: DiskFormat): void;
   /** On a disk with snapshots, the file system grows to `volumeBytes`, or as far as the pool allows. */
@@ -136,6 +138,7 @@ export type DataRequest<Verb extends DataVerb> = Readonly<Parameters<DataVerbs[V
 export type DataResult<Verb extends DataVerb> = ReturnType<DataVerbs[Verb]>;
 
 export type ServerVerb =
+  | keyof BackupVerbs
   | keyof SourceVerbs
   | keyof ComparisonVerbs
   | keyof GuestServerVerbs

@@ -2,6 +2,7 @@
 import type { OperationDocument } from "../../api/operations/document.ts";
 import { EXIT, type ProblemCode, ProblemError, PROBLEMS } from "../../base/problem/problem.ts";
 import type { Cli } from "../cli.ts";
+import type { ProgressBar } from "../output/progress_bar.ts";
 import { READ_LIMIT_MS } from "./client.ts";
 import { isProblem } from "./config_change.ts";
 import { withOutlook } from "./outcome.ts";
@@ -32,6 +33,7 @@ export interface OperationCall {
   readonly checkMs?: number;
   /** What the cluster does after Ctrl-C, if there is more to say than that it undoes the operation. */
   readonly undoing?: string;
+  readonly bar?: ProgressBar;
   /** Called with the first answer, before its notes are printed. */
   readonly onBegun?: (first: OperationDocument) => void;
 }
@@ -43,6 +45,8 @@ interface Following<Result> {
   readonly noQuorumMs?: number | undefined;
   /** How long the daemon may be away, for an operation that restarts it. */
   readonly noDaemonMs?: number;
+  /** Shows the progress, which otherwise gets a line for each change. */
+  readonly bar?: ProgressBar;
   /** True if the command has seen enough, and succeeds. */
   readonly isEnough?: (now: OperationDocument<Result>) => boolean;
 }
@@ -174,10 +178,14 @@ async function poll<Result>(
   let quorateAt = began;
   let told = { notes: 0, progress: "" };
   for (let now = first;;) {
+    if (now.notes.length > told.notes) following.bar?.clear();
     for (const note of now.notes.slice(told.notes)) cli.print.note(note);
     if (now.status !== "running" && now.status !== "undoing") return now;
     if (isEnough?.(now) === true) return now;
-    if (now.progress !== told.progress && cli.io.terminal) cli.print.note(now.progress);
+    if (now.progress !== told.progress && cli.io.terminal) {
+      if (following.bar === undefined) cli.print.note(now.progress);
+      else following.bar.show(now.progress);
+    }
     told = { notes: now.notes.length, progress: now.progress };
     if (cli.io.signal.aborted) {
       throw new ProblemError("node.timeout", "stopped following the operation");

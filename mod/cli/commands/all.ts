@@ -34,6 +34,7 @@ const PARTS: readonly Part[] = [
     load: async (cli) => (await import("../everyday/mod.ts")).everydayCommands(cli),
   },
   part("snapshot", async (cli) => (await import("./protect/snapshot.ts")).snapshotCommand(cli)),
+  part("backup", async (cli) => (await import("../backup/mod.ts")).backupCommand(cli)),
   part("job", async (cli) => (await import("./protect/job.ts")).jobCommand(cli)),
   part("update", async (cli) => (await import("./node/update.ts")).updateCommand(cli)),
   part("service", async (cli) => (await import("./protect/service.ts")).serviceCommand(cli)),

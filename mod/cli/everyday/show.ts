@@ -8,6 +8,7 @@ import { printSituations } from "../output/briefing.ts";
 import { safeText } from "../output/print.ts";
 import { findService, readCatalog } from "./catalog.ts";
 import { type NamedService, summarizeService } from "../../explain/services/names.ts";
+import { summarizeTask } from "../../explain/services/backup_ages.ts";
 import { listDifferences } from "../../explain/services/server_differences.ts";
 import { describeSnapshots } from "../../explain/services/snapshot_warnings.ts";
 import { localDate } from "../output/status.ts";
@@ -46,10 +47,11 @@ export async function printServiceStatus(cli: Cli, word: string, clear = ""): Pr
   const shown = documentService(service, status);
   const { warnings, situations } = selectConcerns(service, status);
   const differences = status.server_differences?.find(({ resource }) => resource === service.id);
+  const backups = status.service_backups?.find((each) => each.service === service.name);
   cli.exit = warnings.length === 0 ? EXIT.ok : EXIT.degraded;
   if (!status.quorate) cli.exit = EXIT.noQuorum;
   if (print.format === "json") {
-    return print.json({ schema: "pentad.service/1", ...shown, differences, warnings });
+    return print.json({ schema: "pentad.service/1", ...shown, differences, backups, warnings });
   }
 
   const whole = summarizeService(service, status);
@@ -63,6 +65,7 @@ export async function printServiceStatus(cli: Cli, word: string, clear = ""): Pr
     [isPastFailure(whole) ? "last error" : "detail"]: whole.detail,
     protection: shown.state === "running" && shown.protection && protectionText(shown.protection),
     snapshots: snapshots && describeSnapshots(snapshots, localDate),
+    backup: describeBackups(service.name, status),
   };
   cli.io.out(clear);
   print.line(print.paint(safeText(describeResult(shown)), gradeState(shown.state)));
@@ -87,4 +90,12 @@ export function documentService(service: NamedService, status: StatusDocument) {
   const protection: Protection | null = summarizeService(service, status).protection ?? null;
   const kind = describeKind(service, status);
   return { ...viewService(service, status), kind, members: service.members, protection };
+}
+
+function describeBackups(name: string, status: StatusDocument): string | null {
+  const { at, service_backups: all, servers_without_backup: missing } = status;
+  if (missing?.includes(name)) return `none; see pentad backup set ${name} --repository REPOSITORY`;
+  const own = all?.find(({ service }) => service === name);
+  if (own === undefined) return null;
+  return `${summarizeTask("backup", own, at)}; passed a trial: ${summarizeTask("trial", own, at)}`;
 }

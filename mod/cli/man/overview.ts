@@ -32,6 +32,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Set up a cluster": ["init", "join", "deploy", "leave", "witness", "storage", "heartbeat"],
   "Every day": ["list", "status", "start", "stop", "restart", "logs", "shell", "move"],
   "Protect services": ["protect", "unprotect", "service", "job", "database", "disk", "ha"],
+  "Go back in time": ["snapshot", "backup", "restore"],
   "Maintain": ["update", "node", "operation", "config", "export", "apply", "ups"],
   "Watch": ["events", "page", "console", "notify", "metrics"],
   "Diagnose": ["check", "explain", "bundle", "capture", "replay"],

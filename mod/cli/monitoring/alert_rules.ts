@@ -145,6 +145,15 @@ const RULES: readonly Rule[] = [
     next: "pentad status says what the job waits for",
   },
   {
+    name: "PentadServiceBackupOverdue",
+    expression: "pentad_service_backup_overdue == 1 or pentad_service_backup_trial_overdue == 1",
+    lasts: "5m",
+    severity: "warning",
+    summary: "The backup of {{ $labels.service }}, or its trial, has not succeeded in time, " +
+      "as seen from {{ $labels.instance }}",
+    next: "pentad status says why",
+  },
+  {
     name: "PentadBackupFailed",
     expression: "pentad_backup_failed == 1",
     ...{ lasts: "0m", severity: "warning" },

@@ -10,7 +10,7 @@ import type { NodeStatus, Situation, StatusDocument } from "../../node/view.ts";
 import { gradeState, nameProtection, viewService } from "../everyday/wording.ts";
 import { type Grade, type Printer, safeText } from "./print.ts";
 import { describeWatchdog, witnessState } from "./protection.ts";
-import { tabulateEvidence } from "./services.ts";
+import { tabulateBackups, tabulateEvidence } from "./services.ts";
 import { type Table, withVersions } from "./versions.ts";
 
 const COLOURS: Readonly<Record<Situation["grade"], Grade | null>> = {
@@ -28,6 +28,7 @@ export function printBriefing(print: Printer, status: StatusDocument): void {
   const tables = [
     tabulateServices(print, status),
     tabulateHosts(print, status),
+    tabulateBackups(status),
     tabulateOperations(status),
     tabulateEvidence(status, true),
   ];

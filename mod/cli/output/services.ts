@@ -1,5 +1,6 @@
 /** Shows what the verdict on each protected service rests on. Pure. @module */
 import { listEvidence } from "../../explain/mod.ts";
+import { summarizeTask } from "../../explain/services/backup_ages.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import { safeText } from "./print.ts";
 import type { Table } from "./versions.ts";
@@ -15,4 +16,12 @@ export function tabulateEvidence(status: StatusDocument, isBrief: boolean): Tabl
     )
   );
   return [["SERVICE", "IN A TAKEOVER"], rows];
+}
+
+export function tabulateBackups({ at, service_backups: all = [] }: StatusDocument): Table {
+  const rows = all.map((each) => {
+    const ages = [summarizeTask("backup", each, at), summarizeTask("trial", each, at)];
+    return [each.service, ...ages, each.repository].map(safeText);
+  });
+  return [["SERVICE", "LAST BACKUP", "LAST PASSED TRIAL", "REPOSITORY"], rows];
 }

@@ -15,7 +15,7 @@ import { printBriefing } from "./briefing.ts";
 import { type Printer, safeText } from "./print.ts";
 import { answerLine, describeWatchdog, WITNESS_HEAD, witnessRows } from "./protection.ts";
 import { RESOURCE_HEAD, resourceRows } from "./resources.ts";
-import { tabulateEvidence } from "./services.ts";
+import { tabulateBackups, tabulateEvidence } from "./services.ts";
 import { type Table, withVersions } from "./versions.ts";
 import { formatBytes } from "../../base/size.ts";
 import { formatMillis } from "../../base/time.ts";
@@ -72,6 +72,7 @@ function printDetails(print: Printer, status: StatusDocument): void {
     [WITNESS_HEAD, witnessRows(print, status)],
     [["STREAM", "STATE", "NOW"], streams],
     ...listServiceTables(print, status),
+    tabulateBackups(status),
     tabulateEvidence(status, false),
   ];
   for (const [head, rows] of tables.filter(([, rows]) => rows.length > 0)) {

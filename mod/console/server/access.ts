@@ -128,6 +128,9 @@ const CHANGE = `
   POST /v1/services/{name}/restore-paths
   POST PATCH /v1/services/{name}/snapshots
   DELETE /v1/services/{name}/snapshots/{snapshot}
+  GET PUT DELETE /v1/services/{name}/backup
+  POST /v1/services/{name}/backup/run
+  POST /v1/services/{name}/backup/trial
 `;
 
 /**
@@ -136,6 +139,8 @@ const CHANGE = `
  */
 const CLOSED = `
   POST /v1/services/fetch
+  POST /v1/services/{name}/backup/password
+  POST /v1/service-backups/ssh-key
   GET /metrics
   GET /livez
   GET /readyz

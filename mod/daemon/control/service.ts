@@ -27,6 +27,7 @@ import { reachFrom } from "../../host/linux/net/reach.ts";
 import { listHostAddresses } from "../../host/linux/system/host_facts.ts";
 import { askAsClient } from "../requirements/client_probe.ts";
 import type { ProtectedServices } from "../requirements/services.ts";
+import type { ServiceBackups } from "../service_backups/service.ts";
 import { LVM } from "../copies/managers/lvm.ts";
 import { ZFS } from "../copies/managers/zfs.ts";
 import { runTrial } from "../requirements/trial.ts";
@@ -53,6 +54,7 @@ export interface ControlParts {
   readonly databases: ReplicatedDatabases;
   readonly services: Pick<ProtectedServices, "askService">;
   readonly snapshots: Pick<Snapshots, "serve">;
+  readonly serviceBackups: Pick<ServiceBackups, "describeProgress">;
   readonly processes: ProcessPort;
   /** The node's run directory. */
   readonly run: string;
@@ -145,6 +147,8 @@ export class ResourceControl {
       }
       case "snapshots":
         return await this.#parts.snapshots.serve(call.name, call.call);
+      case "backup-progress":
+        return { ...DONE, text: this.#parts.serviceBackups.describeProgress(call.name, call.task) };
       case "read-log":
         return await this.#logs.read(call.reader);
       case "close-log":

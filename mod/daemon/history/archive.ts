@@ -36,7 +36,12 @@ import type { DatabaseView } from "../../host/linux/database/read_only.ts";
 import { NOTIFICATIONS_FILE } from "../../operations/files/notification_targets.ts";
 import { FENCE_FILE } from "../../ha/mod.ts";
 import { WITNESS_FILE } from "../../base/cluster/witness_home.ts";
-import { CONSOLE_FILES, JOBS_FOLDER, PENDING_FILE } from "../../base/tree_paths.ts";
+import {
+  BACKUP_SECRETS_FOLDER,
+  CONSOLE_FILES,
+  JOBS_FOLDER,
+  PENDING_FILE,
+} from "../../base/tree_paths.ts";
 import { KEY_FILE } from "../../join/mod.ts";
 import { FORMER_FILE } from "../backup/former_members.ts";
 import type { HistoryRecord, StoredRow } from "../../host/ports.ts";
@@ -70,11 +75,13 @@ export function specIn(view: DatabaseView): SpecEntry | null {
  * holds passwords that power off hosts, the witness file holds the witness's key, and the file that
  * lists former clusters holds their keys. The notification file holds mail server passwords, and
  * a cluster file that is being applied holds passwords of every kind. The console's files hold its
- * private key and the hashes of passwords.
+ * private key and the hashes of passwords, and those of the services' backups open their repositories.
  */
 export function isWithheld(path: string): boolean {
   return [KEY_FILE, FENCE_FILE, WITNESS_FILE, FORMER_FILE, NOTIFICATIONS_FILE, PENDING_FILE]
-    .includes(path) || CONSOLE_FILES.includes(path);
+    .includes(path) ||
+    CONSOLE_FILES.includes(path) ||
+    path.startsWith(`${BACKUP_SECRETS_FOLDER}/`);
 }
 
 /** Returns one page of the history, newest transactions first. */

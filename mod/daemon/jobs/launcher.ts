@@ -115,8 +115,9 @@ export class Launcher {
     if (ids.length > 0) await exemptRuns();
     for (const id of ids) {
       if (await pathExists(`/run/systemd/transient/${nameRunUnit(id)}`)) continue;
-      // A timer's service outlives a script that was killed.
-      const [, ...units] = processes.note(id)?.split("\n")[1]?.split(" ") ?? [];
+      // A timer's service outlives a script that was killed, and a backup has only its scope.
+      const all = processes.note(id)?.split("\n")[1]?.split(" ") ?? [];
+      const units = all.filter((unit) => unit !== nameRunUnit(id));
       const states = units.length === 0
         ? ""
         : await runTool("systemctl", "show", "--property=ActiveState,Job", "--", ...units);

@@ -167,6 +167,7 @@ function tellServices(running: Running, fact: Fact): void {
   running.services.onFact(fact);
   running.jobs.onFact(fact);
   running.snapshots.onFact(fact);
+  running.serviceBackups.onFact(fact);
   running.proxmox?.onFact(fact);
 }
 

@@ -37,6 +37,7 @@ import { whyStopped } from "./why_stopped.ts";
 import type { ProxmoxModule } from "./load_proxmox.ts";
 import { Jobs } from "../jobs/service.ts";
 import { Snapshots } from "../snapshots/service.ts";
+import { ServiceBackups } from "../service_backups/service.ts";
 
 /** Path of the FUSE device; see fuse(4). */
 const FUSE_DEVICE = "/dev/fuse";
@@ -61,6 +62,7 @@ export interface Running {
   readonly services: ProtectedServices;
   readonly jobs: Jobs;
   readonly snapshots: Snapshots;
+  readonly serviceBackups: ServiceBackups;
   readonly control: ResourceControl;
   /** Null unless this node serves Proxmox VE. */
   readonly proxmox: ProxmoxService | null;
@@ -88,13 +90,7 @@ export interface RunningParts extends Pick<Running, "runtime" | "ports" | "tests
 export function surround(parts: RunningParts): Running {
   const { runtime, ports, identity, settings, pool, recorder, tests } = parts;
   const database = `${settings.state}/${DATABASE_NAME}`;
-  const say = (text: string) => recorder.write({ stream: "ha", text, routine: false, code: null });
-  const onReboot = async () => {
-    const why = await rebootHost();
-    if (why !== null) say(`the host could not be rebooted: ${why}; reboot it manually`);
-  };
-  const member = new NodeRequests(runtime, onReboot);
-  member.onBadRecord = badRecordLog(recorder);
+  const member = createRequests(parts);
   const change = (ask: ChangeRequest) => member.change(ask);
   const limits = historyLimits(settings);
   const desk = new HistoryDesk({ runtime, pool, database, limits, change });
@@ -132,7 +128,9 @@ export function surround(parts: RunningParts): Running {
     ...common,
     callMember: (node, call) => control.call(node, call),
   });
+  const serviceBackups = new ServiceBackups({ ...common, processes: ports.process });
   const control: ResourceControl = new ResourceControl({
+    serviceBackups,
     runtime,
     member,
     databases,
@@ -148,12 +146,24 @@ export function surround(parts: RunningParts): Running {
     services,
     jobs: new Jobs({ ...common, processes: ports.process, inspect }),
     snapshots,
+    serviceBackups,
     control,
     proxmox: proxmoxOf(parts, member, copies),
     ...{ runtime, member, membership, tickets, disks, tests, renewal, desk },
     ...{ backups, captures, copies, scheduled, databases, ports },
     mounting: null,
   };
+}
+
+function createRequests({ runtime, recorder }: RunningParts): NodeRequests {
+  const say = (text: string) => recorder.write({ stream: "ha", text, routine: false, code: null });
+  const onReboot = async () => {
+    const why = await rebootHost();
+    if (why !== null) say(`the host could not be rebooted: ${why}; reboot it manually`);
+  };
+  const member = new NodeRequests(runtime, onReboot);
+  member.onBadRecord = badRecordLog(recorder);
+  return member;
 }
 
 function proxmoxOf(

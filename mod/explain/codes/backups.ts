@@ -66,6 +66,51 @@ export const BACKUPS: Explanations = {
     "the backup's files are complete, but the server lacks a unit or a port after a boot from them",
     "a unit needs the network, or it would not survive a reboot of the real server either",
   ],
+  "backup.not-set": [
+    "pentad backs a service up only once it has been told where to",
+    "pentad backup set has not been run for it, or pentad backup unset has",
+  ],
+  "backup.bad-repository": [
+    "the location or the variables are not what restic takes; nothing was changed",
+    "a relative path, a typing error, or a password that belongs into the file of --env-file",
+  ],
+  "backup.one-host": [
+    "each host makes the backups while it has the service, so both must find the same repository",
+    "the path is on a host's own disk or a USB disk, or a file server is mounted on one host only",
+  ],
+  "backup.password-shown": [
+    "pentad shows a password that it has generated only once, and one that you have given never",
+    "pentad backup set has shown it already",
+  ],
+  "backup.no-room": [
+    "a trial restores the whole backup into a file on the standby, and removes it afterwards",
+    "the host's file system has too little room beside what the host itself needs",
+  ],
+  "backup.missing": [
+    "snapshots are on the same two hosts as the server, so a fire or a theft takes them too",
+    "the server has been protected, and a backup of its former machine has only the old files",
+    "give it a repository with pentad backup set NAME --repository REPOSITORY",
+  ],
+  "backup.overdue": [
+    "a restore from the repository would lose more recent work than you expect",
+    "the service is stopped, HA is disarmed, or a backup takes longer than the time between two",
+    "run pentad backup run NAME, which shows how far the backup gets",
+  ],
+  "backup.trial-overdue": [
+    "the recent backups have never been restored, so nobody knows whether they can be",
+    "the standby is away, the service is stopped, or a trial takes days",
+    "run pentad backup trial NAME, which uses the service's own host if there is no standby",
+  ],
+  "backup.password-unseen": [
+    "without that password, nobody can read the backups once both hosts are lost",
+    "pentad backup set was interrupted, or a program has set the backups up through the API",
+    "run pentad backup set NAME, which shows the password, and keep it somewhere else",
+  ],
+  "backup.unreadable": [
+    "pentad knows neither the repository nor its password, and makes no backup of the service",
+    "somebody has edited the service's file in priv/backups",
+    "give both again, with pentad backup set NAME --repository REPOSITORY --password-file FILE",
+  ],
   "backup.failed": [
     "restic, or pentad's work around it, has failed in a way that has no code of its own",
     "the message has the cause; a full /tmp or /var/cache on the host is a common one",

@@ -26,7 +26,14 @@ export type PairState = keyof typeof PAIR_STATES;
 export type Availability = "works" | "waits" | "refuses";
 
 /** What a cluster must have before a feature matters to its administrator. */
-export type Prerequisite = "resources" | "services" | "jobs" | "disks" | "copies" | "machines";
+export type Prerequisite =
+  | "resources"
+  | "services"
+  | "jobs"
+  | "disks"
+  | "copies"
+  | "machines"
+  | "backups";
 
 export interface Feature {
   /** Its name in the manual and in `pentad status`. The name of a feature that waits is a plural. */
@@ -114,6 +121,18 @@ export const FEATURES = {
     operations: [],
     cells: ALWAYS,
   },
+  "backups": {
+    title: "scheduled backups",
+    needs: "backups",
+    operations: [],
+    cells: { ...ALWAYS, "disarmed": "waits", "moving": "waits" },
+  },
+  "backup-trials": {
+    title: "scheduled trials of backups",
+    needs: "backups",
+    operations: [],
+    cells: { ...WITH_STANDBY, "disarmed": "waits", "moving": "waits" },
+  },
   "scheduled-copies": {
     title: "scheduled copies",
     needs: "copies",
@@ -147,6 +166,10 @@ export const FEATURES = {
       "drill boot --nightly",
       "job remove",
       "snapshot set",
+      "backup set",
+      "backup unset",
+      "backup password",
+      "backup key",
       "disk tune",
       "disk use",
       "database use",
@@ -183,6 +206,12 @@ export const FEATURES = {
     title: "job run commands",
     needs: "jobs",
     operations: ["job run"],
+    cells: { ...WITH_MAJORITY, "disarmed": "waits", "moving": "waits" },
+  },
+  "backup-run": {
+    title: "backup run commands",
+    needs: "backups",
+    operations: ["backup run", "backup trial"],
     cells: { ...WITH_MAJORITY, "disarmed": "waits", "moving": "waits" },
   },
   "comparisons": {

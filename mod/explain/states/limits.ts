@@ -101,6 +101,8 @@ function hasPrerequisite(status: StatusDocument, prerequisite: Prerequisite): bo
       return listServices(status).length > 0;
     case "jobs":
       return (status.jobs ?? []).length > 0;
+    case "backups":
+      return (status.service_backups ?? []).length > 0;
     case "disks":
       return (status.disks ?? []).length > 0;
     case "copies":

@@ -70,12 +70,14 @@ export const MEMBER_CALL = union({
   "be-client": [41, struct({ request: CLIENT_REQUEST })],
   /** For the host that has the service's disk mounted. The answer is a snapshot or a problem, as JSON. */
   snapshots: [50, struct({ name: ID, call: SNAPSHOT_CALL })],
+  /** The answer says how far a service's backup or trial has got here; it is empty if none runs. */
+  "backup-progress": [55, struct({ name: ID, task: ID })],
 });
 export type MemberCall = Infer<typeof MEMBER_CALL>;
 /** The calls that change nothing. */
 export type MemberQuestion = Extract<
   MemberCall,
-  { kind: "list-addresses" | "reach" | "inspect-storage" }
+  { kind: "list-addresses" | "reach" | "inspect-storage" | "backup-progress" }
 >;
 
 /** True for a node whose version would not answer. */

@@ -12,6 +12,7 @@ import { locateWayBack } from "../../base/server/guest.ts";
 import { locateSummary } from "../../base/snapshots/summary.ts";
 import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import { locateSkewRecord } from "../../base/updates/skew_record.ts";
+import { removeBackupConfig } from "../backups/stored.ts";
 import type { Draft } from "../draft.ts";
 import { applyChange, isGuestServer, parsePlans, type Plan, printPlans } from "./plan.ts";
 import { forgetHeirs, releaseJobs } from "../jobs/release.ts";
@@ -101,6 +102,7 @@ export function removeRecord(files: Draft, plan: Plan, heir: string | null = pla
   files.remove(requirementsPath(plan.service.resource));
   files.remove(locateSkewRecord(plan.service.resource));
   files.remove(locateSummary(plan.service.name));
+  removeBackupConfig(files, plan.service.name);
 }
 
 function othersThan({ service }: Plan, files: Draft): readonly Plan[] {

@@ -30,7 +30,7 @@ const REQUIRED = ["coreutils", "gzip", "libgcc_s.so.1()(64bit)", "tar"];
 const RECOMMENDED = [
   ...["device-mapper", "device-mapper-persistent-data"],
   ...["drbd84-utils", "e2fsprogs", "iproute", "kmod", "openssh-clients", "openssh-server"],
-  ...["psmisc", "resource-agents", "rsync"],
+  ...["psmisc", "resource-agents", "restic", "rsync"],
 ];
 
 const RELEASE = "1";

@@ -1,4 +1,5 @@
 /** The table of interrupted operations. Every kind of operation needs a row. */
+import { BACKUP_ROWS } from "./backups.ts";
 import { CHECK_ROWS } from "./checks.ts";
 import { CLUSTER_ROWS } from "./cluster.ts";
 import { APPLY_ROWS } from "./cluster_file.ts";
@@ -17,6 +18,7 @@ import { UPDATE_ROWS } from "./update.ts";
 
 export const ROWS: readonly Row[] = [
   ...APPLY_ROWS,
+  ...BACKUP_ROWS,
   ...CHECK_ROWS,
   ...CLUSTER_ROWS,
   ...CONTROL_ROWS,

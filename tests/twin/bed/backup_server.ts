@@ -16,6 +16,10 @@ export const SCRIPTS = {
   start: "systemctl reset-failed ssh || :; systemctl start ssh",
 } as const;
 
+/** A trial mounts an image, so its host needs this before each boot. */
+export const LOOP_DEVICES = `[ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237
+for n in $(seq 0 255); do [ -e /dev/loop$n ] || mknod /dev/loop$n b 7 $n; done`;
+
 const INSTALL_SERVER = `${APT} openssh-server
 useradd -m nas; mount -m -t tmpfs -o size=4G,uid=nas,mode=700 tmpfs ${BACKUP_FOLDER}
 ssh-keygen -qt ecdsa -N '' -f /given/nas_key

@@ -1,6 +1,7 @@
 /**
  * A pair of hosts with systemd that can be brought into each state of the table. It protects the
  * unit `shop`, with a disk, snapshots, an address, a check and two jobs. The stop of that unit can be held up,
+ * unit `shop`, with a disk, an address, a check, backups and two jobs. The stop of that unit can be held up,
  * so that a move lasts as long as a test needs.
  *
  * @module
@@ -11,10 +12,12 @@ import type { StatusDocument } from "../../../mod/node/view.ts";
 import { ANSWERS } from "../../../mod/storage/mod.ts";
 import { until } from "../../../scripts/lab/shell.ts";
 import type { CommandResult } from "../../daemon/states/cells.ts";
+import { APT } from "../actions/action.ts";
 import { type Bed, COMMAND_LIMIT_S, finishAll, NODES } from "../bed/bed.ts";
 import { DISK_MIB } from "../bed/shared_disk.ts";
 
 export const SHOP_PORT = 8000;
+export const BACKUP_INTERVAL_S = 40;
 /** These services have nothing but a directory. Each `protect` takes a new one. */
 const SPARES = ["spare1", "spare2", "spare3", "spare4", "spare5"];
 
@@ -35,7 +38,8 @@ while True:
     except OSError: pass
     client.close()`;
 
-const INSTALL = `printf %s '${SERVER}' > /usr/local/bin/shop
+const INSTALL = `${APT} restic
+printf %s '${SERVER}' > /usr/local/bin/shop
 cd /etc/systemd/system
 printf '%s\\n' [Service] 'ExecStart=/usr/bin/python3 -I /usr/local/bin/shop' TimeoutStopSec=900 \\
   'ExecStop=/bin/sh -c "while [ -e /run/hold ]; do sleep 0.5; done"' > shop.service
@@ -76,6 +80,9 @@ export class ProtectedPair {
       pentad ha set systemd:shop --stop-timeout 900
       pentad snapshot shop --name first
       pentad snapshot set shop --every 20s --hourly 2
+      pentad backup set shop --repository /mnt/backup/shop --every ${BACKUP_INTERVAL_S}s \\
+        --trial-every ${BACKUP_INTERVAL_S}s
+      pentad backup run shop
       pentad ha health-url on`,
     );
   }

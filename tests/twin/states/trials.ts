@@ -8,7 +8,9 @@ import type {
 import { until } from "../../../scripts/lab/shell.ts";
 import type { Cell, Trial } from "../../daemon/states/cells.ts";
 import { COMMAND_LIMIT_S } from "../bed/bed.ts";
-import { type ProtectedPair, SHOP_PORT } from "./protected_pair.ts";
+import { BACKUP_INTERVAL_S, type ProtectedPair, SHOP_PORT } from "./protected_pair.ts";
+
+const BACKUP_PATIENCE_S = BACKUP_INTERVAL_S + 15;
 
 type Trials = Partial<Record<FeatureName, Trial<ProtectedPair>>>;
 
@@ -45,6 +47,11 @@ async function tryRestore(pair: ProtectedPair, cell: Cell, path: string): Promis
   );
 }
 
+async function hasSucceeded(pair: ProtectedPair, task: "backup" | "trial", since: number) {
+  const [own] = (await pair.readStatus()).service_backups ?? [];
+  return Date.parse(own?.[task].succeeded_at ?? "") > since;
+}
+
 /** These trials only watch the service, or use its disk. */
 export const WATCHING_TRIALS = {
   "jobs"(pair, cell) {
@@ -70,6 +77,28 @@ export const WATCHING_TRIALS = {
     return cell.command(
       (waitS) => pair.command(`pentad job run never --wait ${waitS}`),
       () => countRuns(pair, "never") > before,
+    );
+  },
+
+  "backups"(pair, cell) {
+    const since = Date.now();
+    return cell.watch(() => hasSucceeded(pair, "backup", since), BACKUP_PATIENCE_S);
+  },
+
+  "backup-trials"(pair, cell) {
+    const since = Date.now();
+    return cell.watch(() => hasSucceeded(pair, "trial", since), BACKUP_PATIENCE_S);
+  },
+
+  async "backup-run"(pair, cell) {
+    const countAnswers = async () => {
+      const { said } = await pair.command("pentad config get ha/backups/shop");
+      return JSON.parse(said).tasks.backup.answered;
+    };
+    const before = await countAnswers();
+    return await cell.command(
+      (waitS) => pair.command(`pentad backup run shop --wait ${waitS}`),
+      async () => await countAnswers() > before,
     );
   },
 

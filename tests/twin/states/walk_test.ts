@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import type { PairState } from "../../../mod/explain/states/feature_table.ts";
 import { selectStates, StateVisit } from "../../daemon/states/cells.ts";
 import { isSkipped } from "../../support/skip.ts";
+import { LOOP_DEVICES } from "../bed/backup_server.ts";
 import { Bed, findMissing } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
 import { ProtectedPair } from "./protected_pair.ts";
@@ -26,7 +27,7 @@ async function visitState(pair: ProtectedPair, state: PairState): Promise<readon
 }
 
 async function walkRoute(deb: string, states: readonly PairState[]): Promise<readonly string[]> {
-  const bed = await Bed.make({ disks: 3, hasMapper: true });
+  const bed = await Bed.make({ disks: 3, hasMapper: true, prepareBoot: () => LOOP_DEVICES });
   try {
     await bed.open(deb, []);
     const pair = new ProtectedPair(bed);

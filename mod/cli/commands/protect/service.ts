@@ -66,7 +66,10 @@ function findService(
   const service = services.find(({ name, resource }) => [name, resource].includes(given));
   if (service !== undefined && service.directories.length > 0) return service;
   if (resources.some(({ id }) => id === `server:${service?.name}`)) {
-    throw new ProblemError("ha.no-paths", `${given} is a whole server; run its backup inside it`);
+    throw new ProblemError(
+      "ha.no-paths",
+      `${given} is a whole server; see pentad backup set --help`,
+    );
   }
   const why = databases.some(({ name }) => name === given)
     ? `a copy of a running database's files is no backup; use the server's own tools for ${given}`

@@ -21,6 +21,7 @@ import { shownState } from "../ui/states.ts";
 import { Tail, type TailLine } from "../ui/tail.tsx";
 import { DateTime, Instruction } from "../ui/text.tsx";
 import { Remedies } from "./attention.tsx";
+import { BackupCard } from "./backup_card.tsx";
 import { copiesOf } from "./copies.ts";
 import { CopiesCard } from "./copies_card.tsx";
 import {
@@ -74,6 +75,7 @@ export function ServiceScreen({ id }: { readonly id: string }) {
           {isGroup(id) ? <Members service={service} /> : mayChange && <DefinitionCard id={id} />}
           <CopiesCard copies={copies} />
           <SnapshotsCard id={id} />
+          <BackupCard name={service.row?.name} />
           <TakeoverCard service={service} hasCopies={copies.length > 0} />
         </div>
       </div>

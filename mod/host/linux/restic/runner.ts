@@ -4,7 +4,13 @@
  *
  * @module
  */
-import { explainExit, readComplaint, recognizeFailure } from "../../../base/backups/failures.ts";
+import {
+  explainExit,
+  explainSilence,
+  findLastingFailure,
+  readComplaint,
+  recognizeFailure,
+} from "../../../base/backups/failures.ts";
 import { parseRepositoryContent, type RepositoryContent } from "../../../base/backups/layout.ts";
 import {
   listRepositorySecrets,
@@ -15,7 +21,7 @@ import { type Problem, ProblemError } from "../../../base/problem/problem.ts";
 import { readLines } from "../../../base/text/lines.ts";
 import { oneLine } from "../../../base/text/one_line.ts";
 import { maskSecrets } from "../../../base/text/secrets.ts";
-import { formatMillis, type Millis } from "../../../base/time.ts";
+import type { Millis } from "../../../base/time.ts";
 import { within } from "../../waiting.ts";
 import { readableText } from "../fs/readable.ts";
 import { commandOf } from "../system/command.ts";
@@ -138,13 +144,10 @@ class ResticProcess {
     }
   }
 
-  /** restic retries every error for up to a quarter of an hour. */
   #findReasonToEnd(): Problem | null {
     const { silenceMs = SILENCE_MS } = this.#options;
-    const retries = this.#complaints.filter((line) => line.includes("returned error, retrying"));
-    const failure = recognizeFailure(retries);
-    const mayPass = failure?.code === "backup.unreachable" && silenceMs > QUESTION_MS;
-    if (failure !== null && !mayPass && retries.length > 2) return failure;
+    const failure = findLastingFailure(this.#complaints, silenceMs > QUESTION_MS);
+    if (failure !== null) return failure;
 
     const counters = readableText(`/proc/${this.#child.pid}/io`) ?? "";
     const bytesRead = Number(/^rchar: (\d+)/.exec(counters)?.[1] ?? 0);
@@ -152,8 +155,7 @@ class ResticProcess {
       [this.#bytesRead, this.#progressAt] = [bytesRead, performance.now()];
     }
     if (performance.now() < this.#progressAt + silenceMs) return null;
-    const why = `restic has had no answer for ${formatMillis(silenceMs)}`;
-    return failure ?? { code: "backup.unreachable", why };
+    return explainSilence(silenceMs, this.#complaints);
   }
 
   async #readOutput(): Promise<void> {

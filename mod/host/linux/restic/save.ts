@@ -7,6 +7,10 @@ import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Transfer } from "../../../base/text/transfer.ts";
 import { readRepository, type ResticOptions, runRestic } from "./runner.ts";
 
+/** If the host runs out of memory, the kernel also ends restic before anything else. */
+const RENAME_HOST = "echo 1000 > /proc/self/oom_score_adj; " +
+  '{ echo "$0" > /proc/sys/kernel/hostname || hostname "$0"; } 2> /dev/null && exec "$@"';
+
 const STATUS = z.object({
   message_type: z.literal("status"),
   total_bytes: z.optional(z.number()),
@@ -25,6 +29,10 @@ export interface BackupSource extends Series {
   readonly files: string;
   /** The directory with the definition. */
   readonly definition: string;
+  /** The backups that the series has so far, if the caller has listed them. */
+  readonly earlier?: readonly Backup[];
+  /** Called once the files are saved. If it throws, they do not become a backup. */
+  readonly beforeCommit?: () => Promise<void>;
   readonly onProgress?: (transfer: Transfer) => void;
   readonly silenceMs?: number;
 }
@@ -33,7 +41,9 @@ export interface BackupSource extends Series {
 export async function saveBackup(access: RepositoryAccess, source: BackupSource): Promise<Backup> {
   const { onProgress, silenceMs } = source;
   const label = { ...source, token: crypto.randomUUID().slice(0, 8) };
-  const before = (await readRepository(access, { silenceMs })).backups.filter(isOfSeries(source));
+  const list = async () =>
+    (await readRepository(access, { silenceMs })).backups.filter(isOfSeries(source));
+  const before = source.earlier ?? await list();
   await removeStaleLocks(access, source, silenceMs);
 
   let summary: z.infer<typeof SUMMARY> | undefined;
@@ -55,13 +65,13 @@ export async function saveBackup(access: RepositoryAccess, source: BackupSource)
     onLine,
   });
   if (summary === undefined) throw new ProblemError("backup.failed", "restic gave no summary");
+  await source.beforeCommit?.();
 
   const sizes = `--tag=bytes=${summary.total_bytes_processed},added=${summary.data_added}`;
   const words = ["backup", "--quiet", "--force", ...labelPart("definition", label), sizes, "."];
   await runRestic(access, words, { ...options, cwd: source.definition });
 
-  const after = (await readRepository(access, { silenceMs })).backups.filter(isOfSeries(source));
-  const made = after.find(({ id }) => !before.some((each) => each.id === id));
+  const made = (await list()).find(({ id }) => !before.some((each) => each.id === id));
   if (made !== undefined) return made;
   throw new ProblemError("backup.damaged", "the repository does not list the new backup");
 }
@@ -85,8 +95,7 @@ export async function removeSnapshots(
  */
 function actAs({ cluster, service }: Series, ...spaces: readonly string[]): ResticOptions["wrap"] {
   const name = `pentad-${cluster.slice(0, 16)}-${service}`;
-  const script = 'echo "$0" > /proc/sys/kernel/hostname && exec "$@"';
-  return (command) => ["unshare", "--uts", ...spaces, "sh", "-c", script, name, ...command];
+  return (command) => ["unshare", "--uts", ...spaces, "sh", "-c", RENAME_HOST, name, ...command];
 }
 
 /**

@@ -16,6 +16,7 @@ import { checkHostMtu } from "./run/mtu.ts";
 import { createGuestRoot, destroyGuest } from "./proxmox/container.ts";
 import { findBridge, measureStorage } from "./proxmox/host_facts.ts";
 import { withRoot } from "./proxmox/root.ts";
+import { BACKUP_HANDLERS } from "../restic/verbs.ts";
 
 export const SERVER_HANDLERS: Pick<VerbHandlers, ServerVerb> = {
   "start-server": startServer,
@@ -38,4 +39,5 @@ export const SERVER_HANDLERS: Pick<VerbHandlers, ServerVerb> = {
   "measure-storage": measureStorage,
   "create-guest-root": createGuestRoot,
   "destroy-guest": destroyGuest,
+  ...BACKUP_HANDLERS,
 };

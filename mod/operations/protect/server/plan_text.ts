@@ -18,6 +18,7 @@ export function describeProtect(plan: ServerPlan): string[] {
     ...describeCopy(plan),
     ...describeComparison(plan),
     ...describeParking(plan),
+    describeBackups(plan),
     ...describeNetwork(plan),
     ...describeBoot(plan),
   ];
@@ -86,6 +87,17 @@ function describeParking(plan: ServerPlan): string[] {
     );
   }
   return lines;
+}
+
+function describeBackups(plan: ServerPlan): string {
+  const { name, resource } = plan.service;
+  const remedy = isGuestServer(plan)
+    ? `add ${resource} to a backup job of Proxmox VE`
+    : `run pentad backup set ${name} --repository REPOSITORY`;
+  return `backups of the machine ${
+    nameSource(plan)
+  } stop being useful, because it keeps the files ` +
+    `of today; afterwards, ${remedy}`;
 }
 
 function describeBoot(plan: ServerPlan): string[] {

@@ -1,0 +1,76 @@
+/** `pentad backup list` and `pentad backup show`. @module */
+import type { ServiceBackupDocument } from "../../api/operations/backup_routes.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { formatBytes } from "../../base/size.ts";
+import { counted } from "../../base/text/counted.ts";
+import { summarizeTask } from "../../explain/services/backup_ages.ts";
+import type { StatusDocument } from "../../node/view.ts";
+import type { Cli } from "../cli.ts";
+import { mustBeOffered } from "../client/operation.ts";
+import { safeText } from "../output/print.ts";
+import { tabulateBackups } from "../output/services.ts";
+import { localDate } from "../output/status.ts";
+
+const UNITS_S = { day: 86_400, hour: 3600, minute: 60, second: 1 } as const;
+
+export function locateBackups(name: string): string {
+  if (/^[\w/]/.test(name)) return `/v1/services/${encodeURIComponent(name)}/backup`;
+  throw new ProblemError("ha.no-such-resource", `"${name}" is not the name of a service`);
+}
+
+export async function printOverview({ client, print }: Cli): Promise<void> {
+  const status = await client.get<StatusDocument>("/v1/status");
+  const { service_backups: all = [] } = status;
+  if (print.format === "json") return print.json({ service_backups: all });
+  print.table(...tabulateBackups(status));
+  if (all.length === 0) print.note("No service has backups yet: see pentad backup set --help.");
+}
+
+export async function printBackups(cli: Cli, name: string): Promise<void> {
+  const { service, backups } = await readDocument(cli, name);
+  if (cli.print.format === "json") return cli.print.json({ service, backups });
+  cli.print.table(
+    ["ID", "TAKEN", "SIZE", "ADDED", "TRIAL"],
+    backups.map((each) => [
+      safeText(each.id.slice(0, 8)),
+      localDate(Date.parse(each.taken_at)),
+      formatBytes(each.bytes),
+      formatBytes(each.added_bytes),
+      each.tried ? "passed" : "–",
+    ]),
+  );
+}
+
+export async function printSettings(cli: Cli, name: string): Promise<void> {
+  const { backups: _, ...shown } = await readDocument(cli, name);
+  if (cli.print.format === "json") return cli.print.json(shown);
+  const { at, service_backups: all } = await cli.client.get<StatusDocument>("/v1/status");
+  const state = all?.find(({ service }) => service === shown.service);
+  const { keep, bandwidth, trial_every_s: trialS } = shown;
+
+  const facts = {
+    "repository": shown.repository,
+    "variables": shown.variables.join(", "),
+    "SSH key": shown.ssh_key,
+    "schedule": `every ${formatInterval(shown.every_s)}, counted from ${shown.at}`,
+    "keeps": keep ? `${keep.daily} daily, ${keep.weekly} weekly, ${keep.monthly} monthly` : "all",
+    "bandwidth": bandwidth === null ? "no limit" : `${formatBytes(bandwidth)}/s`,
+    "trials": trialS === null ? "off" : `every ${formatInterval(trialS)}`,
+    "last backup": state && summarizeTask("backup", state, at),
+    "last trial": state && summarizeTask("trial", state, at),
+    "next backup": state?.backup.due_at && localDate(Date.parse(state.backup.due_at)),
+  };
+  for (const [label, text] of Object.entries(facts)) {
+    if (text) cli.print.line(`${label.padEnd(13)}${safeText(text)}`);
+  }
+}
+
+function readDocument({ client }: Cli, name: string): Promise<ServiceBackupDocument> {
+  return client.get<ServiceBackupDocument>(locateBackups(name)).catch(mustBeOffered);
+}
+
+function formatInterval(seconds: number): string {
+  const [unit = "", size = 1] = Object.entries(UNITS_S).find(([, each]) => seconds % each === 0) ??
+    [];
+  return seconds === size ? unit : counted(seconds / size, unit);
+}
