@@ -123,7 +123,7 @@ export class SharedConfig implements LocalConfig {
       if (mustCompare) {
         this.#seen = version();
         this.#lookAt = performance.now() + (moment === "hand-over" ? 0 : LOOK_MS);
-        await this.#compare(database, moment);
+        await this.#compare(database);
         this.warning = null;
       }
       const mayRestart = moment === "claim" || (moment === "rest" && mustCompare);
@@ -163,10 +163,7 @@ export class SharedConfig implements LocalConfig {
     await this.#noteEnvironment();
   }
 
-  async #compare(
-    { writer, generation, current }: ReplicatedDatabase,
-    moment: Moment,
-  ): Promise<void> {
+  async #compare({ writer, generation, current }: ReplicatedDatabase): Promise<void> {
     const { read, server, agent: { parts: { node } } } = this.#parts;
     const stored = parseStored(read());
     const isSource = writer === null ? generation === 0 && node in current : writer === node;
@@ -178,9 +175,7 @@ export class SharedConfig implements LocalConfig {
     if (stored === null) return isSource ? await this.#store(own) : undefined;
     if (isSame(own, stored)) {
       this.#had = own;
-      // A writer that is leaving need not put its name on the same files, while clients wait.
-      const isSigned = stored.from === node || moment === "hand-over";
-      const isOwn = isSigned && stored.environment === own.environment;
+      const isOwn = stored.from === node && stored.environment === own.environment;
       if (isSource && !isOwn) await this.#store(own);
       return;
     }
