@@ -124,6 +124,18 @@ export async function playCheck(disk: LabDisk): Promise<void> {
   assert.match(await readStatus(), / rw .* - \d+$/);
 }
 
+/** The agent ends a process in the way of the unmount, and e2fsck gets the volume in the pool. */
+export async function playRepair(disk: LabDisk): Promise<void> {
+  const visitor = new Deno.Command("sleep", { args: ["1000"], cwd: ROOT }).spawn();
+  await disk.unmount();
+  assert.ok(!(await visitor.status).success);
+
+  const live = locateMapping(DEVICE, "live");
+  await shell(`debugfs -w -R "ssv state 2" ${live}; if e2fsck -fy ${DEVICE}; then exit 1; fi`);
+  assert.equal(await disk.mount(), null);
+  assert.match(await shell(`dumpe2fs -h ${live}`), /^Filesystem state: +clean$/m);
+}
+
 /** This is dm-thin's checksum: CRC-32C without the final inversion, and a constant. */
 function sumSuperblock(block: Uint8Array): number {
   let sum = ~0;

@@ -3,5 +3,5 @@ import { testScenes } from "./scenes.ts";
 
 testScenes(
   "a damaged pool is mended or refused, and no death of a worker leaves it suspended",
-  ["playCheck", "playDamage", "playDamageAfterConversion", "playDeathWhileSuspended"],
+  ["playCheck", "playRepair", "playDamage", "playDamageAfterConversion", "playDeathWhileSuspended"],
 );
