@@ -1,5 +1,6 @@
 /** `/v1/services/{name}/snapshots`. These need no majority, so they are no operations. @module */
 import * as z from "zod";
+import { ProblemError } from "../../base/problem/problem.ts";
 import { SNAPSHOT_NAME, SNAPSHOT_NAME_RULE } from "../../base/snapshots/policy.ts";
 import { json, type Route, route } from "../route.ts";
 import { buildSnapshotShape, buildStatusShape } from "./schemas.ts";
@@ -58,6 +59,9 @@ export const serviceSnapshotRoutes: readonly Route[] = [
     answer: { status: 200, content: SNAPSHOT },
     problems: [...CHANGE_PROBLEMS, "storage.no-such-snapshot"],
     async handle({ node, parameters: { name = "", snapshot = "" } }) {
+      if (!SNAPSHOT_NAME.test(snapshot) && !/^\d{1,9}$/.test(snapshot)) {
+        throw new ProblemError("storage.no-such-snapshot", "that is neither a name nor an ID");
+      }
       return json({
         schema: ONE,
         ...await node.changeSnapshots(name, { kind: "remove", snapshot }),

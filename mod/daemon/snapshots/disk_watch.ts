@@ -76,6 +76,8 @@ export class DiskWatch {
   /** The circumstances of the last successful `tend-snapshots`. */
   #tended = { identity: "", at: -Infinity };
   #failedAt = -Infinity;
+  /** When each lane began to fail. */
+  readonly #failingSince = new Map<string, number>();
 
   constructor(disk: PoolDisk, parts: WatchParts) {
     this.disk = disk;
@@ -86,7 +88,7 @@ export class DiskWatch {
   async look(): Promise<void> {
     await Promise.all([
       this.#runInLane("room", () => this.#watchRoom()),
-      this.#runInLane("schedule", () => this.#isDue() ? this.#tend() : Promise.resolve()),
+      this.#isDue() && this.#runInLane("schedule", () => this.#tend()),
       this.#runInLane("summary", () => this.#publish()),
     ]);
   }
@@ -186,15 +188,21 @@ export class DiskWatch {
   async #runInLane(lane: string, work: () => Promise<void>): Promise<void> {
     if (this.#busyLanes.has(lane)) return;
     this.#busyLanes.add(lane);
-    const identity = this.#identify();
-    await work().catch((error) => this.#fail(messageOf(error), identity));
+    await work().then(
+      () => this.#failingSince.delete(lane),
+      (error) => this.#fail(lane, messageOf(error)),
+    );
     this.#busyLanes.delete(lane);
   }
 
-  /** Work also fails when the disk is unmounted under it, which is no fault. */
-  #fail(fault: string, identity: string): void {
-    if (this.#closing.signal.aborted || identity !== this.#identify()) return;
-    if (fault !== this.summary?.fault) {
+  /** Work also fails when the disk is unmounted under it, so only a lasting failure is a fault. */
+  #fail(lane: string, fault: string): void {
+    const now = this.#parts.host.now();
+    const since = this.#failingSince.get(lane) ?? now;
+    this.#failingSince.set(lane, since);
+    if (this.#closing.signal.aborted || Math.abs(now - since) < RETRY_MS) return;
+
+    if (!this.summary?.fault) {
       const text = `the snapshots of ${this.disk.name} have failed: ${fault}`;
       this.#parts.say(text, "storage.snapshots-failing");
     }

@@ -30,5 +30,9 @@ export function listMountedDisks(
   disks = listPoolDisks(runtime),
 ): readonly PoolDisk[] {
   const mounts = disks.length === 0 ? [] : readMounts();
-  return disks.filter(({ root }) => findPoolDevice(mountAt(mounts, root)?.source ?? "") !== null);
+  return disks.filter(({ root, plan }) => {
+    const source = mountAt(mounts, root)?.source;
+    // A disk that is being converted counts once its mount or its plan says that this is done.
+    return source !== undefined && (findPoolDevice(source) ?? plan.disk?.deviceBytes) !== undefined;
+  });
 }

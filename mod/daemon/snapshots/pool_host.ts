@@ -7,14 +7,24 @@ import { diskBytes } from "../copies/growth/growth.ts";
 import type { PoolHost } from "./disk_watch.ts";
 
 export const POOL_HOST: PoolHost = {
-  work: callDataWorker,
-  readUse: ({ root }) => readPoolStatus(findMount(root).device),
+  async work(verb, request, signal) {
+    findPool(request.root);
+    return await callDataWorker(verb, request, signal);
+  },
+  readUse: async ({ root }) => await readPoolStatus(findPool(root)),
   identify({ root }) {
     const { id, device } = findMount(root);
     return `${id} ${device && diskBytes(Number(device.replace(/\D+/, "")))}`;
   },
   now: Date.now,
 };
+
+/** Returns the replicated device that holds the pool. */
+function findPool(root: string): string {
+  const { device } = findMount(root);
+  if (device !== "") return device;
+  throw new Error("its disk is still plain; stop and start the service, which converts the disk");
+}
 
 /** Both are empty while the disk is not mounted. */
 function findMount(root: string): { readonly id: string; readonly device: string } {

@@ -52,7 +52,7 @@ export function* planChangedPool(plan: Plan, cluster: Cluster): Asking<Plan> {
   if (before === undefined || disk === null) return plan;
 
   if (!wantsConversion(before, request)) {
-    if (!diskIn(cluster.files, name).hasPool || !isGrowing(plan)) return plan;
+    if (before.disk?.deviceBytes === undefined || !isGrowing(plan)) return plan;
     if (disk.size > VOLUME_BYTES_MAX) throw cannotProtect(TOO_LARGE);
     const deviceBytes = sizeDevice(plan, cluster);
     const note = `with its snapshots, the disk then takes ${formatBytes(deviceBytes)} on each host`;

@@ -1,6 +1,6 @@
 /**
  * Version 0.4.0 protects a unit, which then gains its snapshots under writes, on real DRBD and dm-thin.
- * The commands of docs/snapshots.md follow, and a service that rewrites all its files twice.
+ * The commands of docs/snapshots.md follow, and a service that rewrites all its files again and again.
  */
 import assert from "node:assert/strict";
 import { FIFTH_RELEASE } from "../../../../mod/base/build/build.ts";
@@ -25,10 +25,10 @@ const STEPS = [
   upgrade,
   convert,
   takeAndRemove,
-  survivePowerCut,
-  rewriteTwice,
-  refuseName,
+  rewriteRepeatedly,
   handOver,
+  survivePowerCut,
+  refuseName,
   loseDeviceMapper,
   protectAgain,
 ];
@@ -43,7 +43,7 @@ async function protectWithRelease({ site }: Office): Promise<void> {
     "nodeA",
     `mkdir -p ${FILES}; systemctl start office
     pentad protect office --data /srv/office --size 128M --yes
-    for number in $(seq 9); do head -c 10M /dev/urandom > ${FILES}/$number; done; sync`,
+    for number in $(seq 10); do head -c 10M /dev/urandom > ${FILES}/$number; done; sync`,
   );
 }
 
@@ -91,23 +91,23 @@ async function survivePowerCut(office: Office): Promise<void> {
   const { site } = office;
   const { id } = JSON.parse(await site.run("nodeA", "pentad snapshot office --json"));
   await office.expectWrites();
-  await site.cutPower("nodeA");
-  await office.moveTo("nodeB");
+  await site.cutPower("nodeB");
+  await office.moveTo("nodeA");
   await office.expectWrites();
 
-  await site.run("nodeB", "pentad snapshot office");
-  assert.ok((await office.list()).snapshots.some((each) => each.id === id));
+  await site.run("nodeA", "pentad snapshot office");
   await site.heal();
+  assert.ok((await office.list()).snapshots.some((each) => each.id === id));
 }
 
-async function rewriteTwice(office: Office): Promise<void> {
+async function rewriteRepeatedly(office: Office): Promise<void> {
   const { site, host } = office;
+  await site.run(host, "pentad snapshot set office --hourly 0 --daily 0");
   const { id: good } = JSON.parse(await site.run(host, "pentad snapshot office --json"));
   await site.run(host, REWRITE);
   await site.run(host, "pentad snapshot set office --every 10s --hourly 2 --daily 0");
   await office.awaitSnapshots(2);
-  await site.run(host, REWRITE);
-  await office.awaitSnapshots(2);
+  await site.run(host, `${REWRITE}; pentad snapshot office; ${REWRITE}`);
   await site.run(host, "pentad snapshot set office --every 1d");
 
   await office.expectWrites();
@@ -139,15 +139,18 @@ async function handOver(office: Office): Promise<void> {
   const kept = "/var/backups/pentad/office/before-unmanage.*";
   const sum = await office.sumFiles();
   console.log(await site.run("nodeA", "pentad service unmanage office 2>&1"));
-  await site.run(host, `rm ${FILES}/1; ! touch $(echo ${kept})/new; cp ${kept}${FILES}/1 ${FILES}`);
+  await site.run(
+    host,
+    `rm ${FILES}/1; touch $(echo ${kept})/new && exit 1; cp ${kept}${FILES}/1 ${FILES}`,
+  );
   assert.equal(await office.sumFiles(), sum);
 
   await site.run(host, `pentad service manage office || [ $? = ${EXIT.degraded} ]`);
   await site.heal();
-  await site.run(host, "pentad move office nodeA");
-  await office.moveTo("nodeA");
-  await office.awaitTrue("nodeA", `test -s ${kept}${FILES}/1`);
-  await site.run("nodeA", `pentad snapshot remove office $(basename ${kept}); ! ls -d ${kept}`);
+  await site.run(host, "pentad move office nodeB");
+  await office.moveTo("nodeB");
+  await office.awaitTrue("nodeB", `test -s ${kept}${FILES}/1`);
+  await site.run("nodeB", `pentad snapshot remove office $(basename ${kept}); ! ls -d ${kept}`);
 }
 
 async function loseDeviceMapper(office: Office): Promise<void> {
