@@ -108,14 +108,16 @@ Deno.test("a slow rewrite keeps its pin, also if somebody takes a snapshot meanw
 });
 
 Deno.test("a second rewrite does not push out the state before the first", async () => {
-  const pool = await openPool(PLACES);
-  const good = findNewest(pool);
-  for (let round = 0; round < 2 * PINS_MAX; round++) {
-    await pool.write(0, PLACES);
-    await work(pool, { filled: PLACES, hours: 1 + round % 3, churn: 0 });
+  for (const filled of [130, PLACES]) {
+    const pool = await openPool(filled);
+    const good = findNewest(pool);
+    for (let round = 0; round < 2 * PINS_MAX; round++) {
+      await pool.write(0, filled);
+      await work(pool, { filled: filled, hours: 1 + round % 3, churn: 0 });
+    }
+    assert.ok(pool.has(good));
+    assert.equal(summarize(pool.state).beforeRewrite, good);
   }
-  assert.ok(pool.has(good));
-  assert.equal(summarize(pool.state).beforeRewrite, good);
 });
 
 Deno.test("a busy morning does not take the room of the last state before a rewrite", async () => {
