@@ -46,7 +46,10 @@ export interface BootedSiteOptions {
 }
 
 interface BareSiteOptions
-  extends BootedSiteOptions, Pick<MachinesOptions, "secondDisk" | "memory"> {
+  extends
+    BootedSiteOptions,
+    Pick<MachinesOptions, "secondDisk" | "memory">,
+    Partial<Pick<MachinesOptions, "files">> {
   /** By default, the minimal one. */
   readonly image?: DebianImage;
   /** These run on the nodes' disks before their first boot. */
@@ -96,7 +99,7 @@ export class BootedSite {
       ...options,
       spares,
       image: options.image ?? await provideMinimalImage(),
-      files: { "pentad.deb": options.deb },
+      files: { ...options.files, "pentad.deb": options.deb },
       scripts: { nodeA: script("nodeA"), nodeB: script("nodeB"), witness },
     });
     return new BootedSite(lab);

@@ -49,12 +49,12 @@ async function protectWithRelease({ site }: Office): Promise<void> {
 
 async function upgrade(office: Office): Promise<void> {
   const { site } = office;
-  await site.run("nodeA", "cp /usr/bin/pentad /root/released");
-  await site.run("nodeB", "dpkg --force-unsafe-io -i /lab/new.deb");
+  await site.run("nodeA", "cp $(command -v pentad) /root/released");
+  await site.run("nodeB", "dpkg --force-unsafe-io -i /root/new.deb");
   await site.heal();
   await office.expectRefusal("nodeB", "protect office --snapshots --yes", /nodeA runs an older/);
 
-  await site.run("nodeA", "dpkg --force-unsafe-io -i /lab/new.deb");
+  await site.run("nodeA", "dpkg --force-unsafe-io -i /root/new.deb");
   await site.heal();
   assert.match(await site.run("nodeA", "pentad status"), /run pentad protect office --snapshots/);
   await office.expectRefusal("nodeB", "snapshot office", /pentad protect office --snapshots/);
@@ -78,7 +78,7 @@ async function convert(office: Office): Promise<void> {
 async function takeAndRemove(office: Office): Promise<void> {
   const printed = await office.site.run("nodeB", findBlock("Take and list snapshots"));
   console.log(printed);
-  assert.match(printed, /before-upgrade +requested/);
+  assert.match(printed, /before-upgrade\s+requested/);
   await office.expectRefusal("nodeB", "snapshot office --name before-upgrade", /another name/);
 
   await office.site.run("nodeA", findBlock("Take and list snapshots", 1));
@@ -117,7 +117,10 @@ async function rewriteRepeatedly(office: Office): Promise<void> {
   console.log(out);
   assert.equal(code, EXIT.degraded);
   assert.match(out, new RegExp(`lack of room.* since snapshot ${good}, which is kept`));
-  assert.match(await site.run(host, "pentad events"), /office has lost \d+ snapshots? for lack/);
+  assert.match(
+    await site.run(host, "pentad events"),
+    /office has lost \d+ snapshots? for lack/,
+  );
 
   await site.run(host, `pentad snapshot remove office ${good}; pentad status`);
 }
@@ -185,10 +188,11 @@ Deno.test({
   async fn() {
     const folder = Deno.makeTempDirSync({ prefix: "pentad-snapshots-" });
     const deb = await buildReleasedPackage(folder, FIFTH_RELEASE);
-    const scripts = { nodeA: INSTALL_OFFICE, nodeB: INSTALL_OFFICE };
-    const site = await BootedSite.makeBare({ deb, scripts }, 0);
+    const files = { "new.deb": await buildPackage(folder) };
+    const script = `cp /mnt/new.deb /root\n${INSTALL_OFFICE}`;
+    const scripts = { nodeA: script, nodeB: script };
+    const site = await BootedSite.makeBare({ deb, files, scripts }, 0);
     try {
-      await Deno.copyFile(await buildPackage(folder), `${site.lab.share}/new.deb`);
       const office = new Office(site);
       for (const step of STEPS) {
         await step(office);
