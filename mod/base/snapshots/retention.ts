@@ -20,6 +20,8 @@ export const UNDO_MS = DAY_MS;
 /** Thinning begins while so much of the pool is free, so that writes rarely have to wait for it. */
 const LOW_SHARE = 0.05;
 const RESERVE_SHARE = 0.01;
+/** The pool takes no snapshot while only a few MiB are free. */
+const RESERVE_BYTES_MIN = 8 * 1024 ** 2;
 /** Full metadata makes the pool read-only at once, so these limits are wider. */
 const METADATA_SHARES = { named: 0.6, low: 0.75, critical: 0.9 } as const;
 
@@ -99,7 +101,8 @@ export function hasMetadataForName({ metadataShare }: PoolRoom): boolean {
 
 /** The room that stays free. It is less than what one snapshot and the file system leave. */
 function findReserve({ poolBytes, volumeBytes }: PoolRoom): number {
-  return Math.max(0, Math.min(RESERVE_SHARE * poolBytes, (poolBytes - 2 * volumeBytes) / 2));
+  const wanted = Math.max(RESERVE_BYTES_MIN, RESERVE_SHARE * poolBytes);
+  return Math.max(0, Math.min(wanted, (poolBytes - 2 * volumeBytes) / 2));
 }
 
 function takeLast<Item>(items: readonly Item[], count: number): readonly Item[] {

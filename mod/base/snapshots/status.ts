@@ -56,8 +56,9 @@ export interface ListedSnapshot {
   readonly pinned: boolean;
 }
 
-export function describeKind({ origin, pinned }: ListedSnapshot): string {
-  return ORIGIN_WORDS[origin] + (pinned ? "; kept because of many changes after it" : "");
+export function describeKind({ origin, pinned, name }: ListedSnapshot): string {
+  return ORIGIN_WORDS[origin] +
+    (pinned && name === null ? "; kept because of many changes after it" : "");
 }
 
 export interface SnapshotList extends SnapshotsStatus {

@@ -23,7 +23,7 @@ export const POOL_HOST: PoolHost = {
 function findPool(root: string): string {
   const { device } = findMount(root);
   if (device !== "") return device;
-  throw new Error("its disk is still plain; stop and start the service, which converts the disk");
+  throw new Error("Its disk is still plain; stop and start the service, which converts the disk");
 }
 
 /** Both are empty while the disk is not mounted. */

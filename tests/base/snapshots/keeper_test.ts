@@ -179,6 +179,12 @@ Deno.test("a clone that is being filled gives way before the last good state", a
   assert.deepEqual([pool.has(good), pool.cloneBlocks], [true, 0]);
 });
 
+Deno.test("a request makes room first, if the pool has filled up between two looks", async () => {
+  const pool = await openPool(PLACES, 1);
+  pool.cloneBlocks = 225;
+  assert.notEqual((await pool.keeper.request(null)).subject, null);
+});
+
 Deno.test("a named snapshot is refused if it could stop the service, until there is room", async () => {
   const pool = await openPool(190, 0);
   assert.equal((await pool.keeper.request("first")).refusal, null);

@@ -88,7 +88,11 @@ export class ModelPool implements PoolAccess {
   }
 
   take(origin: SnapshotOrigin): Promise<Snapshot> {
-    return this.#call(() => this.#list(this.#clone(this.#live), origin));
+    return this.#call(() => {
+      const isFull = this.state.usedBytes + BLOCK_BYTES > this.poolBytes;
+      assert.ok(!isFull || origin === "backup", "a full pool takes no snapshot");
+      return this.#list(this.#clone(this.#live), origin);
+    });
   }
 
   name(id: number, name: string): Promise<void> {

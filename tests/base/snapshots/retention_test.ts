@@ -14,7 +14,8 @@ import { parseSummary } from "../../../mod/base/snapshots/summary.ts";
 import { HOUR_MS } from "./model_pool.ts";
 
 const NOW = Date.UTC(2027, 0, 20, 12);
-const ROOM = { volumeBytes: 4500, poolBytes: 10_000, usedBytes: 0, metadataShare: 0 };
+const MIB = 1024 ** 2;
+const ROOM = { volumeBytes: 4500 * MIB, poolBytes: 10_000 * MIB, usedBytes: 0, metadataShare: 0 };
 
 function snapshot(id: number, origin: SnapshotOrigin, hoursAgo: number, name?: string): Snapshot {
   return { id, origin, takenAt: NOW - hoursAgo * HOUR_MS, name: name ?? null };
@@ -25,10 +26,13 @@ function pin(id: number, isComplete = false): Pin {
 }
 
 /** Returns the IDs in the order in which they go, if no deletion frees anything. */
-function listVictims(given: readonly Snapshot[], usedBytes: number, pins: Pin[]): number[] {
-  const victim = chooseVictim({ ...ROOM, usedBytes, snapshots: given }, { pins, now: NOW });
+function listVictims(given: readonly Snapshot[], usedMib: number, pins: Pin[]): number[] {
+  const victim = chooseVictim({ ...ROOM, usedBytes: usedMib * MIB, snapshots: given }, {
+    pins,
+    now: NOW,
+  });
   if (victim === null) return [];
-  return [victim.id, ...listVictims(given.filter((each) => each !== victim), usedBytes, pins)];
+  return [victim.id, ...listVictims(given.filter((each) => each !== victim), usedMib, pins)];
 }
 
 Deno.test("a snapshot is due once in each hour of the clock", () => {
@@ -72,19 +76,20 @@ Deno.test("a script that takes a snapshot every minute cannot fill the catalog",
 
 Deno.test("the pressure follows the data and the metadata", () => {
   const cases = [
-    [{ usedBytes: 9500 }, "none"],
-    [{ usedBytes: 9501 }, "low"],
-    [{ usedBytes: 9899 }, "low"],
-    [{ usedBytes: 9900 }, "critical"],
+    [{ usedBytes: 9500 * MIB }, "none"],
+    [{ usedBytes: 9501 * MIB }, "low"],
+    [{ usedBytes: 9899 * MIB }, "low"],
+    [{ usedBytes: 9900 * MIB }, "critical"],
     [{ metadataShare: 0.76 }, "low"],
     [{ metadataShare: 0.91 }, "critical"],
     // One whole snapshot beside a full file system is never critical, however small the margin is.
-    [{ volumeBytes: 4990, usedBytes: 9980 }, "low"],
+    [{ volumeBytes: 4990 * MIB, usedBytes: 9980 * MIB }, "low"],
+    [{ volumeBytes: 128 * MIB, poolBytes: 320 * MIB, usedBytes: 316 * MIB }, "critical"],
   ] as const;
   for (const [change, pressure] of cases) {
     assert.equal(findPressure({ ...ROOM, ...change }), pressure, JSON.stringify(change));
   }
-  assert.deepEqual([5400, 5401].map((held) => countMissing(ROOM, held)), [0, 1]);
+  assert.deepEqual([5400, 5401].map((held) => countMissing(ROOM, held * MIB)), [0, MIB]);
 });
 
 Deno.test("snapshots give way in their order, and a named one never does", () => {

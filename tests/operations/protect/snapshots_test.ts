@@ -154,6 +154,10 @@ Deno.test("the settings are exported, and protect takes them back", async () => 
   assert.match(exported, /keep_hourly\W+0/);
   assert.match(exported, /snapshot_interval_s\W+900/);
   assert.deepEqual(exported.match(/(?<=\bsize\W+)\w+/g), ["1G", "1G"], "as without snapshots");
+  const { file } = JSON.parse(exported);
+  const applied = await pair.nodeA.request("PUT", "/v1/cluster-file", { file, dry_run: true });
+  const answer = await applied.json();
+  assert.deepEqual([answer.result?.changes, answer.changed], [[], false], JSON.stringify(answer));
 
   await run(pair, "/v1/protect", { service: "nginx", keep_hourly: 5 });
   const { keep_hourly: hourly, snapshot_interval_s: everyS } = readPlans(pair)[0]?.request ?? {};

@@ -68,7 +68,8 @@ export class SnapshotKeeper {
 
   /** The snapshot gets its name only once it is known to fit, so a crash leaves an ordinary one. */
   async request(name: string | null): Promise<KeeperReport> {
-    const obstacle = name === null ? null : this.#findNameObstacle(name, await this.#makeRoom());
+    const state = await this.#makeRoom();
+    const obstacle = name === null ? null : this.#findNameObstacle(name, state);
     if (obstacle !== null) return await this.#refuse(REFUSED, obstacle);
 
     const snapshot = await this.#take("request");

@@ -43,7 +43,7 @@ async function protectWithRelease({ site }: Office): Promise<void> {
     "nodeA",
     `mkdir -p ${FILES}; systemctl start office
     pentad protect office --data /srv/office --size 128M --yes
-    for number in $(seq 10); do head -c 10M /dev/urandom > ${FILES}/$number; done; sync`,
+    for number in $(seq 9); do head -c 10M /dev/urandom > ${FILES}/$number; done; sync`,
   );
 }
 
