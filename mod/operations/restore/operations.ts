@@ -154,18 +154,29 @@ function* begin(request: RestoreRequest, cluster: Cluster): Asking<FirstStep<Sta
   return yield* makePlan(request, cluster);
 }
 
-/** Returns the node that has the present list of snapshots; null if the last published one must do. */
+/** Returns the node that has the disk, and so its present list of snapshots; null if none has. */
 function findListHost(plan: Plan, cluster: Cluster): string | null {
-  return hasFailed(plan, cluster) ? null : findHolder(storageOf(plan)[1], cluster);
+  return findHolder(storageOf(plan)[1], cluster);
+}
+
+function* listSnapshots(
+  plan: Plan,
+  isHere: boolean,
+  cluster: Cluster,
+): Asking<readonly Snapshot[]> {
+  try {
+    if (isHere) return (yield* askDataWorker("read-pool", { root: rootOf(plan) }))?.snapshots ?? [];
+  } catch (error) {
+    // Each retry of a service that fails takes the disk to the other host.
+    if (!isTaskFailure(error) || !hasFailed(plan, cluster)) throw error;
+  }
+  return readSummary(cluster.files, plan.service.name)?.snapshots ?? [];
 }
 
 function* makePlan(request: RestoreRequest, cluster: Cluster): Asking<FirstStep<State, Restored>> {
   const service = findSnapshotService(request.name, cluster);
   const isHere = findListHost(service, cluster) === cluster.status.node?.name;
-  const pool = isHere
-    ? yield* askDataWorker("read-pool", { root: rootOf(service) })
-    : readSummary(cluster.files, service.service.name);
-  const snapshots: readonly Snapshot[] = pool?.snapshots ?? [];
+  const snapshots = yield* listSnapshots(service, isHere, cluster);
 
   const plan = planRestore(service, { request, snapshots }, cluster);
   const needsRest = plan.paused.length > 0 && (isHere || !cluster.isDryRun);

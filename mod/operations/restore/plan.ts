@@ -18,6 +18,8 @@ import { isServer, type Plan } from "../protect/plan.ts";
 
 const SERVER_PLACE = "rootfs";
 const PATHS_SHOWN = 10;
+/** A server whose programs are destroyed ignores the request to shut down, and would get five minutes. */
+export const SHUTDOWN_LIMIT_S = 30;
 
 export interface RestoreRequest {
   readonly name: string;
@@ -47,6 +49,8 @@ export interface RestorePlan {
   readonly paused: readonly string[];
   /** The wanted states of the resources that the restore starts or stops, as it has found them. */
   readonly states: Readonly<Record<string, string>>;
+  /** The server whose shutdown is cut short, with its own `stop_timeout`; null if there is none. */
+  readonly hurried: { readonly id: string; readonly stopTimeout: string | null } | null;
   /** True if it does not start. Each new attempt would take the disk to the other host. */
   readonly isFailing: boolean;
 }
@@ -91,8 +95,17 @@ export function planRestore(
     storage,
     paused,
     states: Object.fromEntries(touched.map((id) => [id, readState(cluster, id)])),
+    hurried: paths.length === 0 ? findHurried(paused, cluster) : null,
     isFailing,
   };
+}
+
+/** The state in which the server ends is given up, and its snapshot may be as after a power cut. */
+function findHurried(paused: readonly string[], cluster: Ground): RestorePlan["hurried"] {
+  const id = paused.find((each) => each.startsWith("server:"));
+  if (id === undefined) return null;
+  const stopTimeout = resourceIn(cluster, id)?.get("stop_timeout") ?? null;
+  return Number(stopTimeout ?? Infinity) <= SHUTDOWN_LIMIT_S ? null : { id, stopTimeout };
 }
 
 export function isCompose({ recipe }: Plan): boolean {
@@ -238,6 +251,9 @@ function describeOutage(restore: RestorePlan, { unmanaged }: Plan): string {
 
   if (unmanaged !== undefined) return `${name} stays unmanaged, so start it yourself afterwards`;
   if (isFailing) return `${name} has failed, and is started again afterwards`;
+  if (restore.hurried !== null) {
+    return `${name} gets ${SHUTDOWN_LIMIT_S} s to shut down, and then starts again`;
+  }
   const cause = paths.length === 0 ? "" : ", because a whole directory of it is replaced";
   return `${name} stops and starts again${cause}`;
 }

@@ -2,6 +2,7 @@
 import type { WorkerCall } from "../../base/shell/data_verbs.ts";
 import { REPLACED_PREFIX, STAGING_FOLDER } from "../../base/snapshots/restore_verbs.ts";
 import { ask, type Asking } from "../calls.ts";
+import { callPatiently } from "../control/restart.ts";
 import { resourceIn, setResource } from "../files/definitions.ts";
 import { awaitJobs } from "../jobs/waiting.ts";
 import { type Cluster, type Ground, waitOrFail } from "../operation.ts";
@@ -15,7 +16,7 @@ import {
   type TaskStep,
   TRY_AGAIN,
 } from "../protect/task.ts";
-import { cannotRestore, readState, type RestorePlan } from "./plan.ts";
+import { cannotRestore, readState, type RestorePlan, SHUTDOWN_LIMIT_S } from "./plan.ts";
 
 /** A higher exit status means that a signal has ended the worker, as a move of the disk does. */
 const EXIT_MAX = 127;
@@ -38,7 +39,7 @@ export function listTasks(plan: RestorePlan, outcome: Outcome): readonly Task[] 
       name: "waiting for its jobs",
       run: (cluster) => awaitJobs(cluster, { service: name }) ?? DONE,
     },
-    { name: "stopping the service", run: (cluster) => stopAll(cluster, paused) },
+    { name: "stopping the service", run: (cluster) => stop(plan, cluster) },
   ];
   const mount: Task = { name: "mounting the disk", run: (cluster) => mountDisk(plan, cluster) };
   const copy = paths.length === 0 ? [] : [copyPaths(plan)];
@@ -49,15 +50,17 @@ export function listTasks(plan: RestorePlan, outcome: Outcome): readonly Task[] 
     name: "unmounting the disk",
     run: (cluster) => stopAll(cluster, [storage[1], ...paused]),
   };
+  const restart: Task = { name: "starting the service", run: (cluster) => start(plan, cluster) };
   const replacement = paths.length === 0
-    ? [returnDisk(plan, outcome), unmount, ...lookAfterFault(plan, outcome)]
-    : [placePaths(plan, outcome), deleteReplaced(plan)];
+    ? [returnDisk(plan, outcome), unmount, restart, ...lookAfterFault(plan, outcome)]
+    : [placePaths(plan, outcome), restart, deleteReplaced(plan)];
 
   return [
     { ...first, undo: (cluster) => resumeService(plan, cluster) },
     ...rest,
     ...replacement,
-    { name: "resuming the service", run: (cluster) => awaitResumption(plan, cluster) },
+    publishList(plan),
+    { name: "waiting for the service", run: (cluster) => awaitResumption(plan, cluster) },
   ];
 }
 
@@ -67,10 +70,24 @@ export function findHolder(files: string, { status }: Ground): string | null {
   return mounted?.node ?? null;
 }
 
-/** Gives the resources the wanted states that they had before the restore. */
-export function resumeService({ states }: RestorePlan, cluster: Cluster): TaskStep {
-  setStates(states, cluster);
+/** Gives the resources the wanted states and the time limit that they had before the restore. */
+export function resumeService(plan: RestorePlan, cluster: Cluster): TaskStep {
+  limitShutdown(plan, false, cluster);
+  setStates(plan.states, cluster);
   return DONE;
+}
+
+function stop(plan: RestorePlan, cluster: Cluster): TaskStep {
+  limitShutdown(plan, true, cluster);
+  return stopAll(cluster, plan.paused);
+}
+
+function limitShutdown({ hurried }: RestorePlan, isLimited: boolean, cluster: Cluster): void {
+  if (hurried === null) return;
+  const limit = isLimited ? String(SHUTDOWN_LIMIT_S) : hurried.stopTimeout;
+  const server = resourceIn(cluster, hurried.id);
+  if (server === null || (server.get("stop_timeout") ?? null) === limit) return;
+  setResource(cluster, hurried.id, { stop_timeout: limit });
 }
 
 function setStates(states: RestorePlan["states"], cluster: Cluster): boolean {
@@ -92,6 +109,14 @@ function mountDisk({ storage, states }: RestorePlan, cluster: Cluster): TaskStep
   if (setStates(Object.fromEntries(own), cluster)) return { wait: "mounting" };
   mustBeWanted(storage, cluster);
   return untilStarted(cluster, storage);
+}
+
+/** Lets what ran before run again, and waits only for the disk, on which some work is left. */
+function start(plan: RestorePlan, cluster: Cluster): TaskStep {
+  const running = Object.entries(plan.states).filter(([, state]) => state === "started");
+  limitShutdown(plan, false, cluster);
+  setStates(Object.fromEntries(running), cluster);
+  return mountDisk(plan, cluster);
 }
 
 function mustBeWanted(storage: readonly string[], cluster: Cluster): void {
@@ -158,13 +183,19 @@ function returnDisk(plan: RestorePlan, outcome: Outcome): Task {
 function lookAfterFault(plan: RestorePlan, outcome: Outcome): readonly Task[] {
   if (outcome.fault === undefined) return [];
   const { root, token } = plan;
-  return [
-    { name: "mounting the disk again", run: (cluster) => mountDisk(plan, cluster) },
-    besideDisk(plan, "looking at the disk", function* () {
-      outcome.replaced = yield* askDataWorker("find-return", { root, token });
-      return DONE;
-    }),
-  ];
+  return [besideDisk(plan, "looking at the disk", function* () {
+    outcome.replaced = yield* askDataWorker("find-return", { root, token });
+    return DONE;
+  })];
+}
+
+/** The undo of a service that is stopped finds its snapshot only in that list. */
+function publishList(plan: RestorePlan): Task {
+  const call = { kind: "snapshots", name: plan.name, call: { kind: "refresh" } } as const;
+  return besideDisk(plan, "listing the snapshots", function* ({ status }) {
+    yield* callPatiently(status.node?.name ?? "", call);
+    return DONE;
+  });
 }
 
 function copyPaths(plan: RestorePlan): Task {
@@ -183,13 +214,8 @@ function placePaths(plan: RestorePlan, outcome: Outcome): Task {
   return commit(plan, { name, verb: "place-paths", request: { root, token, paths }, outcome });
 }
 
-/** A service that was stopped for the restore does not wait for this. */
 function deleteReplaced(plan: RestorePlan): Task {
-  const running = Object.entries(plan.states).filter(([, state]) => state === "started");
-  return besideDisk(plan, "deleting the replaced files", function* (cluster) {
-    if (setStates(Object.fromEntries(running), cluster)) return { wait: "resuming" };
-    return yield* dropStaged(plan, cluster);
-  });
+  return besideDisk(plan, "deleting the replaced files", (cluster) => dropStaged(plan, cluster));
 }
 
 /** These files are only waste, and the next restore deletes them too. */

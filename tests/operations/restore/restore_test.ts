@@ -1,6 +1,8 @@
 /** A restore on played hosts: an accident at every moment, each state of the service, and the refusals. */
 import assert from "node:assert/strict";
 import { diskPath } from "../../../mod/base/cluster/replicated_disk.ts";
+import { RESULT_PREFIX } from "../../../mod/base/shell/data_verbs.ts";
+import { REPLACED_PREFIX } from "../../../mod/base/snapshots/restore_verbs.ts";
 import { PROTECTED_FILE } from "../../../mod/base/tree_paths.ts";
 import { RESOURCES_FILE } from "../../../mod/ha/mod.ts";
 import { openOperations, readOperation } from "../../../mod/operations/journal.ts";
@@ -10,6 +12,7 @@ import { putDisk } from "../disks/world.ts";
 import { setMode } from "../interrupted/manager.ts";
 import { type Name, Pair } from "../interrupted/pair.ts";
 import { withProtected } from "../interrupted/protect.ts";
+import { ServerWorld } from "../protect/server_world.ts";
 import { manage } from "../protect/world.ts";
 import { PROGRAM, RestoreWorld } from "./world.ts";
 
@@ -138,7 +141,6 @@ Deno.test("a service that does not start keeps the snapshot's files, and can go 
     /systemd:nginx does not start.*; to undo that, run pentad restore nginx --to 3$/,
   );
 
-  stage.world.publish();
   assert.match((await stage.restore({ to: "3" })).plan, /has failed, and is started again/);
   assert.ok(stage.world.isServing);
 });
@@ -153,7 +155,7 @@ Deno.test("a stopped service stays so, and a running one is not stopped for a fi
   world.want("stopped");
   const stopped = node.text(RESOURCES_FILE);
   stage.pair.onCommitted = () => promised(!world.isServing, "a stopped service has started");
-  for (const input of [WHOLE, FILE]) {
+  for (const input of [WHOLE, { to: "4" }, FILE]) {
     const { status, plan } = await stage.restore(input);
     assert.deepEqual([status, node.text(RESOURCES_FILE)], ["done", stopped]);
     assert.match(plan, /nginx stays stopped/);
@@ -226,4 +228,24 @@ Deno.test("a path inside another one is restored with that", async () => {
     { path: "/var/www/a", place: "var/www/a" },
     { path: "/var/www/ab", place: "var/www/ab" },
   ]);
+});
+
+Deno.test("a server's shutdown is limited for the restore, and only for that", async () => {
+  using world = new ServerWorld();
+  const { node } = world.pair;
+  await world.request("/v1/protect", { service: "server:office", source: "root@office" });
+  putDisk(node, { hasPool: true }, "office");
+  const before = node.text(RESOURCES_FILE);
+
+  const snapshots = [{ id: 1, takenAt: 1, origin: "schedule", name: null }];
+  const out = RESULT_PREFIX + JSON.stringify({ snapshots });
+  node.lookAtHost = () => Promise.resolve({ code: 0, out, err: "" });
+  node.runOnHost = (job) => {
+    assert.deepEqual("verb" in job && Object(job.request).places, ["rootfs"]);
+    assert.match(node.text(RESOURCES_FILE), /stop_timeout 30/);
+    return Promise.resolve({ code: 0, err: `${REPLACED_PREFIX}2` });
+  };
+
+  const { status, why } = await world.request("/v1/services/office/restore", { to: "1" });
+  assert.deepEqual([status, node.text(RESOURCES_FILE)], ["done", before], why);
 });

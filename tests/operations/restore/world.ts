@@ -63,7 +63,7 @@ export class RestoreWorld {
     this.hosts = withProtected(node).hosts;
     WORLDS.set(node, this);
     putDisk(node, { hasPool: true }, "nginx");
-    this.publish();
+    this.#publish();
 
     const look = node.lookAtHost;
     node.lookAtHost = (command) => {
@@ -73,6 +73,10 @@ export class RestoreWorld {
     };
     node.runOnHost = (job) =>
       Promise.resolve("verb" in job ? this.#run(job) : { code: 0, err: "" });
+    node.callMember = () => {
+      if (this.#mount !== null) this.#publish();
+      return Promise.resolve({ outcome: "done", text: "null" });
+    };
     this.manage();
   }
 
@@ -90,8 +94,8 @@ export class RestoreWorld {
     return this.#runs(PROGRAM) && this.#mount?.volume === this.#live && !this.#mount.isReadOnly;
   }
 
-  /** Writes the list of snapshots into the tree, as the daemon does now and then. */
-  publish(): void {
+  /** Writes the list of snapshots into the tree, as the daemon does when it is asked. */
+  #publish(): void {
     const sizes = { volumeBytes: 1, poolBytes: 3, usedBytes: 1, missingBytes: 0 };
     const summary = { ...sizes, snapshots: this.snapshots, pinned: [], shortage: null };
     this.node.put(locateSummary("nginx"), JSON.stringify(summary));
