@@ -28,7 +28,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab/protect", "storage"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs", "drawn"),
   ...nameTests("twin", "remedies"),
-  ...nameTests("twin", "everyday/commands"),
+  ...nameTests("twin", "everyday/commands", "everyday/restore"),
   ...nameTests("twin/servers", "life", "node", "rollback"),
   ...nameTests(
     "twin/servers/attempts",

@@ -3,28 +3,10 @@
  * they claim is checked on the hosts themselves. `deno test -A FILE -- KIND…` plays only some kinds.
  */
 import assert from "node:assert/strict";
-import { OWN_DISK } from "../../support/systemd_host.ts";
 import { type Bed, findPeer, type Node, NODES } from "../bed/bed.ts";
-import type { OfficeOptions } from "../servers/office.ts";
 import { command, testOffice } from "../servers/steps.ts";
 import { KINDS, type ServiceKind } from "./kinds.ts";
-import { provideEverydayRoot } from "./root.ts";
-
-/** Docker needs a file system that is no overlay, and the settings of its host's own network. */
-const PREPARE_DOCKER = `mkdir -p ${OWN_DISK}/docker /var/lib/docker /etc/docker
-  mount --bind ${OWN_DISK}/docker /var/lib/docker; echo '{"ip-forward": false}' > /etc/docker/daemon.json
-  mount --bind /proc/sys/net /proc/sys/net; mount -o remount,rw,bind /proc/sys/net`;
-
-async function describeBed(): Promise<OfficeOptions> {
-  const root = await provideEverydayRoot();
-  return {
-    roots: { nodeA: root, nodeB: root },
-    disks: 3,
-    hostDiskGib: 12,
-    hasLedger: false,
-    prepareBoot: (host) => host.startsWith("node") ? PREPARE_DOCKER : "",
-  };
-}
+import { describeBed } from "./root.ts";
 
 async function exchangeKeys(bed: Bed): Promise<void> {
   for (const node of NODES) {

@@ -21,7 +21,7 @@ export interface ServiceKind {
 }
 
 const COLD = /it stops first/;
-const BUILD_PROJECT = `mkdir /srv/shop; cd /srv/shop
+export const BUILD_PROJECT = `mkdir /srv/shop; cd /srv/shop
 tar -ch /bin/busybox $(ldd /bin/busybox | grep -o '/[^ ]*') /usr/bin/sh | docker import - shop
 echo '{services: {web: {image: shop, restart: always, init: true, ports: ["8080:80"], volumes: ["data:/data"],
   command: "busybox sh -c \\"echo shop is open; exec busybox httpd -f -h /\\""}}, volumes: {data: {}}}' > compose.yaml

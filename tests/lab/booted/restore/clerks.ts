@@ -5,6 +5,7 @@ import { must, ran, until } from "../../../../scripts/lab/shell.ts";
 import { promised } from "../../../support/promised.ts";
 import { BEGIN_SECONDS } from "../../forming.ts";
 import type { Source } from "../servers/source.ts";
+import { log } from "../servers/steps.ts";
 
 const PAUSE_MS = 400;
 /** A confirmed mail may still be in the queue, whose files change their names while it is read. */
@@ -50,10 +51,12 @@ export class Clerks {
   /** Writes to all three for as long as `work` takes. */
   async writeDuring<Result>(work: () => Promise<Result>): Promise<Result> {
     let isOver = false;
-    const writing = this.#stores.map(async ({ write, confirmed }) => {
+    const writing = this.#stores.map(async ({ name, write, confirmed }) => {
       while (!isOver) {
         const number = this.#next++;
-        if ((await ran(write(number))).code === 0) confirmed.push({ number, at: Date.now() });
+        const { code, err } = await ran(write(number));
+        if (code === 0) confirmed.push({ number, at: Date.now() });
+        else log(`${name} refuses a write: ${err.trim()}`);
         await delay(PAUSE_MS);
       }
     });

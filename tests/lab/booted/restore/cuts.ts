@@ -1,7 +1,9 @@
 /** The host with the disk loses power at the decisive moments of a restore, and the other one goes on. @module */
 import assert from "node:assert/strict";
+import { shellBlocks } from "../../../support/manual.ts";
 import { BEGIN_SECONDS } from "../../forming.ts";
-import { command, log } from "../servers/steps.ts";
+import { typeLine } from "../reader.ts";
+import { log } from "../servers/steps.ts";
 import { ROOTFS } from "./office.ts";
 import type { Scene } from "./scene.ts";
 
@@ -37,9 +39,30 @@ export async function playCuts(scene: Scene): Promise<void> {
     await site.heal();
   }
 
-  const said = await command(site, scene.node, `pentad restore office --to ${id} /etc/motd --yes`);
-  assert.match(said, /office keeps running/);
   assert.equal(await site.run(await scene.findHolder(), `ls -A ${DISK} | grep restore || :`), "");
+}
+
+/** Types the manual's commands at a terminal, and compares the time of a restore with that of a move. */
+export async function playManual(scene: Scene): Promise<void> {
+  const { site, office } = scene;
+  const type = async (line = "") => {
+    const began = performance.now();
+    await typeLine(site.lab, `${scene.node}# ${line.trim()}`);
+    return Math.round((performance.now() - began) / 1000);
+  };
+  await site.heal();
+  await type("pentad snapshot office --name before-upgrade");
+  const wanted = await office.run(DESCRIBE);
+
+  await office.run("rm -r /etc/postfix");
+  await type(shellBlocks("snapshots.md", "Restore single files")[0]);
+  assert.equal(await office.run(DESCRIBE), wanted);
+
+  await office.run("rm /etc/motd");
+  const restoreS = await type(shellBlocks("snapshots.md", "Restore a snapshot")[0]);
+  assert.equal(await office.run(DESCRIBE), wanted);
+  log(`the restore has taken ${restoreS} s, and a move ${await type("pentad move office")} s`);
+  await type("pentad snapshot remove office before-upgrade");
 }
 
 async function restoreWithCut(

@@ -38,19 +38,20 @@ echo 'create table ledger (n bigint)' |
 
 const POSTFIX = `useradd ann
 postconf myhostname=office.example mydestination=office.example inet_interfaces=all \\
-  alias_maps= inet_protocols=ipv4 mailbox_delivery_lock=fcntl smtpd_peername_lookup=no smtpd_tls_security_level=none
+  alias_maps= message_size_limit=100000 \\
+  inet_protocols=ipv4 mailbox_delivery_lock=fcntl smtpd_peername_lookup=no smtpd_tls_security_level=none
 postconf -F '*/*/chroot = n'`;
 
-/** A lab host copies slowly, so the server loses the large programs that it never runs. */
-const TRIM =
-  `cd /usr; rm -rf lib/*/libLLVM* lib/*/libz3* lib/libgalera* lib/*/perl/*/CORE share/i18n \\
+/** A lab host copies slowly, so the server loses its journal, and the large programs that it never runs. */
+const TRIM = `rm -r /var/log/journal
+cd /usr; rm -rf lib/*/libLLVM* lib/*/libz3* lib/libgalera* lib/*/perl/*/CORE share/i18n \\
   lib/*/perl/*/auto/Encode share/perl/*/[Uu]nico* \\
   lib/postgresql/17/lib/bitcode share/mariadb/*.sql /srv/packages /var/cache/apt/*.bin
 find bin -size +3M ! -name 'perl*' -delete`;
 
-/** Leaves 8 MiB free. */
+/** Leaves 16 MiB free, which MariaDB needs to recover. */
 export const FILL = `mkdir -p ${BALLAST}; cd ${BALLAST}
-head -c $(($(df --output=avail . | tail -1) - 8192))K /dev/urandom | split -b 4M; sync -f .`;
+head -c $(($(df --output=avail . | tail -1) - 16384))K /dev/urandom | split -b 4M; sync -f .`;
 
 /**
  * Kills the services, and combines every file with a random key. A file that a process has mapped is
@@ -73,7 +74,8 @@ for (sort { $mapped{$$a[0]} <=> $mapped{$$b[0]} } @files) {
   open(my $from, "<", $path) or next;
   if ($mapped{$inode}) { unlink $path, -s $from > 500000 ? pop @ballast : () }
   elsif ($seen{$inode}++) { next }
-  open(my $to, -e $path ? "+<" : ">", $path) or die "$path: $!";
+  my $to;
+  open($to, "+<", $path) or (unlink($path), open($to, ">", $path))[1] or die "$path: $!";
   while (my $length = sysread($from, my $block, 1 << 20)) {
     syswrite($to, $block ^ substr($key, 0, $length)) == $length or die "$path: $!";
   }

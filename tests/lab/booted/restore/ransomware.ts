@@ -11,7 +11,7 @@ import type { Scene } from "./scene.ts";
 
 /** Sums those files of the encrypted server that neither its shutdown nor a failed boot changes. */
 const SUM = `cd ${ROOTFS}
-find etc usr/sbin var/lib/mysql var/lib/postgresql var/mail -type f | sort | xargs cat | cksum`;
+find etc usr/sbin var/lib/mysql var/lib/postgresql var/mail -type f -print0 | sort -z | xargs -0 cat | cksum`;
 const LIST_DEVICES = "stat -Lc %Hr:%Lr /dev/mapper/pentad.* /dev/drbd[0-9]*";
 /** Takes the numbers of the host's devices, and prints each way to a snapshot that the server has. */
 const LOOK_FOR_SNAPSHOTS =
@@ -89,7 +89,7 @@ async function undoReturn(scene: Scene, { sum }: Attack, undo: string): Promise<
   let found: string | null = null;
   await site.until("the files can be read", async () => {
     const { code, out, err } = await site.host(await scene.findHolder()).run(`set -e; ${SUM}`);
-    found = code === 0 && err === "" ? out : null;
+    found = code === 0 && err === "" ? out.trim() : null;
     return found !== null;
   });
   assert.equal(found, sum, "the server has its encrypted files again");

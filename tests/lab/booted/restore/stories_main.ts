@@ -3,7 +3,7 @@
  * on a pair that boots Debian 13, with real DRBD and dm-thin. It fails if a write is missing that was
  * confirmed before the snapshot. It needs root, and the clients of PostgreSQL and MariaDB.
  *
- *   --only A,B      plays these of ransomware and cuts (only the first)
+ *   --only A,B      plays these of ransomware, cuts and manual (only the first)
  *   --package FILE  installs this Debian package instead of building one, also on a kept site
  *   --keep DIR      uses the site in this directory, or creates it there, and leaves it running
  *
@@ -17,13 +17,14 @@ import { INSTALL_KEY } from "../recovery/hosts.ts";
 import { log } from "../servers/steps.ts";
 import { BootedSite, provideSite } from "../site.ts";
 import { CLIENT_PROGRAMS } from "./clerks.ts";
-import { playCuts } from "./cuts.ts";
+import { playCuts, playManual } from "./cuts.ts";
 import { playRansomware } from "./ransomware.ts";
 import { Scene } from "./scene.ts";
 
 const STORIES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   ransomware: playRansomware,
   cuts: playCuts,
+  manual: playManual,
 };
 
 const { values } = parseArguments({
