@@ -17,13 +17,8 @@ export interface PoolVerbs {
   /** Returns null for a plain disk. */
   "read-pool"(request: { root: string }): PoolState | null;
   "take-snapshot"(request: { root: string } & SnapshotRequest): Snapshot;
-  "drop-snapshots"(request: { root: string; ids: readonly number[] }): void;
-  /** Returns the bytes that these snapshots occupy together. */
-  "measure-snapshots"(request: { root: string; ids: readonly number[] }): number;
   /** Makes room in a pool that is not mounted yet. `volume` is the path of its live volume. */
   "relieve-pool"(request: { volume: string }): void;
-  /** Gives the pool whatever its device has gained. */
-  "grow-pool"(request: { root: string }): void;
   /** Prepares a plain disk whose device has grown. Its next mount completes the conversion. */
   "prepare-pool"(request: { root: string }): void;
   /** Takes a preparation back. Returns false if the disk has been converted already. */
