@@ -2,7 +2,7 @@
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage | resync |
  * place [lab] | protect | replication | server | observation | volumes [writes] | proxmox |
- * console | soak [minutes]]`:
+ * console | gate | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -22,6 +22,7 @@
  * `resync`: how fast a copy catches up, and what that costs a service, beside DRBD tuned by hand; it needs lab hosts.
  * `in-place [ROUNDS]`: the pause of a service on a volume of its own, on lab hosts.
  * `server`: throughput, memory and takeover of a whole server, beside its host; it needs root.
+ * `gate`: the time that a network gate adds to a packet; it needs root and Python.
  * `volumes`: creating, writing to and keeping the volumes of a Proxmox VE storage; it needs lab hosts and qemu-img.
  * `proxmox --hosts pve1,pve2`: allocation, snapshot pauses and speed of guests, beside local-lvm, with the
  * pentad of those hosts; --ssh, --reference, --storage, --first-id and --yes are as in `deno task compare`.
@@ -58,6 +59,7 @@ import { benchConsole } from "./bench/console/mod.ts";
 import { benchCost } from "./bench/cost/mod.ts";
 import { benchDatabase } from "./bench/database.ts";
 import { benchDisks } from "./bench/disks.ts";
+import { benchGate } from "./bench/gate/mod.ts";
 import { benchInPlace } from "./bench/in_place/mod.ts";
 import { benchKeepalived } from "./bench/keepalived/mod.ts";
 import { benchLoad } from "./bench/load.ts";
@@ -127,6 +129,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   replication: benchReplication,
   resync: benchResync,
   server: benchServer,
+  gate: benchGate,
   place: () => words[1] === "lab" ? benchServerCommits() : benchFilePlace(),
   "in-place": () => benchInPlace(words.slice(1)),
   observation: benchObservation,
@@ -146,7 +149,7 @@ if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "outage" || words[0] === "soak") await alone();
 else if (words[0] === "replication") await withLoad(alone);
 else if (
-  ["power-cuts", "resync", "volumes", "proxmox", "server", "place", "in-place"].includes(
+  ["power-cuts", "resync", "volumes", "proxmox", "server", "gate", "place", "in-place"].includes(
     words[0] ?? "",
   )
 ) {
@@ -185,6 +188,7 @@ async function all(): Promise<void> {
     "one plan, 64 nodes, 10000 resources, 1000 rules",
     `no work ${quietMs.toFixed(0)} ms   half to be recovered ${recoveryMs.toFixed(0)} ms`,
   );
+  await benchGate();
   await benchCost();
   await benchDisks({ lab: false });
   await benchLoad();

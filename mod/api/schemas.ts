@@ -329,6 +329,8 @@ function troubleFields() {
       known: z.strictObject({ links: z.array(z.string()), peer: z.string() }),
       actual: z.strictObject({ links: z.array(z.string()), peer: z.string() }),
     })).optional().meta({ description: "Members whose addresses the cluster does not know yet" }),
+    ungated: z.array(z.strictObject({ id: z.string(), why: z.string().optional() })).optional()
+      .meta({ description: "The servers and guests whose takeover no network gate shortens" }),
     lossy_paths: z.array(z.strictObject({
       node: z.string(),
       link: z.string(),

@@ -155,6 +155,8 @@ export const REASONS = {
   "ha.restarted-alone":
     "{id} is restarting on {node}, attempt {tries}: without a quorum, no other node can take " +
     "it over",
+  "ha.restarted-early":
+    "{id} is restarting on {node}, attempt {tries}: the silent node may still hold its disk",
   "ha.shut-down": "{id} has shut down or rebooted on {node}, and is started there again",
   "ha.restart-requested": "an administrator asked for a restart of {id} on {node}",
   "ha.reloaded": "an administrator has reloaded {id} on {node}",
@@ -186,6 +188,8 @@ export const REASONS = {
   "ha.node-failed": "{node} reported a failure: {why}",
   "ha.storage-proof": "{node} can no longer write: its key was removed from every disk",
   "ha.address-expired": "{node} has been silent for {ms} ms, so its kernel has removed the address",
+  "ha.gate-closed":
+    "{node} has been silent for {ms} ms, so its kernel drops the packets, and it confirms no write",
   "ha.replication-proof":
     "{node} has been silent for {ms} ms, and confirms no write once the other copy has left it",
   "ha.confirmed-dead": "an administrator confirmed that {node} is dead",

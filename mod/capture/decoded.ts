@@ -9,6 +9,7 @@ import { decodeEntry, encodeEntry, type Entry, MESSAGE } from "../config/wire/me
 import { CHECKS_FRAME } from "../ha/checks/wire.ts";
 import { USAGE } from "../ha/load/usage_wire.ts";
 import { NEWS, TRANSFER_NEWS } from "../ha/migration_wire.ts";
+import { GATES } from "../ha/gate/reports.ts";
 import { EXPIRING } from "../ha/node/expiring_addresses.ts";
 import { UPTIMES } from "../ha/node/uptimes.ts";
 import { RESTARTS } from "../ha/policy/restarts.ts";
@@ -42,6 +43,7 @@ export const LAYOUTS = {
   "ha-transfers": TRANSFER_NEWS as Schema<unknown>,
   "ha-expiring": EXPIRING as Schema<unknown>,
   "ha-uptimes": UPTIMES as Schema<unknown>,
+  "ha-gates": GATES as Schema<unknown>,
 } as const;
 export type Layout = keyof typeof LAYOUTS;
 
@@ -78,6 +80,7 @@ export const HA_LAYOUTS: Readonly<Record<number, Layout>> = {
   12: "ha-transfers",
   21: "ha-uptimes",
   90: "ha-expiring",
+  89: "ha-gates",
 };
 
 /**

@@ -10,6 +10,7 @@ import { LinuxCheckPort } from "../host/linux/checks/port.ts";
 import { LinuxFencePort } from "../host/linux/process/fence_agent.ts";
 import { Keeper } from "../host/linux/keeper/client.ts";
 import { readStat } from "../host/linux/process/proc.ts";
+import { LinuxGatePort } from "../host/linux/gate/port.ts";
 import { LinuxGuestPort } from "../host/linux/system/guest.ts";
 import { LinuxBootNotes } from "../host/linux/fs/boot_notes.ts";
 import type { FreeSpace } from "../host/linux/fs/free_space.ts";
@@ -78,6 +79,7 @@ export function linuxPorts(
     places,
     process,
     address,
+    gate: new LinuxGatePort(settings.run, () => keeper.needsGates = true),
     guest: new LinuxGuestPort(settings.run),
     inspection: new LinuxInspectionPort(settings.run),
     fence: new CheckedFencePort(new LinuxFencePort()),

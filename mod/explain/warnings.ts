@@ -62,6 +62,7 @@ import { noteGuestsOutsideHa, noteSoleOwners, warningsOfHost } from "./host_warn
 import { awaitedBy, awaitsStop, noteSlowStops, startsOf, startsUnderWay } from "./starts.ts";
 import { noteMissingBackups, warnOfBackups } from "./services/backup_warnings.ts";
 import { warnOfFileSystem } from "./services/file_system_warnings.ts";
+import { noteUngated } from "./services/gate_notes.ts";
 import { noteWaitingJobs } from "./services/job_warnings.ts";
 import { warnOfElectable } from "./services/removed_node.ts";
 import { awaitsProtect } from "./services/under_way.ts";
@@ -136,6 +137,7 @@ export function notesOf(status: StatusDocument): Note[] {
     ...notePlainDisks(status),
     ...noteGuestsOutsideHa(status),
     ...status.drive_notes ?? [],
+    ...noteUngated(status),
     ...ofDeath(status),
     ...ofLosses(status),
     ...(votes.expected === 2 && status.witness === undefined ? [pair] : []),

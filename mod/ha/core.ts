@@ -37,11 +37,14 @@ import type { HaEffect, HaEvent, HaOptions } from "./events.ts";
 import { HaFiles } from "./files/ha_files.ts";
 import type { FileFault } from "./files/last_good.ts";
 import type { Resource } from "./files/resources.ts";
+import { mayAwaitWriter } from "./gate/gate_fence.ts";
+import { GateReports, isGatesFrame } from "./gate/reports.ts";
 import { isAssignedAny, statusOn } from "./instances/entries.ts";
 import { ExpiringAddresses, isExpiringFrame } from "./node/expiring_addresses.ts";
 import { Guard } from "./node/lease.ts";
 import { Predecessor } from "./node/predecessor.ts";
 import { StatusReports } from "./node/reports.ts";
+import { UnguardedMarks } from "./node/unguarded_marks.ts";
 import { StandingRecord } from "./ownership/standing_record.ts";
 import { EmergencyStop } from "./pause/emergency_stop.ts";
 import { despiteCarrier } from "./readiness/carrier.ts";
@@ -114,7 +117,9 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   readonly #usages: Usages;
   readonly #checks: HealthChecks;
   readonly #readiness: ClusterReadiness;
+  readonly #marks = new UnguardedMarks();
   readonly #expiring: ExpiringAddresses;
+  readonly #gates: GateReports;
   readonly #recent = (node: NodeId) => this.#valid(this.#reports.recent(node));
   /**
    * The memory and CPU needs of each resource. Computed lazily, because few callers need them, and
@@ -130,6 +135,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #misnamed: ReadonlySet<string> = new Set();
   #quorate = false;
   #holdsStarts = false;
+  /** True while the gates have no deadline, because this node is a sole owner. */
+  #areGatesLifted = false;
   /** True if the nodes that hear from this node have more than half of the votes. */
   #heardByMajority = false;
   #roundAt: Instant;
@@ -215,8 +222,11 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#stop = this.#makeStop(hasSharedDisks);
     const surveyed = { files: this.#files, health, hasSharedDisks };
     this.#readiness = new ClusterReadiness(this.#context, surveyed);
-    this.#expiring = new ExpiringAddresses(this.#context, this.#files, health);
+    const evidence = { ...surveyed, marks: this.#marks };
+    this.#expiring = new ExpiringAddresses(this.#context, evidence);
+    this.#gates = new GateReports(this.#context, evidence);
     this.#knowledge = {
+      gates: this.#gates,
       readiness: this.#readiness,
       records: this.#files.records,
       survey: (node) => this.#readiness.surveyOf(node),
@@ -239,11 +249,16 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       retry: (id) => this.#retries.dueFor(id),
       steady: (id) => this.#board.isSteady(id),
     };
-    this.#fencing = new Fencing(this.#context, {
+    this.#fencing = this.#makeFencing();
+  }
+
+  #makeFencing(): Fencing {
+    return new Fencing(this.#context, {
       files: this.#files,
       manages: () => this.#quorate && !this.#reports.leaving && this.#manager.isDc,
       awaited: () => this.#manager.awaited,
-      ...{ health, words: this.#knowledge.words },
+      health: this.#knowledge.health,
+      words: this.#knowledge.words,
     });
   }
 
@@ -332,7 +347,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (event.kind === "probed" || event.kind === "links-changed") return true;
     if (event.kind === "frame" && isChecksFrame(event.bytes)) return true;
     if (event.kind === "frame") {
-      if (isExpiringFrame(event.bytes)) return true;
+      if (isExpiringFrame(event.bytes) || isGatesFrame(event.bytes)) return true;
       if (this.#restarts.repeats(event.from, event.bytes)) return true;
       return isUsage(event.bytes) || this.#reports.repeats(event.from, event.bytes);
     }
@@ -374,7 +389,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
    * of their usage, so at least once a minute.
    */
   get revision(): number {
-    return this.#rest.revision + this.#usages.revision + this.#expiring.revision;
+    return this.#rest.revision + this.#usages.revision + this.#expiring.revision +
+      this.#gates.revision;
   }
 
   /**
@@ -409,6 +425,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     // The first steps of a daemon precede the tree, and with it the mark.
     if (this.#agent.ready) this.#soleOwner.tend(isConfirmed);
     const isSoleOwner = this.#soleOwner.hasRight;
+    if (this.#areGatesLifted && !isSoleOwner && this.#lease.held) this.#passLeaseOn();
     this.#restart.tend({ isFresh: this.#isFresh, isQuorate: this.#quorate, isSoleOwner, isEmpty });
     if (!this.#retries.isIdle) this.#retries.tend(this.#files, this.#gate());
     if (this.#restarts.forgive(() => this.#evidence())) this.#rest.onChange(now);
@@ -640,6 +657,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
       case "expiring":
         this.#agent.onRenewed(event.ids);
         return this.#expiring.onOwn(event.ids);
+      case "gates":
+        return this.#gates.onOwn(event.gates);
       case "suspected":
         return this.#agent.monitorNow(event.id);
       case "watchdog":
@@ -732,7 +751,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
         return;
       case "config.applied":
         this.#files.apply(fact, this.#context.now);
-        this.#expiring.onApplied(fact.whole);
+        this.#marks.onApplied(this.#files, fact.whole);
+        this.#gates.onApplied();
         if (idle) return;
         this.#stop.pause.onApplied(fact.whole);
         this.#readiness.onApplied(fact);
@@ -843,6 +863,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
   #onFrame(from: NodeId, bytes: Uint8Array): void {
     if (isChecksFrame(bytes)) return this.#checks.onFrame(from, bytes);
     if (isExpiringFrame(bytes)) return this.#expiring.onFrame(from, bytes);
+    if (isGatesFrame(bytes)) return this.#gates.onFrame(from, bytes);
     if (this.#usages.onFrame(from, bytes)) return;
     if (this.#restarts.onFrame(from, bytes)) return;
     if (this.#readiness.onFrame(from, bytes)) return;
@@ -872,10 +893,17 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     if (wasHeard && !majority) this.#context.say("lease held", because);
   }
 
+  #passLeaseOn(): void {
+    const { until } = this.#lease;
+    const keeps = addressesExpire(this.#context.timing) ? null : { keepsAddresses: true } as const;
+    this.#areGatesLifted = this.#soleOwner.hasRight && this.#gates.isUsed;
+    const lifts = this.#areGatesLifted ? { liftsGates: true } as const : null;
+    this.#context.do({ kind: "guard-until", until, ...keeps, ...lifts });
+  }
+
   #tellHeld(): Reason {
     const { until, provenAt } = this.#lease;
-    const keeps = addressesExpire(this.#context.timing) ? null : { keepsAddresses: true } as const;
-    this.#context.do({ kind: "guard-until", until, ...keeps });
+    this.#passLeaseOn();
     const alone = this.#soleOwner.hasRight ? "ha.guard-sole-owner" : "ha.guard-half";
     const why = this.#heardByMajority ? "ha.guard-held" : alone;
     const because = reason(why, { ms: Math.round(this.#context.now - provenAt) });
@@ -986,6 +1014,8 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     return {
       start: (fresh && may && this.#predecessor.hasEnded(this.#heardByMajority)) || continues,
       alone,
+      mayHaveLostGated: !this.#isUpToDate && !this.isSoleOwner,
+      mayAwaitWriter: (id: ResourceId) => mayAwaitWriter(this.#files, id),
       lacksManager: () => this.isSoleOwner && this.#position?.writable === false,
       stop: (fresh && self !== undefined && self.state !== "fence") || continues,
       drain: this.#departure.draining && this.#agent.ready,
@@ -1016,6 +1046,7 @@ export class HaCore implements Core<HaEvent, HaEffect> {
     this.#handOver();
     this.#readiness.round();
     this.#expiring.send();
+    this.#gates.send();
     this.#reports.report(true);
   }
 

@@ -25,6 +25,7 @@ import type {
   MigrationTarget,
   TransferOrder,
 } from "./agents/migration.ts";
+import type { GateState } from "./gate/gate_driver.ts";
 import type { PauseEffect, PauseEvent } from "./pause/pause_driver.ts";
 import type { Finding, Subject } from "./readiness/inspection.ts";
 
@@ -84,6 +85,8 @@ export type HaEvent =
   | { readonly kind: "forced-stop"; readonly id: ResourceId; readonly why: string }
   /** The addresses on this host that expire with the lease have changed. */
   | { readonly kind: "expiring"; readonly ids: readonly ResourceId[] }
+  /** What is known about the network gates on this host has changed. */
+  | { readonly kind: "gates"; readonly gates: readonly GateState[] }
   /** A resource may have ended; only its monitor can tell. */
   | { readonly kind: "suspected"; readonly id: ResourceId }
   /**
@@ -221,9 +224,15 @@ export type HaEffect =
   | { readonly kind: "kill-all"; readonly tag: number }
   /**
    * Tells the keeper process to kill all resources at `until`, unless it is given a later time
-   * before then. The kernel then removes the addresses too, unless `keepsAddresses` is set.
+   * before then. The kernel then removes the addresses too, unless `keepsAddresses` is set, and
+   * closes the network gates, unless `liftsGates` is.
    */
-  | { readonly kind: "guard-until"; readonly until: Instant; readonly keepsAddresses?: true }
+  | {
+    readonly kind: "guard-until";
+    readonly until: Instant;
+    readonly keepsAddresses?: true;
+    readonly liftsGates?: true;
+  }
   /** Writes or removes the boot note of a sole owner, before any later effect. */
   | { readonly kind: "note-sole-owner"; readonly hasRight: boolean }
   /** Does the same for the note about the lease's tenure; null removes it. */

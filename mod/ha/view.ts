@@ -22,6 +22,7 @@ import type { MisnamedFile } from "./files/misnamed.ts";
 import type { Duty } from "./node/lease_suspension.ts";
 import type { Guard } from "./node/lease.ts";
 import type { Mode } from "./files/mode.ts";
+import { listUngated, type UngatedResource } from "./gate/view.ts";
 import { kindOfAction } from "./kinds.ts";
 import type { OwnFence } from "./manager/death.ts";
 import { ownFenceOf } from "./manager/own_fences.ts";
@@ -94,6 +95,8 @@ export interface HaView {
   readonly verdicts: (surroundings: Surroundings) => (id: ResourceId) => Verdict;
   /** Returns the resources that wait for a silent node, but only for a fence of their own. */
   readonly ownFences: (node: NodeId) => readonly (OwnFence & { readonly id: ResourceId })[];
+  /** Returns the servers and guests whose takeover a network gate does not shorten. */
+  readonly listUngated: () => readonly UngatedResource[];
   /** Returns where clients find a resource, such as its address; null if its kind does not say. */
   readonly endpoint: (id: ResourceId) => string | null;
   /** Returns the names of the replicated disks that a resource writes to. */
@@ -191,6 +194,7 @@ export function viewOf(parts: HaViewParts): HaView {
         restartsOf: parts.restarts.of,
       }),
     ownFences: (node) => waitingFences(files, node, parts.situation),
+    listUngated: () => listUngated(definitions.resources.values(), parts.situation),
     endpoint(id) {
       const action = definitions.resources.get(id)?.action;
       return action === undefined ? null : kindOfAction(action).endpoint?.(action) ?? null;

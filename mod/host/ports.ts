@@ -11,6 +11,7 @@ import type { CheckPort } from "./check_port.ts";
 import type { DatabasePort } from "./database_port.ts";
 import type { DiskPort } from "./disk_port.ts";
 import type { FencePort } from "./fence_port.ts";
+import type { GatePort } from "./gate_port.ts";
 import type { GuestPort } from "./guest_port.ts";
 import type { InspectionPort } from "./inspection_port.ts";
 import type { ResourceId } from "../base/id.ts";
@@ -83,6 +84,7 @@ export type {
   FusePort,
   FuseSession,
 } from "./fuse_port.ts";
+export type { GateCoverage, GateLinks, GatePort, NetworkGate } from "./gate_port.ts";
 export type { GuestPort } from "./guest_port.ts";
 export type { DeadEnd, FileFacts, InspectionPort, ReachTarget } from "./inspection_port.ts";
 export type {
@@ -237,6 +239,7 @@ export interface Ports {
   readonly watchdog: WatchdogPort;
   readonly process: ProcessPort;
   readonly address: AddressPort;
+  readonly gate?: GatePort | undefined;
   readonly guest: GuestPort;
   readonly inspection: InspectionPort;
   readonly fence: FencePort;

@@ -173,6 +173,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(driveFaults.length > 0 && { drive_faults: driveFaults }),
     ...(driveNotes.length > 0 && { drive_notes: driveNotes }),
     ...(replicas.length > 0 && { replicas }),
+    ...ungatedResources(source),
     ...lossyPaths(source),
     ...lowSpace(source),
   };
@@ -342,6 +343,11 @@ function lowSpace({ spec, self, board }: StatusSource): Pick<Overview, "low_spac
     return id !== self && state === "online" && vitals?.lowSpace === true;
   });
   return found.length === 0 ? {} : { low_space: found.map(({ name }) => name) };
+}
+
+function ungatedResources({ node }: StatusSource): Pick<StatusDocument, "ungated"> {
+  const ungated = node.ha.view().listUngated();
+  return ungated.length === 0 ? {} : { ungated };
 }
 
 /** Links that lose many heartbeats; the field is absent if there are none. */

@@ -161,6 +161,10 @@ export interface StatusDocument extends BackupOverview {
   readonly drive_faults?: readonly DriveFault[] | undefined;
   /** Why such drives are slower than they could be; absent if none is. */
   readonly drive_notes?: readonly DriveFault[] | undefined;
+  /** The servers and guests that wait for a watchdog; without `why`, they have no network gate. */
+  readonly ungated?:
+    | readonly { readonly id: string; readonly why?: string | undefined }[]
+    | undefined;
   /** The copies that Proxmox VE's replication has made; absent if there are none. */
   readonly replicas?: readonly ReplicaStatus[] | undefined;
   readonly ha: HaModeStatus;

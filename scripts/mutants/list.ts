@@ -8,6 +8,7 @@ import { type Mutant, PAIR, THREE } from "./mutant.ts";
 import { DISK_MUTANTS } from "./reservations.ts";
 import { ADOPTION_MUTANTS } from "./ha/adoption.ts";
 import { ADDRESS_MUTANTS } from "./ha/addresses.ts";
+import { GATE_MUTANTS } from "./ha/gate.ts";
 import { CHECK_MUTANTS } from "./ha/checks.ts";
 import { SOLE_NODE_MUTANTS } from "./ha/sole_owner.ts";
 import { CLONE_MUTANTS } from "./clones.ts";
@@ -316,6 +317,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ADOPTION_MUTANTS,
   ...CHECK_MUTANTS,
   ...ADDRESS_MUTANTS,
+  ...GATE_MUTANTS,
   ...HA_FILE_MUTANTS,
   ...GUEST_MUTANTS,
   ...INTEGRITY_MUTANTS,

@@ -1,7 +1,7 @@
 /** How the death of a silent node can be proven. @module */
 
 /** The proofs that come from a fence of one resource, and say nothing about the rest of its node. */
-export const OWN_PROOFS = ["expiry", "replication"] as const;
+export const OWN_PROOFS = ["expiry", "replication", "gate"] as const;
 export type OwnProof = typeof OWN_PROOFS[number];
 
 /** The proof of a node's death. `mod/ha/DESIGN.md` says which proof covers which failure. */

@@ -39,6 +39,8 @@ export interface StaticNetwork {
 /** A boot on the network of the host's interface `parent`. */
 export interface ServerStart extends ServerBoot {
   readonly parent: string;
+  /** The program of its network gate, and whether the start fails without it. */
+  readonly gate?: { readonly program: number; readonly isRequired: boolean } | undefined;
 }
 
 /** The host's interfaces that connect a server; see `host/linux/server/run/network.ts`. */

@@ -268,6 +268,21 @@ export const HA: Explanations = {
     "a shutdown from inside the guest, a reboot, the rollback of a snapshot, or a container's crash",
     "to keep the guest off, run pentad ha stop ID",
   ],
+  "ha.restarted-early": [
+    "a start after a takeover has failed, and is repeated until the silent node is back or dead",
+    "its network gate has silenced the old instance, but that may still hold the replicated disk",
+    RETURN,
+  ],
+  "ha.no-gate": [
+    "a server or a guest on replicated disks waits for its host's watchdog before it is taken over",
+    "it has no network gate, which would silence it as soon as its host's lease has ended",
+    "run pentad ha set ID --network-gate 1; --network-gate 0 keeps the wait, and ends this note",
+  ],
+  "ha.gate-unused": [
+    "a server or a guest is to have a network gate, but a takeover still waits for the watchdog",
+    "it has a way out that the gate does not close, or its host or another member cannot have gates",
+    "remove the cause that pentad status names, or run pentad ha set ID --network-gate 0",
+  ],
   "ha.restarted-alone": [
     "the resource failed and is being restarted here, because there is no quorum to move it",
     "a crash or a failed check, while other nodes are missing",
@@ -380,6 +395,11 @@ export const HA: Explanations = {
   "ha.address-expired": [
     "the node's lease is over, and so is the lifetime of its address, which may start elsewhere",
     "the node was silent, and its kernel removes an address whose lifetime is not renewed",
+    RETURN,
+  ],
+  "ha.gate-closed": [
+    "the node's lease is over, and a server or a guest behind a network gate may start elsewhere",
+    "the node was silent, and its kernel drops the packets of such a resource from the end of the lease",
     RETURN,
   ],
   "ha.replication-proof": [

@@ -123,6 +123,8 @@ export interface VmAction {
    * until its RAM had been transferred.
    */
   readonly received?: true;
+  /** How the definition with which it was started lets it act past a gate; null if it does not. */
+  readonly exit?: string | null;
   /** Names of the virtual machine's replicated disks, set when it is started. */
   readonly disks?: readonly string[];
 }

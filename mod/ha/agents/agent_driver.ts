@@ -5,6 +5,8 @@ import type { Instant, Millis } from "../../base/time.ts";
 import type {
   AddressPort,
   ClockPort,
+  GateLinks,
+  GatePort,
   GuestPort,
   Held,
   ProcessHealth,
@@ -22,6 +24,7 @@ export const GRACE_MS: Millis = 10_000;
 export interface DriverPorts {
   readonly process: ProcessPort;
   readonly address: AddressPort;
+  readonly gate?: GatePort | undefined;
   readonly guest: GuestPort;
   readonly clock: ClockPort;
   /** Derives the key of a live migration from the cluster's key; both nodes get the same one. */
@@ -47,6 +50,25 @@ export interface StartSpec<Of extends Action = Action> {
   readonly isMove?: true;
   /** Present if the resource belongs to a service that `pentad protect` has set up. */
   readonly service?: MonitoredService;
+  /** Whether it is to have a network gate; absent if that is to stay as it is. */
+  readonly hasGate?: boolean | undefined;
+}
+
+/** The gate that each link of a starting resource must get before it is connected. */
+export interface StartingGate {
+  /** The number by which another process attaches it. */
+  readonly program: number;
+  /** True if the start must fail without it, because the manager may count on it already. */
+  readonly isRequired: boolean;
+  /** Attaches it to the links that exist. Returns null, or why the start must fail. */
+  readonly cover: () => string | null;
+}
+
+/** What the gate of a resource needs from its kind's driver; see `gate/DESIGN.md`. */
+export interface GatedKind<Of extends Action = Action> {
+  listLinks(spec: StartSpec<Of>): GateLinks;
+  /** Returns how the running resource could act past its gate; null if it cannot. */
+  findExit(spec: StartSpec<Of>): string | null;
 }
 
 /** A start that was requested, and may still be cancelled. */
@@ -56,6 +78,7 @@ export interface Starting<Of extends Action = Action> extends StartSpec<Of> {
    * then not be started, because the HA core no longer tracks it and would never stop it.
    */
   readonly calledOff: () => boolean;
+  readonly gate?: StartingGate | undefined;
 }
 
 /** A resource to stop or monitor; `action` holds the settings that it was started with. */
@@ -131,6 +154,8 @@ export interface KindDriver<Of extends Action = Action> {
   release?(spec: StopSpec<Of>, done: Done): void;
   /** Present for a kind that the kernel takes away when the lease has ended. */
   readonly expiry?: ExpiryDriver;
+  /** Present for a kind that can have a network gate. */
+  readonly gated?: GatedKind<Of>;
   /** Called just before all resources of this node are killed, or paused if they are `spared`. */
   onKilled?(spared: readonly ResourceId[]): void;
   /** Called under a new lease, just before a paused resource is thawed. */

@@ -102,6 +102,18 @@ export const INSTANCES: Property = {
   },
 };
 
+/** The property `network_gate`, for whole servers and guests. */
+export const NETWORK_GATE: Property = {
+  type: "switch",
+  description: "server, vm, ct: 1: its host's kernel drops its packets once the lease has ended, " +
+    "so a takeover need not wait for the watchdog; default 0",
+  option: {
+    flags: "--network-gate <0|1>",
+    help: "server, vm, ct: 1: silence it when the lease ends, which shortens a takeover",
+    before: "monitor_interval",
+  },
+};
+
 /** A number of attempts to start or to move a resource, as in Proxmox VE. */
 const TRIES = { type: "integer", min: 0, max: 100 } as const;
 const SECONDS = { type: "integer", min: 1, max: 86_400 } as const;

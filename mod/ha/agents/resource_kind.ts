@@ -76,6 +76,8 @@ export interface ResourceKind<Of extends Action = Action> {
   provides?(action: Of): readonly string[] | "unknown";
   /** The names of the replicated disks that it writes to. */
   disks?(action: Of): readonly string[];
+  /** For a kind that can have a network gate: how its definition lets it act past that, if it does. */
+  findExit?(action: Of): string | null;
   /** What must be frozen to pause it. Without a target, its whole service is killed instead. */
   freezeTarget?(action: Of, id: ResourceId): FreezeTarget | null;
   /** Creates this node's driver. Only `node/action_driver.ts` calls this, never a core. */

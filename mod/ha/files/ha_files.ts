@@ -6,7 +6,7 @@
  * @module
  */
 import { type Padding, PADDING_FILE, parsePadding } from "../../base/padding.ts";
-import { COMMANDS_FILE, PROTECTED_FILE } from "../../base/tree_paths.ts";
+import { COMMANDS_FILE, PROTECTED_FILE, RESOURCES_FILE } from "../../base/tree_paths.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
 import { type ClusterSpec, memberOf, nameOf } from "../../base/cluster/cluster.ts";
 import { NODE_ID_MAX, type NodeId, nodeId, type ResourceId } from "../../base/id.ts";
@@ -63,6 +63,8 @@ export class HaFiles {
   index = 0;
   /** The definitions of resources, rules and groups. */
   readonly sections = new SectionFiles();
+  /** Version of `ha/resources.cfg`; 0 if there is no such file. */
+  resourcesVersion = 0;
   datacenter: Datacenter = readDatacenter("");
   #padding: Padding = "auto";
   /** The nodes that have reported running on battery, keyed by name. */
@@ -219,6 +221,7 @@ export class HaFiles {
   #clear(): void {
     this.power = new Map();
     this.sections.clear();
+    this.resourcesVersion = 0;
     this.machines.clear();
     this.locks.clear();
     this.records.clear();
@@ -240,6 +243,7 @@ export class HaFiles {
   }
 
   #one({ path, kind, version, data, writer }: Change): void {
+    if (path === RESOURCES_FILE) this.resourcesVersion = kind === "file" ? version : 0;
     if (isSectionPath(path)) {
       return this.sections.note(path, kind === "file" ? data : null, version);
     }

@@ -76,6 +76,8 @@ export interface Resource extends PolicySettings {
    * disks, or to the replicated disk that the resource runs on.
    */
   readonly recoverOn: "death" | "storage";
+  /** Whether a server or a guest is to have a network gate; absent if the definition does not say. */
+  readonly hasGate?: boolean;
   /**
    * What happens if the resource cannot be stopped: its node is fenced, or the resource stays
    * there.
@@ -271,9 +273,22 @@ function readOne(section: Section, doubt: (why: string) => void): Resource | str
     failback: failback ?? true,
     ...(instances > 1 && { instances }),
     ...readPolicy(properties, doubt),
+    ...readGate(action, properties, doubt),
     ...{ size: readGivenSize(properties, doubt), autoRebalance, ...(former && { former }) },
     ...numbersOf({ properties, timeouts: kindOfAction(action).timeouts, doubt }),
   };
+}
+
+function readGate(
+  action: Action,
+  properties: ReadonlyMap<string, string>,
+  doubt: (why: string) => void,
+): Pick<Resource, "hasGate"> {
+  const written = properties.get("network_gate");
+  if (written === undefined || kindOfAction(action).findExit === undefined) return {};
+  const hasGate = switchOf(written);
+  if (hasGate === null) doubt(`network_gate "${written}" is neither 0 nor 1`);
+  return { hasGate: hasGate ?? false };
 }
 
 /** All numeric settings of a resource. */

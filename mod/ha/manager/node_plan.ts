@@ -213,6 +213,7 @@ const PROOF_REASON: Readonly<Record<DeathProof, ReasonCode>> = {
   confirmed: "ha.confirmed-dead",
   expiry: "ha.address-expired",
   replication: "ha.replication-proof",
+  gate: "ha.gate-closed",
 };
 
 /** Returns why a node counts as dead. */

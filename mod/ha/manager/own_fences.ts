@@ -7,6 +7,7 @@
  */
 import type { NodeId, ResourceId } from "../../base/id.ts";
 import { hasPadding, hasShortWatchdog, waitMsOf } from "../../base/padding.ts";
+import { findGateFence } from "../gate/gate_fence.ts";
 import { entriesOf } from "../instances/entries.ts";
 import type { Following } from "../rules/following.ts";
 import type { OwnFence } from "./death.ts";
@@ -17,7 +18,13 @@ import { databaseFenceOf, diskFenceOf } from "./replication_fences.ts";
 type FenceCase = (situation: Situation, node: NodeId, id: ResourceId) => OwnFence | null;
 
 /** The first that applies counts, so the slowest is last. */
-const CASES: readonly FenceCase[] = [expiryOf, databaseFenceOf, diskFenceOf, findWatchdogFence];
+const CASES: readonly FenceCase[] = [
+  expiryOf,
+  databaseFenceOf,
+  diskFenceOf,
+  findGateFence,
+  findWatchdogFence,
+];
 
 /** The kernel removes an address whose lifetime is not renewed. */
 function expiryOf(situation: Situation, node: NodeId, id: ResourceId): OwnFence | null {

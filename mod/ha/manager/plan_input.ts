@@ -18,6 +18,7 @@ import type { Definitions } from "../files/resources.ts";
 import type { RuleBook } from "../rules/lookup.ts";
 import type { MigrationNews } from "../migration_wire.ts";
 import type { ManagerStatus } from "../files/manager_status.ts";
+import type { GateEvidence } from "../gate/reports.ts";
 import type { DataRecords } from "../readiness/data_records.ts";
 import type { Survey } from "../readiness/exchange.ts";
 import type { ReadinessFacts } from "../readiness/obstacle.ts";
@@ -126,6 +127,8 @@ export interface Situation {
   readonly instanceAge?: (id: ResourceId, node: NodeId) => Millis;
   /** True if the node's last incarnation has said that the address expires with its lease. */
   readonly expires?: (node: NodeId, id: ResourceId) => boolean;
+  /** What the nodes have reported about their network gates. */
+  readonly gates?: GateEvidence;
   words(node: NodeId): Words | null;
   /**
    * When the node's fence devices were queried and reported it powered off; null if they have not

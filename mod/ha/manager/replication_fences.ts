@@ -61,7 +61,8 @@ export function diskFenceOf(situation: Situation, node: NodeId, id: ResourceId):
   return { proof: "replication", silenceMs: situation.timing.addressGoneMs };
 }
 
-function hasOtherCopy(
+/** True if a disk's record lets no write on `node` complete without another current copy. */
+export function hasOtherCopy(
   { nodes, current, faults, isNew, sole }: ReplicatedDisk,
   node: string,
 ): boolean {
@@ -71,7 +72,7 @@ function hasOtherCopy(
 }
 
 /** Returns the disks that are writable on a node before this resource can run there. */
-function disksBefore({ rules, definitions }: Situation, id: ResourceId): readonly string[] {
+export function disksBefore({ rules, definitions }: Situation, id: ResourceId): readonly string[] {
   const group = rules.group(id);
   const chain = new Set([id]);
   for (const each of chain) {

@@ -26,6 +26,7 @@ import type { Arrival } from "../agents/migration.ts";
 import type { Failure } from "../agents/ocf/ocf.ts";
 import { noReload } from "../agents/reload.ts";
 import type { HaEffect, HaEvent } from "../events.ts";
+import { GateDriver } from "../gate/gate_driver.ts";
 import { isGuest, kindOf, KINDS } from "../kinds.ts";
 import { JobRuns } from "../ownership/job_runs.ts";
 import { StandingDriver } from "../ownership/standing_driver.ts";
@@ -84,6 +85,7 @@ export class ActionDriver {
   /** Also stops resources of which nothing was recorded, because they have only processes. */
   readonly #exec: ExecDriver;
   readonly #jobs: JobRuns;
+  readonly #gates: GateDriver;
   readonly #pause: PauseDriver;
   readonly #inspector: InspectorDriver;
   readonly #standing: StandingDriver | undefined;
@@ -110,7 +112,9 @@ export class ActionDriver {
     this.#standing = standingStep && new StandingDriver(ports.process, standingStep);
     this.#exec = this.#drivers.get("exec") as ExecDriver;
     this.#jobs = new JobRuns(ports.process);
+    this.#gates = new GateDriver(ports, (gates) => feed({ kind: "gates", gates }));
     this.#pause = new PauseDriver({
+      onResume: (id) => this.#gates.resume(id),
       processes: ports.process,
       drivers: this.#drivers,
       feed,
@@ -144,17 +148,17 @@ export class ActionDriver {
         return this.#prepareStop(effect.id, effect.tag);
       case "start": {
         const driver = this.#of(effect.spec.action);
-        return this.#unlessKilled(effect, (spec, done) => driver.start(spec, done));
+        return this.#behindGate(effect, (spec, done) => driver.start(spec, done));
       }
       case "receive": {
         const { on } = effect;
-        return this.#unlessKilled(
+        return this.#behindGate(
           effect,
           (spec, done) => this.#moverOf(spec.id).receive(spec, on, done),
         );
       }
       case "resume":
-        return this.#unlessKilled(
+        return this.#behindGate(
           effect,
           (spec, done) => this.#moverOf(spec.id).resume(spec, done),
         );
@@ -209,6 +213,7 @@ export class ActionDriver {
 
   #callOff(spared: readonly ResourceId[]): void {
     this.#kills++;
+    this.#gates.onKilled();
     for (const driver of this.#drivers.values()) driver.onKilled?.(spared);
   }
 
@@ -219,7 +224,36 @@ export class ActionDriver {
     const { action: defined } = effect.spec;
     const action = readNote(this.#ports.process.note(effect.spec.id) ?? "")?.action ?? defined;
     const tell = (health: ProcessHealth) => this.#feed({ kind: "monitored", tag, health });
+    const closed = this.#reviewGate(effect.spec);
+    if (closed !== null) return tell(closed);
     this.#of(action).monitor({ ...effect.spec, action, defined }, tell);
+  }
+
+  /** Like {@link ActionDriver.#unlessKilled}, for work that may create the resource's links. */
+  #behindGate(
+    effect: { readonly spec: StartSpec; readonly tag: number },
+    work: (spec: Starting, done: Ending) => void,
+  ): void {
+    const { gated } = this.#of(effect.spec.action);
+    if (gated === undefined) return this.#unlessKilled(effect, work);
+    this.#unlessKilled(effect, (spec, done) => {
+      const gate = this.#gates.begin(spec, gated);
+      if (typeof gate === "string") return done(once(gate));
+      work({ ...spec, gate }, (failure, arrival) => {
+        // The definition may have changed during the start, so this creates and opens nothing.
+        if (failure === null && !spec.calledOff()) {
+          this.#reviewGate({ ...spec, hasGate: undefined });
+        }
+        done(failure, arrival);
+      });
+    });
+  }
+
+  #reviewGate(spec: StartSpec): ProcessHealth | null {
+    const { gated } = this.#of(spec.action);
+    if (gated === undefined) return null;
+    const { action } = readNote(this.#ports.process.note(spec.id) ?? "") ?? spec;
+    return this.#gates.review({ ...spec, action }, gated);
   }
 
   /** An agent's reload may start the service, so a stop must wait for it, and a kill cancel it. */
@@ -252,7 +286,9 @@ export class ActionDriver {
     this.#preparations.delete(id);
   }
 
-  #guard({ until, keepsAddresses }: Extract<HaEffect, { readonly kind: "guard-until" }>): void {
+  #guard(effect: Extract<HaEffect, { readonly kind: "guard-until" }>): void {
+    const { until, keepsAddresses, liftsGates } = effect;
+    this.#gates.follow(liftsGates ? NEVER : until);
     this.#ports.process.guardUntil(until);
     for (const { expiry } of this.#drivers.values()) expiry?.follow(keepsAddresses ? NEVER : until);
   }
@@ -308,7 +344,12 @@ export class ActionDriver {
 
   #stopAfterJobs(effect: Stop): void {
     const { id, tag } = effect;
-    this.#inLane(id, tag, (done) => this.#jobs.endBefore(id, () => this.#stop(effect, done), done));
+    const stop = (done: Done) =>
+      this.#stop(effect, (failure) => {
+        if (failure === null) this.#gates.end(id, effect.release === true);
+        done(failure);
+      });
+    this.#inLane(id, tag, (done) => this.#jobs.endBefore(id, () => stop(done), done));
   }
 
   #transfer(effect: Extract<HaEffect, { readonly kind: "transfer" }>): void {

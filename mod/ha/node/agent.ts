@@ -104,6 +104,10 @@ export interface Permit {
    * the scope of the failure.
    */
   readonly alone: boolean;
+  /** True if a resource with a gate may have been taken over before this daemon had a lease. */
+  readonly mayHaveLostGated?: boolean;
+  /** Tells whether the resource's disk may still be held by the node from which it was taken. */
+  readonly mayAwaitWriter?: (id: ResourceId) => boolean;
   /** Tells whether this is a sole owner that cannot commit, and so is about to be {@link alone}. */
   readonly lacksManager?: () => boolean;
   /**
@@ -178,6 +182,7 @@ export class Agent {
    * {@link Permit.lacksManager}.
    */
   #isAlone = (): boolean => false;
+  #mayAwaitWriter: Permit["mayAwaitWriter"];
 
   constructor(context: HaContext, checks: OwnChecks, restarts: Restarts) {
     this.#context = context;
@@ -652,6 +657,7 @@ export class Agent {
     this.#holds = permit.hold;
     this.#mayStart = permit.start;
     this.#isAlone = () => permit.alone || permit.lacksManager?.() === true;
+    this.#mayAwaitWriter = permit.mayAwaitWriter;
     this.#services = permit.protectedResources;
     this.#hooks.tend(permit.definitions, permit.stop);
     const { services } = permit.status;
@@ -831,6 +837,7 @@ export class Agent {
       if (!permit.start && !local?.ranHere) continue;
       const resource = definitions.resources.get(id);
       if (resource?.wanted !== "started") continue;
+      if (!permit.start && resource.hasGate && permit.mayHaveLostGated) continue;
       const held = this.#order.startsAfter(view, resource);
       hasHeld ||= held !== null && local?.held === null;
       if (held !== null) this.#wait(id, held);
@@ -871,7 +878,7 @@ export class Agent {
   }
 
   #specOf(
-    { id, action, startTimeoutMs: timeoutMs, former }: Resource,
+    { id, action, startTimeoutMs: timeoutMs, former, hasGate }: Resource,
     machines: Machines,
   ): StartSpec {
     const node = this.#context.name(this.#context.self);
@@ -880,6 +887,7 @@ export class Agent {
     return {
       ...{ id, action: machines.complete(action), timeoutMs, node },
       ...(former && { former }),
+      ...(hasGate && { hasGate }),
       ...(action.kind === "systemd" && service?.units?.includes(action.unit) && { service }),
       ...(action.kind === "server" && service?.server && { service }),
       ...(sum !== null && { sum }),
@@ -939,7 +947,8 @@ export class Agent {
     const isLoop = mayRestart && resource !== undefined && isCrashLoop(local.crashes, resource);
     this.#restarts.onFailure(local.id, local.isUp ? resource : undefined);
     if (isLoop) this.#sayLoop(local);
-    const again = (mayRestart && !isLoop) || this.#isAlone();
+    const isEarly = !local.isUp && scope === "once" && this.#mayAwaitWriter?.(local.id) === true;
+    const again = (mayRestart && !isLoop) || isEarly || this.#isAlone();
     if (!again && resource !== undefined) this.#restarts.onGivenUp(resource);
     local.state = "stopping";
     local.then = again ? "waiting" : scope === "everywhere" ? "invalid" : "failed";
@@ -951,7 +960,11 @@ export class Agent {
     if (!again) return;
     const { id, tries } = local;
     const node = this.#context.name(this.#context.self);
-    const code = mayRestart ? "ha.restarted" : "ha.restarted-alone";
+    const code = mayRestart
+      ? "ha.restarted"
+      : isEarly
+      ? "ha.restarted-early"
+      : "ha.restarted-alone";
     this.#context.say(`${spoken(id)} is restarting`, reason(code, { id, node, tries, max }));
   }
 
@@ -991,6 +1004,10 @@ export class Agent {
       intervalMs,
       ...(permit.hold && { isReadOnly: true }),
     };
+    // A gate may appear or go only under decisions that would allow a start.
+    if (kindOf(local.id)?.findExit) {
+      spec.hasGate = permit.start ? resource.hasGate === true : undefined;
+    }
     // Somebody else is migrating the guest. Its new node adopts it once it has ended here.
     if (this.#transfers !== null && hasLeft(spec)) {
       local.monitorAt = after(now, this.#context.timing.haRoundMs);

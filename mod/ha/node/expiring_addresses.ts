@@ -10,6 +10,7 @@ import type { MemberHealth } from "../../streams.ts";
 import { EXPIRING_MAX } from "../agents/ip/lifetimes.ts";
 import type { HaContext } from "../context.ts";
 import type { HaFiles } from "../files/ha_files.ts";
+import type { EvidenceParts, UnguardedMarks } from "./unguarded_marks.ts";
 
 /** The first byte of the frame. Versions that do not know it drop the frame. */
 const VERSION = 90;
@@ -39,13 +40,13 @@ export class ExpiringAddresses {
   readonly #files: HaFiles;
   readonly #health: (node: NodeId) => MemberHealth | null;
   readonly #lists = new Map<NodeId, Listed>();
-  /** For each node, the oldest version of the status under which its list counts. */
-  readonly #oldest = new Map<NodeId, number>();
+  readonly #marks: UnguardedMarks;
   #own: readonly ResourceId[] = [];
   /** Rises whenever the evidence may have changed. */
   revision = 0;
 
-  constructor(context: HaContext, files: HaFiles, health: (node: NodeId) => MemberHealth | null) {
+  constructor(context: HaContext, { files, marks, health }: EvidenceParts) {
+    this.#marks = marks;
     this.#context = context;
     this.#files = files;
     this.#health = health;
@@ -81,21 +82,9 @@ export class ExpiringAddresses {
     if (listed !== null) this.#keep(from, listed);
   }
 
-  /**
-   * Called when changes of the tree have been applied. A node's addresses may be permanent while it
-   * is marked `unguarded`, and if the `whole` tree was loaded, this node may have missed a mark.
-   */
-  onApplied(whole: boolean): void {
-    const { status, statusVersion } = this.#files;
-    for (const [node, { unguarded }] of status.nodes) {
-      if (unguarded) this.#oldest.set(node, statusVersion + 1);
-      else if (whole) this.#oldest.set(node, statusVersion);
-    }
-  }
-
   #current(node: NodeId): Listed | null {
     const listed = this.#lists.get(node);
-    return listed !== undefined && listed.status >= (this.#oldest.get(node) ?? 0) ? listed : null;
+    return listed !== undefined && this.#marks.precede(node, listed.status) ? listed : null;
   }
 
   #keep(node: NodeId, listed: Listed): void {

@@ -130,8 +130,8 @@ export class Restart {
     const { lease, arming } = this.#parts;
     const until = after(this.#context.now, RESTART_MS);
     lease.prolong(until);
-    // The next daemon may be of a version that renews no lifetimes.
-    this.#context.do({ kind: "guard-until", until, keepsAddresses: true });
+    // The next daemon may be of a version that renews neither lifetimes nor gates.
+    this.#context.do({ kind: "guard-until", until, keepsAddresses: true, liftsGates: true });
     arming.prolong(RESTART_MS);
     const node = this.#context.name(this.#context.self);
     const because = reason("ha.restart-announced", { node, ms: RESTART_MS });

@@ -53,6 +53,8 @@ export interface PauseDriverParts {
   readonly processes: ProcessPort;
   readonly drivers: ReadonlyMap<string, KindDriver>;
   readonly feed: (event: PauseEvent) => void;
+  /** Called for each resource just before it is thawed. */
+  readonly onResume?: (id: ResourceId) => void;
   /** Cancels the starts in progress, and tells the drivers that all but `spared` are killed. */
   readonly callOff: (spared: readonly ResourceId[]) => void;
 }
@@ -90,6 +92,7 @@ export class PauseDriver {
     // The addresses come first, so that no process finds its address missing.
     for (const id of this.#listMembers()) {
       processes.renew(id);
+      this.#parts.onResume?.(id);
       drivers.get(kindOf(id)?.name ?? "")?.onResume?.(id);
     }
     processes.pause?.resume(done);

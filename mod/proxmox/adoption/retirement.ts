@@ -12,6 +12,7 @@ import { bytesDurable, syncDirectory } from "../../host/linux/fs/atomic_write.ts
 import { folderOf, isThere } from "../../host/linux/fs/files.ts";
 import { readableText } from "../../host/linux/fs/readable.ts";
 import { freeMountPoint } from "../../host/linux/fuse/guarded_folder.ts";
+import { abolishGates } from "../../host/linux/gate/port.ts";
 import { signalPentad } from "../../host/linux/process/process_tracker.ts";
 import { runPaths } from "../../host/linux/process/run_directory.ts";
 import { systemctl } from "../../host/linux/system/systemd.ts";
@@ -53,6 +54,7 @@ export async function halt(folders: Folders, holdsLease: boolean): Promise<void>
   Deno.chmodSync(DROP_IN, 0o644);
   await mustSystemctl("daemon-reload");
   await mustSystemctl("restart", UNIT);
+  if (holdsLease) abolishGates(folders.run, "all");
 }
 
 export async function wake(): Promise<void> {
@@ -66,6 +68,7 @@ export async function retire({ state, run }: Folders): Promise<void> {
   // The keeper stays as long as guests run, and would kill them on behalf of a later daemon.
   const [pid, start] = (readableText(runPaths(run).keeperPid) ?? "").split(" ").map(Number);
   if (pid && start) await signalPentad({ pid, start }, SIGKILL);
+  abolishGates(run, "all");
   if (isThere(run)) Deno.removeSync(run, { recursive: true });
   await freeMountPoint(state);
   if (isThere(state)) {

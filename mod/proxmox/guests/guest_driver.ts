@@ -5,6 +5,7 @@ import type { GuestAction } from "../../ha/agents/action.ts";
 import {
   type Done,
   type DriverPorts,
+  type GatedKind,
   type KindDriver,
   type MonitorSpec,
   NOT_FOUND,
@@ -14,7 +15,10 @@ import {
   undoHeld,
 } from "../../ha/agents/agent_driver.ts";
 import { VmDisks } from "../../ha/agents/vm/replicated_disks.ts";
+import { readSmallText } from "../../host/linux/fs/off_thread.ts";
 import type { ProcessHealth } from "../../host/ports.ts";
+import { PLUGIN_FILE } from "../host/paths.ts";
+import { GATE_GUARD_NAME } from "../storage/gate_guard.ts";
 import { GuestChecks } from "./checks.ts";
 import { type GuestSpec, HostGuests, type ReadTree } from "./host_guests.ts";
 import { killStep, standingStep } from "./kill_commands.ts";
@@ -31,6 +35,8 @@ export class GuestDriver implements KindDriver<GuestAction> {
   readonly #checks: GuestChecks;
   #onSuspected: (id: ResourceId) => void = () => {};
   #kills = 0;
+  /** True once the installed plugin has been seen to attach gates. */
+  #hasGateGuard = false;
 
   constructor(ports: DriverPorts, read: ReadTree) {
     const presence = new GuestPresence((vmid) => this.#onSuspected(resourceId(`vm:${vmid}`)));
@@ -50,6 +56,15 @@ export class GuestDriver implements KindDriver<GuestAction> {
 
   readonly standingStep = (guests: readonly ResourceId[]) =>
     standingStep(guests, this.host.ports.process.places.path);
+
+  readonly gated: GatedKind<GuestAction> = {
+    listLinks: ({ action: { kind, vmid } }) => {
+      this.#lookForGateGuard();
+      const names = new RegExp(`^${kind === "vm" ? "tap" : "veth"}${vmid}i\\d+$`);
+      return { names, areForeign: true };
+    },
+    findExit: () => this.#hasGateGuard ? null : "pentad's storage plugin is not installed yet",
+  };
 
   start(spec: Starting<GuestAction>, done: Done): void {
     this.#checks.forget(spec.id);
@@ -105,6 +120,13 @@ export class GuestDriver implements KindDriver<GuestAction> {
     if (presence === "down" || presence === "crashed") return "down";
     const state = await this.host.runState(spec);
     return state === "paused" ? state : state === "postmigrate" ? "sent" : "other";
+  }
+
+  #lookForGateGuard(): void {
+    if (this.#hasGateGuard) return;
+    readSmallText(PLUGIN_FILE).then((text) => {
+      this.#hasGateGuard = text?.includes(GATE_GUARD_NAME) === true;
+    }, () => {});
   }
 
   #forget({ id, action }: GuestSpec): void {

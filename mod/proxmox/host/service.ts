@@ -75,7 +75,7 @@ export class HostService {
     const holdStarts = (isHeld: boolean) => runtime.request({ request: "ha.hold-starts", isHeld });
     return [
       followBootOrder({ holdStarts, drain, say }),
-      keepInstalled(this.#parts.settings.socket, say),
+      keepInstalled(this.#parts.settings, say),
       every(FAULT_LOOK_MS, () => void this.#watch.look(performance.now())),
       every(REPAIR_MS, () => {
         this.#keys.write();

@@ -229,6 +229,18 @@ export const RELIANCES = {
       ...expectFunctions("Storage", "extract_vzdump_config abs_filesystem_path"),
     ],
   },
+  /** `storage/gate_guard.ts` */
+  networkGate: {
+    consequence: "a guest's new link may lack its network gate until the next check",
+    probes: [
+      {
+        expected: "the storage plugin to precede tap_plug",
+        perl: `!-e '${PLUGIN_FILE}' || ${PLUGIN}->guards_links`,
+      },
+      expectCode("LXC", "a call of tap_plug", /::tap_plug\(/),
+      expectCode("QemuServer", "a call of tap_plug", /::tap_plug\(/),
+    ],
+  },
   /** `drives/definition_lock.ts` */
   definitionLock: {
     consequence: "its edits may collide with pentad's edit of a drive's cache mode",

@@ -8,6 +8,7 @@ import {
   readSmallText,
   writeDurably,
 } from "../../host/linux/fs/off_thread.ts";
+import { runPaths } from "../../host/linux/process/run_directory.ts";
 import { resultOf } from "../../host/linux/system/command.ts";
 import { every } from "../../host/linux/system/periodic.ts";
 import { PLUGIN_FILE } from "../host/paths.ts";
@@ -31,7 +32,11 @@ const REJECTION = '"r|^/dev/drbd|"';
 const AGAIN_MS = 60_000;
 
 /** Returns the function that ends the upkeep. */
-export function keepInstalled(socket: string, say: (text: string) => void): () => void {
+export function keepInstalled(
+  { socket, run }: { readonly socket: string; readonly run: string },
+  say: (text: string) => void,
+): () => void {
+  const text = renderPlugin(socket, runPaths(run).gates);
   let lastFault = "";
   let isBusy = false;
   const install = async () => {
@@ -40,7 +45,7 @@ export function keepInstalled(socket: string, say: (text: string) => void): () =
     try {
       if (!await pathExists(BASE_PLUGIN)) return;
       await hideDrbdFromLvm();
-      if (await installPlugin(socket)) await resultOf(["sh", "-c", RELOAD], BOUNDS);
+      if (await installPlugin(text)) await resultOf(["sh", "-c", RELOAD], BOUNDS);
     } catch (error) {
       if (messageOf(error) !== lastFault) {
         say(`cannot install the storage plugin: ${messageOf(error)}`);
@@ -55,8 +60,7 @@ export function keepInstalled(socket: string, say: (text: string) => void): () =
 }
 
 /** Returns false if it was up to date. */
-async function installPlugin(socket: string): Promise<boolean> {
-  const text = renderPlugin(socket);
+async function installPlugin(text: string): Promise<boolean> {
   if (await readSmallText(PLUGIN_FILE) === text) return false;
   await makeFolder(folderOf(PLUGIN_FILE));
   // pveproxy does not run as root.

@@ -15,6 +15,7 @@ import {
 import { MIGRATION_DIRECTORY, PLUGIN_PACKAGE } from "../guests/migration_calls.ts";
 import { quotePerl } from "../internals/probes.ts";
 import { DIRECT_MODES } from "./direct_modes.ts";
+import { renderGateGuard } from "./gate_guard.ts";
 import { MOVE_GUARD } from "./move_guard.ts";
 import { PATHS } from "./plugin_paths.ts";
 import { SNAPSHOTS } from "./plugin_snapshots.ts";
@@ -287,8 +288,8 @@ sub begin_migration {
 }
 `;
 
-/** Returns the Perl module for a daemon whose API listens on `socket`. */
-export function renderPlugin(socket: string): string {
+/** Returns the Perl module for a daemon whose API listens on `socket`, and that has its `gates` there. */
+export function renderPlugin(socket: string, gates = "/run/pentad/gates"): string {
   return `# pentad writes this file. Changes are lost.
 package ${PLUGIN_PACKAGE};
 
@@ -304,6 +305,7 @@ use Time::Local ();
 
 my $SOCKET = ${quotePerl(socket)};
 ${CLIENT}${DIRECT_MODES}${MOVE_GUARD}${RESTORE_GUARD}${DECLARATION}${PATHS}${VOLUMES}${SNAPSHOTS}${STREAMS}
+${renderGateGuard(gates)}
 1;
 `;
 }

@@ -57,6 +57,8 @@ export interface Place {
 
 export class SimReplicatedDisk {
   readonly pair: DrbdPair;
+  /** The resource that writes to the disk. */
+  program = PROGRAM_ID;
   readonly places: readonly Place[];
   readonly #cluster: SimCluster;
   readonly #prng: Prng;
@@ -179,7 +181,7 @@ export class SimReplicatedDisk {
   /** True while a program has the device open. */
   isOpen(at: number): boolean {
     return this.places[at]?.isByHand === true ||
-      this.#cluster.node(at).host.processes.get(PROGRAM_ID) !== null;
+      this.#cluster.node(at).host.processes.get(this.program) !== null;
   }
 
   /** Passes DRBD's new queries and state changes on to the daemon of each host. */
@@ -210,7 +212,7 @@ export class SimReplicatedDisk {
 
   #write({ drbd, at, isByHand }: Place): void {
     const { processes } = this.#cluster.node(at).host;
-    const program = processes.get(PROGRAM_ID);
+    const program = processes.get(this.program);
     const runs = program?.jammed === false && !program.isPaused;
     if (!runs && !isByHand) return;
     const before = this.pair.acknowledged;
@@ -267,7 +269,7 @@ export class SimReplicatedDisk {
   #hold({ drbd, at }: Place): void {
     const { processes } = this.#cluster.node(at).host;
     const isWaiting = drbd.isFrozen || drbd.pending.length > 0;
-    processes.jam(PROGRAM_ID, isWaiting);
+    processes.jam(this.program, isWaiting);
     processes.jam(DISK_ID, this.isOpen(at));
   }
 
@@ -277,10 +279,10 @@ export class SimReplicatedDisk {
     checks: Checks,
   ): void {
     const place = this.places[at];
-    if (id !== DISK_ID && id !== PROGRAM_ID) return;
+    if (id !== DISK_ID && id !== this.program) return;
     if (!this.#cluster.node(at).host.powered) return this.powerOff(at);
     if (id === DISK_ID && !runs && place !== undefined) this.pair.demote(place.drbd);
-    if (id === PROGRAM_ID && runs && place?.drbd.isPrimary !== true) {
+    if (id === this.program && runs && place?.drbd.isPrimary !== true) {
       checks.fail("what follows a disk runs where it can be written to", `${id} on host ${at}`);
     }
     this.settle();

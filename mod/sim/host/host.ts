@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Ports } from "../../host/ports.ts";
+import type { GatePort, Ports } from "../../host/ports.ts";
 import { HostAddresses } from "./addresses.ts";
 import { SimAddresses } from "./agent.ts";
 import { openBootNotes } from "./boot_notes.ts";
@@ -66,6 +66,8 @@ export class SimHost {
   isReleased = false;
   /** What the probes of health checks do here, by the name of the check. */
   readonly probes = new Map<string, ProbeMode>();
+  /** Gives a daemon the network gates of this host; without it, the kernel has none. */
+  openGates: ((incarnation: Incarnation) => GatePort | undefined) | null = null;
   readonly inspection = new HostInspection();
   readonly notes = new Map<string, string>();
   /** The FUSE mounts of this host. */
@@ -164,6 +166,7 @@ export class SimHost {
         prng: prng.split(),
       }),
       address: new SimAddresses(world, { addresses, links, incarnation, isReleased }),
+      gate: this.openGates?.(incarnation),
       guest: new SimGuests(world, { processes, plant: this.#site.plant, incarnation }),
       inspection: this.inspection,
       notes: openBootNotes(this.notes, incarnation),

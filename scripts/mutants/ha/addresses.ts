@@ -48,7 +48,7 @@ export const ADDRESS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "expiry: a list from before HA was disarmed still counts",
-    file: "ha/node/expiring_addresses.ts",
+    file: "ha/node/unguarded_marks.ts",
     find: "if (unguarded) this.#oldest.set(node, statusVersion + 1);",
     put: "if (unguarded) continue;",
     ...RUNS,
@@ -56,7 +56,7 @@ export const ADDRESS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "expiry: a list from before a reload of the tree still counts",
-    file: "ha/node/expiring_addresses.ts",
+    file: "ha/node/unguarded_marks.ts",
     find: "else if (whole) this.#oldest.set(node, statusVersion);",
     put: "",
     ...EVIDENCE,

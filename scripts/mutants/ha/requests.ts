@@ -45,7 +45,7 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
   {
     name: "requested reload: a stop does not wait for it",
     file: "ha/node/action_driver.ts",
-    find: "this.#unlessKilled(effect, work);",
+    find: "    this.#unlessKilled(effect, work);",
     put: "work({ ...effect.spec, calledOff: () => false }, (failed) => " +
       'this.#feed({ kind: "done", tag: effect.tag, failure: failed?.why ?? null }));',
     ...RELOAD,

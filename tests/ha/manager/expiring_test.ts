@@ -5,6 +5,7 @@ import { instant } from "../../../mod/base/time.ts";
 import { HaContext } from "../../../mod/ha/context.ts";
 import { HaFiles } from "../../../mod/ha/files/ha_files.ts";
 import { ExpiringAddresses } from "../../../mod/ha/node/expiring_addresses.ts";
+import { UnguardedMarks } from "../../../mod/ha/node/unguarded_marks.ts";
 import { specOf } from "../desk.ts";
 import { BOOT, sceneOf } from "../scene.ts";
 
@@ -15,7 +16,9 @@ const START = { spec: specOf(3), now: instant(0) };
 function frameAt(statusVersion: number): Uint8Array {
   const context = new HaContext(HOLDER, BOOT, START);
   const files = Object.assign(new HaFiles(), { statusVersion });
-  new ExpiringAddresses(context, files, () => null).onOwn([ID]);
+  new ExpiringAddresses(context, { files, marks: new UnguardedMarks(), health: () => null }).onOwn([
+    ID,
+  ]);
   const [effect] = context.take();
   assert.ok(effect?.kind === "frame");
   return effect.bytes;
@@ -36,9 +39,11 @@ function counts(
   const known = health(HOLDER);
   const files = Object.assign(new HaFiles(), { status, statusVersion: 7 });
   const context = new HaContext(nodeId(1), BOOT, START);
-  const expiring = new ExpiringAddresses(context, files, () => known && { ...known, boot });
+  const marks = new UnguardedMarks();
+  const parts = { files, marks, health: () => known && { ...known, boot } };
+  const expiring = new ExpiringAddresses(context, parts);
   expiring.onFrame(HOLDER, frame);
-  expiring.onApplied(whole);
+  marks.onApplied(files, whole);
   assert.equal(expiring.expires(HOLDER, resourceId("ip:other")), false);
   return expiring.expires(HOLDER, ID);
 }

@@ -9,7 +9,13 @@
 import type { ResourceId } from "../../../base/id.ts";
 import { serverLinks } from "../../../base/server/boot.ts";
 import { after, type Millis, NEVER } from "../../../base/time.ts";
-import type { AddressPort, ClockPort, ContainerAddress, TimerHandle } from "../../../host/ports.ts";
+import type {
+  AddressPort,
+  ClockPort,
+  ContainerAddress,
+  GatePort,
+  TimerHandle,
+} from "../../../host/ports.ts";
 import { Announcer } from "../ip/announcer.ts";
 import type { ServerAction } from "./server.ts";
 
@@ -28,12 +34,14 @@ interface AnnouncedServer {
 export class ServerAnnouncements {
   readonly #port: AddressPort;
   readonly #clock: ClockPort;
+  readonly #gates: Pick<GatePort, "isClosed"> | undefined;
   readonly #announcer: Announcer;
   readonly #servers = new Map<ResourceId, AnnouncedServer>();
   #watch: { readonly timer: TimerHandle; readonly end: (() => void) | undefined } | null = null;
   #isLookDue = false;
 
-  constructor(port: AddressPort, clock: ClockPort) {
+  constructor(port: AddressPort, clock: ClockPort, gates?: Pick<GatePort, "isClosed">) {
+    this.#gates = gates;
     this.#port = port;
     this.#clock = clock;
     this.#announcer = new Announcer(clock);
@@ -81,7 +89,9 @@ export class ServerAnnouncements {
     if (!hasNews) return;
 
     this.#announcer.end(id);
-    this.#announcer.begin(id, (times) => this.#send(server, times), false);
+    // The host sends these frames itself, past the gate, and its daemon may have been stopped for long.
+    const send = (times: number) => !this.#gates?.isClosed(id) && this.#send(server, times);
+    this.#announcer.begin(id, send, false);
   }
 
   #send(server: AnnouncedServer, times: number): boolean {

@@ -5,8 +5,9 @@ import { needFile, needProgram } from "../../readiness/files.ts";
 import type { Inspection } from "../../readiness/inspection.ts";
 import { ADDRESS, INTERFACE } from "../ip/kind.ts";
 import { inspectIp } from "../ip/readiness.ts";
+import { NETWORK_GATE } from "../property.ts";
 import type { ResourceKind } from "../resource_kind.ts";
-import { readServer, type ServerAction } from "./server.ts";
+import { findServerExit, readServer, type ServerAction } from "./server.ts";
 import { SERVER_TIMEOUTS, ServerDriver } from "./server_driver.ts";
 
 export const serverKind: ResourceKind<ServerAction> = {
@@ -53,6 +54,7 @@ export const serverKind: ResourceKind<ServerAction> = {
       option: { flags: "--privileges <level>" },
       appliesAtStart: true,
     },
+    network_gate: NETWORK_GATE,
   },
   timeouts: SERVER_TIMEOUTS,
   read: readServer,
@@ -66,6 +68,7 @@ export const serverKind: ResourceKind<ServerAction> = {
   inspect: inspectServer,
   logSource: ({ name }) => ({ from: "journal", unit: serverUnit(name) }),
   prepareMs: () => PROBE_MS,
+  findExit: findServerExit,
   freezeTarget: ({ name }) => ({ by: "unit", unit: serverUnit(name) }),
   driver: (ports) => new ServerDriver(ports),
   hasOwnCommand: true,

@@ -61,6 +61,11 @@ export function readServer(name: string, properties: WrittenProperties): ServerA
   };
 }
 
+/** Returns why a gate does not silence a server with these settings; null if it does. */
+export function findServerExit({ isPrivileged }: ServerAction): string | null {
+  return isPrivileged ? "it is a privileged server" : null;
+}
+
 function readStaticNetwork(
   { address, prefix }: IpAction,
   properties: WrittenProperties,

@@ -27,6 +27,7 @@ import {
   type Done,
   type DriverPorts,
   endCommands,
+  type GatedKind,
   GRACE_MS,
   holdFor,
   type KindDriver,
@@ -42,7 +43,7 @@ import { readUnit, SYSTEMCTL } from "../systemd/unit.ts";
 import { ServerAnnouncements } from "./announcements.ts";
 import { judgeContainer, reportCommand } from "./health.ts";
 import { type AddressHolders, readKillCommand, recordKillCommand, ServerRun } from "./run.ts";
-import type { ServerAction } from "./server.ts";
+import { findServerExit, type ServerAction } from "./server.ts";
 import { ServerShutdown, SILENCE_MAX_MS } from "./shutdown.ts";
 
 /** By default, the server's own systemd limits its shutdown. */
@@ -70,8 +71,16 @@ export class ServerDriver implements KindDriver<ServerAction> {
 
   constructor(ports: DriverPorts) {
     this.#ports = ports;
-    this.#announcements = new ServerAnnouncements(ports.address, ports.clock);
+    this.#announcements = new ServerAnnouncements(ports.address, ports.clock, ports.gate);
   }
+
+  readonly gated: GatedKind<ServerAction> = {
+    listLinks: ({ action }) => ({ names: new RegExp(`^${serverLinks(action.name).downlink}$`) }),
+    findExit: ({ action }) => {
+      const [mount] = this.#ports.gate?.listMountsBelow(`${action.root}/rootfs`) ?? [];
+      return mount === undefined ? findServerExit(action) : `the host has mounted ${mount}`;
+    },
+  };
 
   onSuspected(listener: (id: ResourceId) => void): void {
     this.#onSuspected = listener;
@@ -240,7 +249,7 @@ export class ServerDriver implements KindDriver<ServerAction> {
 
     holdFor(processes, { spec, undo: this.#listUndoSteps(action) }, (refused) => {
       if (refused !== null) return done(once(refused));
-      const request: ServerStart = { ...action, parent };
+      const request: ServerStart = { ...action, parent, gate: starting.gate };
       this.#run({
         id,
         command: ["/bin/sh", "-c", `${DATA_WORKER}; data_worker call start-server`],

@@ -26,12 +26,15 @@ export function listVolumeDisks({ file }: GuestAction): readonly string[] {
 }
 
 /** True if the running guest may write to anything but replicated disks, or drives real hardware. */
-export function hasForeignDevices({ file }: GuestAction): boolean {
-  const [inForce = ""] = (file?.text ?? "").split(/^\[/m);
-  const isHarmless = (drive: Drive) =>
-    propertyIn(drive.value, "media") === "cdrom" || drive.storage === "disk" || isLink(drive) ||
-    Object.hasOwn(file?.volumes ?? {}, drive.source);
+export function hasForeignDevices(action: GuestAction): boolean {
+  const [inForce = ""] = (action.file?.text ?? "").split(/^\[/m);
+  const isHarmless = (drive: Drive) => isReplicatedOrDisc(action, drive);
   return /^(hostpci|virtiofs)\d+:/m.test(inForce) || !listStartDrives(inForce).every(isHarmless);
+}
+
+export function isReplicatedOrDisc({ file }: GuestAction, drive: Drive): boolean {
+  return propertyIn(drive.value, "media") === "cdrom" || drive.storage === "disk" ||
+    isLink(drive) || Object.hasOwn(file?.volumes ?? {}, drive.source);
 }
 
 function isLink({ source }: Drive): boolean {

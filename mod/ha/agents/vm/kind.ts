@@ -1,5 +1,7 @@
 /** The kind `vm`: a virtual machine that `qemu-server/VMID.conf` defines. @module */
 import type { VmAction } from "../action.ts";
+import { findGuestExit } from "../../gate/guest_exits.ts";
+import { NETWORK_GATE } from "../property.ts";
 import type { ResourceKind } from "../resource_kind.ts";
 import { DEFINITION_FOLDERS, VM_TIMEOUTS, vmidFault } from "./vm.ts";
 import { VmDriver } from "./vm_driver.ts";
@@ -8,7 +10,7 @@ import { disksOfMachine, inspectMachine } from "./readiness.ts";
 export const vmKind: ResourceKind<VmAction> = {
   name: "vm",
   position: 5,
-  properties: {},
+  properties: { network_gate: NETWORK_GATE },
   timeouts: VM_TIMEOUTS,
   feature: null,
   read: (name) =>
@@ -19,6 +21,7 @@ export const vmKind: ResourceKind<VmAction> = {
   disks: disksOfMachine,
   freezeTarget: ({ by, vmid }) =>
     by === "qm" ? { by: "unit", unit: `${vmid}.scope` } : { by: "processes" },
+  findExit: findGuestExit,
   driver: (ports) => new VmDriver(ports),
   guestFolder: DEFINITION_FOLDERS.vm,
   migratesLive: true,

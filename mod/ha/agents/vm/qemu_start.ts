@@ -16,6 +16,7 @@ import type { Failure } from "../ocf/ocf.ts";
 import { statusIn } from "./qmp.ts";
 import { type QmpCommand, type QmpPorts, type QmpResult, talk } from "./qmp_client.ts";
 import { flashBytes, monitorPath, prepareVariables, QEMU } from "./qemu_command.ts";
+import { findGuestExit } from "../../gate/guest_exits.ts";
 import { tapName, vmCommand } from "./qemu_command.ts";
 import { readVmConfig, type VmConfig, type VmReading } from "./config.ts";
 import { replicatedDisks } from "./devices.ts";
@@ -47,6 +48,7 @@ export interface Start {
   readonly vmid: number;
   readonly config: VmConfig;
   readonly end: Instant;
+  readonly gate?: Starting["gate"];
 }
 
 /**
@@ -79,7 +81,7 @@ export class QemuStart {
     if (fault !== null) return fault;
     const limitMs = spec.timeoutMs ?? VM_TIMEOUTS.start;
     const end = after(this.#ports.clock.now(), limitMs);
-    return { start: { id, vmid, config, end }, reading };
+    return { start: { id, vmid, config, end, gate: spec.gate }, reading };
   }
 
   /**
@@ -147,6 +149,7 @@ export class QemuStart {
     const action: VmAction = {
       ...{ ...spec.action, ...known, ...(disks.length > 0 && { disks }) },
       ...{ build: this.buildOf(start), version: manifest.version, ...receiving?.note },
+      exit: findGuestExit(spec.action),
     };
     const note = printNote({ ...spec, action });
     holdFor(processes, { spec, undo: this.disks.demotions(places), note }, (refused) => {
@@ -272,7 +275,10 @@ export class QemuStart {
   }
 
   /** Connects the virtual machine's network cards to their bridges, once QEMU has created them. */
-  #join({ vmid, config: { nets } }: Start, done: Done): void {
+  #join({ vmid, config: { nets }, gate }: Start, done: Done): void {
+    const refusal = gate?.cover() ?? null;
+    if (refusal !== null) return done(once(refusal));
+
     for (const net of nets) {
       if (net.bridge === null) continue;
       const why = this.#ports.guest.attach(tapName(vmid, net), net.bridge);

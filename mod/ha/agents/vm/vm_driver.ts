@@ -11,6 +11,7 @@ import type { Failure } from "../ocf/ocf.ts";
 import type { VmAction } from "../action.ts";
 import type {
   Done,
+  GatedKind,
   KindDriver,
   MigrationDriver,
   MonitorSpec,
@@ -27,6 +28,12 @@ import { ownershipFailure } from "./vm.ts";
 
 export class VmDriver implements KindDriver<VmAction> {
   readonly migration: MigrationDriver<VmAction> = this;
+  readonly gated: GatedKind<VmAction> = {
+    listLinks: ({ action }) => ({ names: new RegExp(`^tap${action.vmid}i\\d+$`) }),
+    // The definition may have changed since the start, and `qm` connects links without a gate.
+    findExit: ({ action: { exit = "it gets its gate with its next start", by } }) =>
+      by === "qm" ? "pentad does not serve this Proxmox VE host" : exit,
+  };
   readonly #qemu: QemuDriver;
   readonly #migration: QemuMigration;
   readonly #qm: QmDriver;

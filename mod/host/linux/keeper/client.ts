@@ -72,8 +72,10 @@ export class Keeper {
   onNotice: () => void = () => {};
   /** The end of the lease that the keeper had when this daemon connected; null if it named none. */
   inheritedLease: Instant | null = null;
+  /** Set once this host has a network gate, which a keeper must open for an older daemon. */
+  needsGates = false;
   #lease: Instant | null = null;
-  #age: "current" | "outdated" | "replaced" = "current";
+  #age: "current" | "gateless" | "outdated" | "replaced" = "current";
   readonly #command: readonly string[];
   readonly #replays: (() => readonly KeeperRequest[])[] = [];
   readonly #losses: ((why: string) => void)[] = [];
@@ -97,20 +99,21 @@ export class Keeper {
 
   /** False while there is no keeper, or only one of an older version. */
   get canPause(): boolean {
-    return this.#link !== null && this.#age === "current";
+    return this.#link !== null && (this.#age === "current" || this.#age === "gateless");
   }
 
   /** Replaces a keeper that has outlived an upgrade. Call it only once this daemon has a lease. */
   async replaceIfOutdated(): Promise<void> {
     const old = this.#process;
-    if (this.#age !== "outdated" || old === null) return;
+    const age = this.#age;
+    if (!(age === "outdated" || (age === "gateless" && this.needsGates)) || old === null) return;
     this.#age = "replaced";
 
     const refusal = await this.ask({ verb: "add", id: PROBE });
     this.tell({ verb: "gone", id: PROBE });
     if (this.#process !== old || this.#closed) return;
     if (refusal === null) await signalPentad(old, SIGKILL);
-    else this.#age = "outdated";
+    else this.#age = age;
   }
 
   /**
@@ -210,7 +213,7 @@ export class Keeper {
     const isOutdated = "no" in first && first.no.endsWith(`protocol ${FORMER_PROTOCOL}`);
     const answer = isOutdated ? await link.greet(FORMER_PROTOCOL) : first;
     const words = "ok" in answer
-      ? /^(\d+) (\d+) (told|fresh)(?: ([\d.]+))?$/.exec(answer.ok)
+      ? /^(\d+) (\d+) (told|fresh)(?: ([\d.]+))?( gates)?$/.exec(answer.ok)
       : null;
     if (words === null || this.#closed) {
       link.close();
@@ -225,7 +228,7 @@ export class Keeper {
     };
     this.inheritedLease = words[4] === undefined ? null : instant(Number(words[4]));
     this.#link = link;
-    this.#age = isOutdated ? "outdated" : "current";
+    this.#age = isOutdated ? "outdated" : words[5] === undefined ? "gateless" : "current";
     for (const replay of this.#replays) for (const ask of replay()) this.tell(ask);
     this.onNotice();
     return true;
@@ -347,7 +350,7 @@ class Link {
         clearInterval(timer);
         resolve(answer);
       };
-      this.tell({ verb: "hello", protocol }, finish);
+      this.tell({ verb: "hello", protocol, knowsGates: true }, finish);
     });
   }
 

@@ -20,6 +20,7 @@ import { watchForHangs } from "./hang_watch.ts";
 import { listenAlone, PRIVATE_MODE } from "./listener.ts";
 import { KEEPER_ARGUMENT, KEEPER_PROTOCOL, KEEPER_READY, type KeeperRequest } from "./protocol.ts";
 import { FORMER_PROTOCOL, LineReader, NOTICE_TAG, parseAsk } from "./protocol.ts";
+import { abolishGates } from "../gate/port.ts";
 import { abandonDisk } from "../pause/abandon.ts";
 import { BlockedKill } from "../pause/blocked_kill.ts";
 import { KeeperPause } from "../pause/keeper_pause.ts";
@@ -104,6 +105,7 @@ class Keeper {
   readonly #pause: KeeperPause;
   readonly #blockedKill: BlockedKill;
   readonly #token: string;
+  readonly #folder: string;
   readonly #log: string;
   readonly #self: string;
   readonly #listener: Deno.Listener<Deno.UnixConn>;
@@ -115,6 +117,8 @@ class Keeper {
   #connection: Deno.UnixConn | null = null;
   /** The source of the lease until a daemon has sent one. */
   #firstLease: FirstLeaseReader | null;
+  /** False if the connected daemon is of a version that would let the network gates close. */
+  #knowsGates = true;
   #heardAt = boottime();
   #mount: DaemonMount | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -138,6 +142,7 @@ class Keeper {
     this.#hunt = new ProcessHunt("resource", this.#token);
     this.#held = new HeldList(options.folder, this.#token);
     this.#log = runPaths(options.folder).keeperLog;
+    this.#folder = options.folder;
     this.#listener = options.listener;
     this.#self = options.self;
     this.#firstLease = options.firstLease;
@@ -223,11 +228,13 @@ class Keeper {
     const duty = this.#duty;
     switch (ask.verb) {
       case "hello":
+        this.#knowsGates = ask.knowsGates === true;
         return this.#greet(ask.protocol);
       case "guard":
         this.#readFirstLease();
         this.#firstLease = null;
         duty.lease(ask.until, ask.sentAt);
+        if (!this.#knowsGates) abolishGates(this.#folder, "open");
         return "ok";
       case "add":
         if (this.#biting || this.#sweeping) return "no everything is being killed";
@@ -273,7 +280,8 @@ class Keeper {
     const { told, leaseEnd } = this.#duty;
     const greeting = `ok ${this.#self} ${told ? "told" : "fresh"}`;
     if (protocol === KEEPER_PROTOCOL) {
-      return leaseEnd === null ? greeting : `${greeting} ${leaseEnd}`;
+      const gates = this.#knowsGates ? " gates" : "";
+      return leaseEnd === null ? greeting + gates : `${greeting} ${leaseEnd}${gates}`;
     }
     if (protocol !== FORMER_PROTOCOL) return `no it speaks protocol ${KEEPER_PROTOCOL}`;
 
@@ -288,6 +296,7 @@ class Keeper {
     if (ask.verb !== "plan" && ask.verb !== "resume") return "ok";
 
     if (!this.#duty.held(boottime()) || this.#sweeping) return "no the lease is not held";
+    if (ask.verb === "resume" && !this.#knowsGates) abolishGates(this.#folder, "all");
     if (ask.verb === "resume") return this.#pause.resume() ? "ok" : "no nothing is paused";
     this.#pause.loadPlan();
     return "ok";

@@ -23,6 +23,8 @@
  * | `disarm` | none |
  * | `mount` | pid and start time of the daemon, where it mounts the tree (percent-encoded) |
  *
+ * A daemon that knows network gates adds the word `gates` to its `hello`, and such a keeper repeats it.
+ *
  * @module
  */
 import { isResourceId, type ResourceId } from "../../../base/id.ts";
@@ -55,7 +57,7 @@ export const KEEPER_READY = "ready";
 
 /** A request from the daemon to the keeper; the module comment describes each verb. */
 export type KeeperRequest =
-  | { readonly verb: "hello"; readonly protocol: number }
+  | { readonly verb: "hello"; readonly protocol: number; readonly knowsGates?: true }
   | { readonly verb: "guard"; readonly until: Instant; readonly sentAt: Instant }
   | { readonly verb: "kill-all" | "disarm" | "plan" | "pause-all" | "resume" | "attend" }
   | { readonly verb: "abandon"; readonly minor: number }
@@ -79,7 +81,7 @@ export type KeeperRequest =
 export function printAsk(ask: KeeperRequest): string {
   switch (ask.verb) {
     case "hello":
-      return `hello ${ask.protocol}`;
+      return `hello ${ask.protocol}${ask.knowsGates ? " gates" : ""}`;
     case "guard":
       return `guard ${ask.until} ${ask.sentAt}`;
     case "add":
@@ -132,7 +134,8 @@ function parseWords(verb: string, words: readonly string[]): KeeperRequest | nul
   switch (verb) {
     case "hello": {
       const protocol = whole(first);
-      return protocol === null ? null : { verb, protocol };
+      if (protocol === null) return null;
+      return second === "gates" ? { verb, protocol, knowsGates: true } : { verb, protocol };
     }
     case "guard": {
       const [until, sentAt] = [time(first), time(second)];

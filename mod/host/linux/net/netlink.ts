@@ -289,6 +289,15 @@ function linkRequest(
   return message(head, concat([body, attributes]));
 }
 
+/** Builds a request of any type that creates something, unless that exists. */
+export function creationRequest(
+  type: number,
+  body: Uint8Array,
+  seq: number,
+): Uint8Array<ArrayBuffer> {
+  return message({ type, flags: NLM_F_REQUEST | NLM_F_ACK | CHANGE_FLAGS.add, seq }, body);
+}
+
 /** Parses a datagram that answers request `seq`; null if it is malformed. */
 export function readNews(bytes: Uint8Array, seq: number): NetlinkNews | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -404,7 +413,7 @@ function attributesIn(bytes: Uint8Array): Map<number, Uint8Array> {
   return found;
 }
 
-function attribute(type: number, value: Uint8Array): Uint8Array {
+export function attribute(type: number, value: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(align(4 + value.length));
   const view = new DataView(bytes.buffer);
   view.setUint16(0, 4 + value.length, true);
@@ -413,7 +422,7 @@ function attribute(type: number, value: Uint8Array): Uint8Array {
   return bytes;
 }
 
-function u32(value: number): Uint8Array {
+export function u32(value: number): Uint8Array {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setUint32(0, value, true);
   return bytes;
@@ -440,7 +449,7 @@ function broadcastOf(address: Uint8Array, prefix: number): Uint8Array {
   return address.map((byte, at) => byte | (0xff >> Math.min(8, Math.max(0, prefix - 8 * at))));
 }
 
-function concat(parts: readonly Uint8Array[]): Uint8Array {
+export function concat(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const part of parts) {

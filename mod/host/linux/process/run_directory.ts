@@ -30,6 +30,8 @@ export interface RunPaths {
   /** The daemon's plan for a pause, and the keeper's record of it; see `pause/pause_files.ts`. */
   readonly pausePlan: string;
   readonly pause: string;
+  /** Directory with one file for each network gate; see `gate/port.ts`. */
+  readonly gates: string;
   readonly records: string;
   readonly logs: string;
   /** Directory with the stages of resources; see `stage_records.ts`. */
@@ -58,6 +60,7 @@ export function runPaths(folder: string): RunPaths {
     softdogNote: `${folder}/softdog`,
     pausePlan: `${folder}/pause-plan.json`,
     pause: `${folder}/pause.json`,
+    gates: `${folder}/gates`,
     records: `${folder}/resources.json`,
     logs: `${folder}/logs`,
     stages: `${folder}/stages`,

@@ -18,6 +18,7 @@ import {
   type ServerStart,
 } from "../../../../base/server/boot.ts";
 import { run } from "../../data/programs.ts";
+import { attachGateById, GATE_PRIORITY } from "../../gate/attachment.ts";
 import { formatMac } from "../../net/arp_ndp.ts";
 import type { LinkInfo } from "../../net/netlink.ts";
 import { linkOf, readAll } from "../../net/virtual_address.ts";
@@ -50,6 +51,10 @@ export async function connectServer(server: ServerStart, init: number): Promise<
     ["arp", ...ANY_FRAME, ...sendTo("mirror", uplink)],
     ["all", ...ANY_FRAME, ...sendTo("redirect", uplink)],
   ]);
+
+  const { gate } = server;
+  const refusal = gate === undefined ? null : attachGateById(gate.program, downlink);
+  if (refusal !== null && gate?.isRequired) throw new Error(refusal);
 
   await run("ip", "link", "set", downlink, "up");
   await routeFromHost(server, parent);
@@ -140,7 +145,7 @@ async function disableLinkLocal(link: string): Promise<void> {
 async function filterIngress(link: string, filters: readonly (readonly string[])[]): Promise<void> {
   await run("tc", "qdisc", "add", "dev", link, "ingress");
   for (const [at, filter] of filters.entries()) {
-    const place = ["dev", link, "ingress", "priority", `${at + 1}`];
+    const place = ["dev", link, "ingress", "priority", `${GATE_PRIORITY + 1 + at}`];
     await run("tc", "filter", "add", ...place, "protocol", ...filter);
   }
 }
