@@ -260,6 +260,7 @@ Deno.test("a server is privileged only if its first command says so", async () =
 
     assert.equal(why.includes("--privileges host"), !privileged);
     assert.equal(world.pair.node.text(RESOURCES_FILE).includes("privileges host"), privileged);
+    assert.equal(world.pair.node.text(RESOURCES_FILE).includes("network_gate 1"), !privileged);
   }
 });
 

@@ -129,9 +129,14 @@ export function planResource(plan: ServerPlan): Member {
     ...staticNetwork && { addressing: "static" },
     ...gateway && { gateway },
     ...dns.length > 0 && { dns: dns.join() },
-    ...plan.request.privileged && { privileges: "host" },
+    ...planConfinement(plan),
   };
   return { id: `server:${name}`, properties };
+}
+
+/** A privileged server has ways out that no network gate closes. */
+export function planConfinement({ request }: Pick<Plan, "request">): Member["properties"] {
+  return request.privileged ? { privileges: "host" } : { network_gate: 1 };
 }
 
 /** True if a server is defined without a user namespace now, whatever its plan has said. */

@@ -7,6 +7,7 @@ import {
 } from "../../../../base/server/create/verbs.ts";
 import { type Member, rootOf } from "../../group/members.ts";
 import type { Plan } from "../../plan.ts";
+import { planConfinement } from "../plan.ts";
 
 /** What the server has got on its first day. Its administrator may have changed any of it since. */
 export type NewServerDetails = NewServerSettings;
@@ -23,8 +24,7 @@ export function planRequest({ service, address }: NewServerPlan): NewServerReque
 export function planResource(plan: NewServerPlan): Member {
   const { name, mac, innerInterface } = planBoot(plan);
   const properties = { address: plan.address ?? "", mac, inner_interface: innerInterface };
-  const privileges = plan.request.privileged ? { privileges: "host" } : {};
-  return { id: `server:${name}`, properties: { ...properties, ...privileges } };
+  return { id: `server:${name}`, properties: { ...properties, ...planConfinement(plan) } };
 }
 
 /** Nobody answers at the new address, so the hosts try a second MAC on the router. */
