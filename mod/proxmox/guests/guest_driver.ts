@@ -27,6 +27,9 @@ import { GuestPresence } from "./presence.ts";
 import { GuestStart } from "./start.ts";
 import { bringDown } from "./stop.ts";
 
+/** Guests keep the slower proof until their gates have been tested on Proxmox VE itself. */
+const UNPROVEN = "gates do not count on Proxmox VE yet";
+
 export class GuestDriver implements KindDriver<GuestAction> {
   readonly host: HostGuests;
   readonly transfers: GuestMigration;
@@ -63,7 +66,7 @@ export class GuestDriver implements KindDriver<GuestAction> {
       const names = new RegExp(`^${kind === "vm" ? "tap" : "veth"}${vmid}i\\d+$`);
       return { names, areForeign: true };
     },
-    findExit: () => this.#hasGateGuard ? null : "pentad's storage plugin is not installed yet",
+    findExit: () => this.#hasGateGuard ? UNPROVEN : "pentad's storage plugin is not installed yet",
   };
 
   start(spec: Starting<GuestAction>, done: Done): void {
