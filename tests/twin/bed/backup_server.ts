@@ -23,7 +23,7 @@ for n in $(seq 0 255); do [ -e /dev/loop$n ] || mknod /dev/loop$n b 7 $n; done`;
 const INSTALL_SERVER = `${APT} openssh-server
 useradd -m nas; mount -m -t tmpfs -o size=4G,uid=nas,mode=700 tmpfs ${BACKUP_FOLDER}
 ssh-keygen -qt ecdsa -N '' -f /given/nas_key
-install -Dm 644 /given/nas_key.pub /home/nas/.ssh/authorized_keys
+install -Dm 644 /given/nas_key.pub /home/nas/.ssh/authorized_keys; chown -R nas: /home/nas
 echo "${BACKUP_HOST} $(cat /etc/ssh/ssh_host_ed25519_key.pub)" > /given/nas_host
 ${SCRIPTS.start}`;
 
