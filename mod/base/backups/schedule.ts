@@ -65,8 +65,12 @@ export function isTaskDue(task: BackupTask, schedule: Schedule): boolean {
   if (failure === undefined) return now >= (findDueTime(task, schedule) ?? Infinity);
   const [firstMs, lastMs] = RETRY_MS[task];
   const pauseMs = Math.min(lastMs, firstMs * 2 ** (failure.count - 1));
-  const isChanged = failure.at < changedAt && changedAt <= now;
-  return isChanged || Math.abs(now - failure.at) >= pauseMs;
+  // A new setting may remove the cause, and a later backup shows that the repository works again.
+  const mendedAt = Math.max(
+    changedAt,
+    task === "cleanup" ? record.tasks.backup.succeededAt ?? 0 : 0,
+  );
+  return (failure.at < mendedAt && mendedAt <= now) || Math.abs(now - failure.at) >= pauseMs;
 }
 
 export function isTurnedOff(task: BackupTask, settings: BackupConfig["settings"]): boolean {

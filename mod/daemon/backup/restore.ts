@@ -10,6 +10,7 @@ import { concat, toHex } from "../../base/codec/bytes.ts";
 import { type ClusterSpec, specFault } from "../../base/cluster/cluster.ts";
 import { WITNESS_FILE } from "../../base/cluster/witness_home.ts";
 import {
+  BACKUPS_FOLDER,
   COMMANDS_FILE,
   CONSOLE_FILES,
   DEFERRED_FILE,
@@ -158,7 +159,7 @@ function outdated(tree: BackupContent["tree"]): readonly Operation[] {
   const gone = [...tree.keys()].filter((path) =>
     OUTDATED.includes(path) || path.startsWith(`${KEY_FILE}.`) ||
     path.startsWith(`${OPERATIONS_FOLDER}/`) || path === PENDING_FILE ||
-    path.startsWith(`${JOBS_FOLDER}/`)
+    path.startsWith(`${JOBS_FOLDER}/`) || path.startsWith(`${BACKUPS_FOLDER}/`)
   );
   const operations: Operation[] = gone.map((path) => ({ op: "remove", path }));
   const path = AUTHORIZED_KEYS;

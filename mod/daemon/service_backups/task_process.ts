@@ -20,8 +20,6 @@ const PROPERTIES = ["CPUWeight=20", "IOWeight=20", "MemoryMax=50%", "TimeoutStop
 const END_BOUNDS = { limitMs: 30_000, bytesMax: 4096 } as const;
 const LINE_CHARACTERS_MAX = 1024 ** 2;
 const TEXT_CHARACTERS_MAX = 400;
-/** The shell that waits for the worker reports a signal in this way. */
-const TERMINATED = 128 + 15;
 
 export class TaskProcess {
   /** The last line that the worker has printed. */
@@ -44,7 +42,8 @@ export class TaskProcess {
     resources: readonly ResourceId[],
   ): Promise<Outcome<TaskResult> | null> {
     try {
-      await endScope();
+      // A daemon that has stopped during a run has left its record.
+      await this.#cleanUp();
       const outcome = this.#isEnded ? null : await this.#watch(call, resources);
       const isCutOff = this.#isEnded ||
         (this.#isHeld && this.#processes.refusal(RECORD_ID) !== null);
@@ -53,7 +52,7 @@ export class TaskProcess {
       return fail(messageOf(error));
     } finally {
       this.end();
-      if (await endScope() && this.#isHeld) this.#processes.free(RECORD_ID);
+      await this.#cleanUp();
     }
   }
 
@@ -90,7 +89,7 @@ export class TaskProcess {
 
     const { code, signal } = await child.status;
     if (result !== "") return parseDataResult<"make-backup">(result);
-    if (code === TERMINATED || signal === "SIGTERM") return null;
+    if (signal === "SIGTERM") return null;
     const cause = signal === null
       ? `exited with ${code}`
       : "was killed, perhaps for lack of memory";
@@ -103,11 +102,13 @@ export class TaskProcess {
     this.#isHeld = await new Promise((resolve) => processes.hold(held, resolve)) === null;
     if (!this.#isHeld) this.end();
   }
-}
 
-/** Returns true once the scope has no process left, such as an ssh that has outlived its restic. */
-function endScope(): Promise<boolean> {
-  return resultOf(SYSTEMCTL.end(UNIT), END_BOUNDS).then(({ code }) => code === 0, () => false);
+  /** Ends what is left in the scope, such as an ssh that has outlived its restic. */
+  async #cleanUp(): Promise<void> {
+    const ended = await resultOf(SYSTEMCTL.end(UNIT), END_BOUNDS).catch(() => null);
+    const processes = this.#processes;
+    if (ended?.code === 0 && processes.note(RECORD_ID) !== null) processes.free(RECORD_ID);
+  }
 }
 
 function fail(why: string): Outcome<TaskResult> {

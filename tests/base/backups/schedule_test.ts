@@ -95,7 +95,10 @@ Deno.test("a failure is warned of at once, and retried at growing intervals", ()
 
   service.end("05T02:05", ["backup"], "backup.full");
   assert.deepEqual(service.listDue("05T02:14"), ["cleanup"]);
+  service.end("05T02:19", ["cleanup"], "backup.full");
   service.end("05T02:20", ["backup"]);
+  assert.deepEqual(service.listDue("05T02:20"), ["cleanup"]);
+  service.end("05T02:20", ["cleanup"]);
   assert.deepEqual(service.warn("05T02:20"), []);
 });
 

@@ -10,6 +10,7 @@ import {
   showDisk,
   showResource,
 } from "../../operations/disks/world.ts";
+import { withBackups } from "../../operations/backups/world.ts";
 import { rememberSimulations, threeNodes } from "../../operations/drills/victim.ts";
 import { withFenceDevices } from "../../operations/interrupted/cluster.ts";
 import { SHOP } from "../../operations/interrupted/databases.ts";
@@ -223,7 +224,13 @@ export const CHANGES: readonly Change[] = [
   operation("database compare", "shop --repair"),
   operation("database waive", "shop unlogged:cache"),
   operation("database remove", "shop"),
-  operation("backup set", "nginx --repository /mnt/backup --keep-daily 3"),
+  // A generated password takes a second request, which `status` asks for if it is missed.
+  operation("backup set", "nginx --repository /mnt/backup --without-standby", {
+    prepare(node) {
+      withBackups(node, { isPasswordUnseen: false });
+      setNode(node, "nodeB", { state: "down" });
+    },
+  }),
   operation("backup run", "nginx"),
   operation("backup trial", "nginx"),
   operation("backup unset", "nginx"),

@@ -42,12 +42,12 @@ export function withRepositories(node: FakeNode): Repositories {
   return world;
 }
 
-/** nginx has a repository, whose password nobody has seen. */
-export function withBackups(node: FakeNode): void {
+/** nginx has a repository. */
+export function withBackups(node: FakeNode, { isPasswordUnseen = true } = {}): void {
   withRepositories(node);
   const repository = { location: "/mnt/old", password: "old-password" };
   const times = { since: 1, changedAt: 1 };
-  const config = { repository, ...times, isPasswordUnseen: true, settings: DEFAULT_SETTINGS };
+  const config = { repository, ...times, isPasswordUnseen, settings: DEFAULT_SETTINGS };
   node.put(CONFIG_FILE, JSON.stringify(config));
 }
 

@@ -128,16 +128,23 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     assert.match(seen, /none\n$/);
   },
 
-  async "failures"(bed) {
+  async "full"(bed) {
     await bed.shell("nodeA", "head -c 4M /dev/urandom > /srv/shop/large");
     await bed.shell(BACKUP_HOST, SCRIPTS.fill);
     await expectFailure(bed, "run", "backup.full");
-    await bed.shell(BACKUP_HOST, `${SCRIPTS.makeRoom}; ${SCRIPTS.stop}`);
+    await bed.shell(BACKUP_HOST, SCRIPTS.makeRoom);
+    await bed.shell("nodeA", "pentad backup run shop");
+  },
+
+  async "unreachable"(bed) {
+    await bed.shell(BACKUP_HOST, SCRIPTS.stop);
     await expectFailure(bed, "run", "backup.unreachable");
     await bed.shell(BACKUP_HOST, `${SCRIPTS.start}; systemctl kill --signal=STOP ssh`);
     await expectFailure(bed, "run", "backup.unreachable");
     await bed.shell(BACKUP_HOST, "systemctl kill --signal=CONT ssh");
+  },
 
+  async "wrong-password"(bed) {
     await bed.shell(
       "nodeA",
       `echo new > /given/new; ${RESTIC} key passwd --new-password-file /given/new`,
@@ -147,7 +154,9 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
     await show(bed, "nodeA", "cat /given/notified; mv /given/new /given/password");
     await bed.shell("nodeB", "pentad backup set shop --password-file /given/password");
     await bed.shell("nodeA", "pentad backup run shop");
+  },
 
+  async "damaged"(bed) {
     const flip = `for pack in $(find /srv/nas/shop/data -size +1M); do
       perl -e 'open F, "+<", shift; seek F, 5000, 0; read F, $_, 1; seek F, 5000, 0; print F ~$_' $pack
     done`;
