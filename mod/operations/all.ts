@@ -20,6 +20,8 @@ import { PROTECT } from "./protect/protect.ts";
 import { UNPROTECT } from "./protect/unprotect.ts";
 import { RESTORE_OPERATIONS } from "./restore/operations.ts";
 import { SNAPSHOT_SET } from "./snapshots/settings.ts";
+import { FETCH_OPERATIONS } from "./recovery/fetch.ts";
+import { RECOVER } from "./recovery/recover.ts";
 import { ROLLING_UPDATE } from "./update/update.ts";
 
 export const OPERATIONS: readonly AnyOperation[] = [
@@ -44,4 +46,6 @@ export const OPERATIONS: readonly AnyOperation[] = [
   UPDATE,
   ...RESTORE_OPERATIONS,
   SNAPSHOT_SET,
+  RECOVER,
+  ...FETCH_OPERATIONS,
 ];

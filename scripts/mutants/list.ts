@@ -40,6 +40,7 @@ import { MIGRATION_MUTANTS } from "./migration.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { DISK_OPERATION_MUTANTS } from "./operations/disks.ts";
 import { DRILL_OPERATION_MUTANTS } from "./operations/drills.ts";
+import { BACKUP_RECOVERY_MUTANTS } from "./operations/recovery.ts";
 import { RESTORE_MUTANTS } from "./operations/restore.ts";
 import { RUNNER_MUTANTS } from "./operations/runner.ts";
 import { PACEMAKER_MUTANTS } from "./operations/pacemaker.ts";
@@ -352,6 +353,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RECORD_MUTANTS,
   ...RUNNER_MUTANTS,
   ...RESTORE_MUTANTS,
+  ...BACKUP_RECOVERY_MUTANTS,
   ...DISK_OPERATION_MUTANTS,
   ...VM_DISK_MUTANTS,
   ...VOLUME_MUTANTS,

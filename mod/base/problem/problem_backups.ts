@@ -95,7 +95,8 @@ export const BACKUP_PROBLEMS = {
   },
   "backup.trial-failed": {
     title: "Cannot boot the restored server as the real one runs",
-    remedy: "look at it with pentad restore NAME --as COPY; pentad protect NAME takes a --waive",
+    remedy:
+      "look at a copy, with the option --as of pentad restore; pentad protect takes a --waive",
     status: 500,
     exit: EXIT.failed,
   },

@@ -1,6 +1,7 @@
 /** Finds the backup that a user means by an ID or a time. Pure. @module */
 import type { Backup } from "../backups/layout.ts";
 import { ProblemError } from "../problem/problem.ts";
+import { formatMoment, parseLatestMoment } from "../snapshots/choice.ts";
 import { firstOf } from "../text/first_of.ts";
 import { safeText } from "../text/safe_text.ts";
 import type { BackupChoice, FoundBackup } from "./verbs.ts";
@@ -12,6 +13,7 @@ const NAMED_MAX = 5;
 export function chooseBackup(
   all: readonly Backup[],
   choice: BackupChoice,
+  now: number,
 ): Omit<FoundBackup, "definition"> {
   const { service, to, zone, cluster } = choice;
   const backups = all.filter((each) => each.service === service);
@@ -22,7 +24,7 @@ export function chooseBackup(
   }
 
   const own = backups.filter((each) => each.cluster === cluster);
-  const latest = to === undefined ? Infinity : null;
+  const latest = to === undefined ? Infinity : parseLatestMoment(to, { now, zone });
   const backup = latest === null
     ? backups.find(({ id }) => to !== undefined && to.length >= ID_DIGITS && id.startsWith(to))
     : (own.length > 0 ? own : backups).findLast(({ takenAt }) => takenAt <= latest);
@@ -44,9 +46,7 @@ export function describeBackup(
   { id, takenAt }: Pick<Backup, "id" | "takenAt">,
   zone: string,
 ): string {
-  return `backup ${nameBackup(id)} of ${
-    Temporal.Instant.fromEpochMilliseconds(takenAt).toZonedDateTimeISO(zone)
-  }`;
+  return `backup ${nameBackup(id)} of ${formatMoment(takenAt, zone)}`;
 }
 
 /** Returns the short form of an ID, as restic shows it. */

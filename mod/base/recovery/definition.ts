@@ -6,12 +6,14 @@
  * @module
  */
 import * as z from "zod/mini";
+import { BACKUP_SETTINGS } from "../backups/config.ts";
 import { parseJson } from "../codec/json.ts";
 import { parseIp } from "../ip.ts";
 import { ProblemError } from "../problem/problem.ts";
 import { INNER_INTERFACE } from "../server/boot.ts";
 import { SOURCE_TRAITS } from "../server/source/traits.ts";
 import { UNIT_NAME } from "../server/source/workload.ts";
+import { INTERVAL_S, KEPT_MAX } from "../snapshots/policy.ts";
 
 export const DEFINITION_FORMAT = 1;
 export const DEFINITION_BYTES_MAX = 512 * 1024;
@@ -65,6 +67,13 @@ const PROGRAM = z.object({
   accounts: listOf(z.object({ type: z.enum(["user", "group"]), name: WORD, id: COUNT }), NAMES_MAX),
 });
 
+const KEPT = z.optional(COUNT.check(z.lte(KEPT_MAX)));
+const SNAPSHOT_SETTINGS = z.object({
+  snapshot_interval_s: z.optional(COUNT.check(z.gte(INTERVAL_S.min), z.lte(INTERVAL_S.max))),
+  keep_hourly: KEPT,
+  keep_daily: KEPT,
+});
+
 const DEFINITION = z.object({
   version: z.literal(DEFINITION_FORMAT),
   name: WORD,
@@ -75,6 +84,9 @@ const DEFINITION = z.object({
   program: z.optional(PROGRAM),
   checks: listOf(z.object({ id: WORD, kind: WORD, properties: PROPERTIES }), 256),
   waived: listOf(LINE, NAMES_MAX),
+  // Settings that this version cannot use give way to the defaults, and stop no restore.
+  backups: z.catch(z.optional(BACKUP_SETTINGS), undefined),
+  snapshots: z.catch(z.optional(SNAPSHOT_SETTINGS), undefined),
 });
 
 export type ServiceDefinition = z.infer<typeof DEFINITION>;

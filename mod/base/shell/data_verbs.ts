@@ -5,6 +5,7 @@
  * @module
  */
 import type { BackupVerbs } from "../backups/verbs.ts";
+import type { RecoveryVerbs } from "../recovery/verbs.ts";
 import type { Ext4Misfit } from "../replication/ext4_limits.ts";
 import type { InPlaceVerbs } from "../replication/in_place.ts";
 import type { ComparisonVerbs } from "../server/comparison_verbs.ts";
@@ -98,7 +99,8 @@ export interface DataVerbs
     PoolVerbs,
     RestoreVerbs,
     KeeperVerbs,
-    BackupVerbs {
+    BackupVerbs,
+    RecoveryVerbs {
   "start-server"(request: ServerStart): number;
   "format-disk"(request: DiskFormat): void;
   /** On a disk with snapshots, the file system grows to `volumeBytes`, or as far as the pool allows. */
@@ -143,6 +145,7 @@ export type ServerVerb =
   | keyof ComparisonVerbs
   | keyof GuestServerVerbs
   | keyof NewServerVerbs
+  | keyof RecoveryVerbs
   | "start-server";
 
 /** A verb with its request. */

@@ -73,7 +73,7 @@ export function isTimeZone(zone: string): boolean {
  * Returns the last millisecond of a typed time, or null if the text is no time. `14:00` lasts a whole
  * minute, because the snapshot of that hour is taken some seconds after it has begun.
  */
-function parseLatestMoment(typed: string, clock: WallClock): number | null {
+export function parseLatestMoment(typed: string, clock: WallClock): number | null {
   const { day, time, seconds, offset } = TIME.exec(typed.trim().toLowerCase())?.groups ?? {};
   if (time === undefined) return null;
 

@@ -44,8 +44,11 @@ function shellCommand(cli: Cli): CommandUnknownOpts {
     .option("--local", "fail if the service runs on another host, instead of going there over SSH")
     .action(async (name, words, { container, local: isLocal = false }) => {
       cli.mustBeHere();
-      const { openShell } = await import("./shell.ts");
-      await openShell(cli, await findService(cli, name), { words, container, isLocal });
+      const { enterCopy, openShell } = await import("./shell.ts");
+      const found = await findService(cli, name).catch((error) =>
+        enterCopy(cli, name, words, error)
+      );
+      await openShell(cli, found, { words, container, isLocal });
     });
 }
 

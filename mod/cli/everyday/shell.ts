@@ -4,11 +4,13 @@ import { messageOf } from "../../base/problem/message_of.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { splitWords } from "../../base/text/words.ts";
 import { execute } from "../../host/ffi/execute.ts";
+import { isThere } from "../../host/linux/fs/files.ts";
 import type { ResourceStatus } from "../../node/view.ts";
+import { findCopy } from "../backup/copies.ts";
 import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
 import { addressOf } from "../commands/ha/orders.ts";
-import { enterServer } from "../commands/ha/shell.ts";
+import { enterServer, enterUnit } from "../commands/ha/shell.ts";
 import { withRemedy } from "../remedy.ts";
 import type { FoundService } from "./catalog.ts";
 import { dropKind, kindIn, listMembers } from "../../explain/services/names.ts";
@@ -52,6 +54,24 @@ export async function openShell(
     throw new ProblemError("cli.usage", `${service.name} has no containers, so omit --container`);
   }
   await enter(cli, found, id, request);
+}
+
+/** Enters this host's copy from `restore --as`. If it has none of that name, throws `error`. */
+export async function enterCopy(
+  cli: Cli,
+  name: string,
+  words: readonly string[],
+  error: unknown,
+): Promise<never> {
+  const copy = findCopy(name);
+  if (copy === null) throw error;
+  if (isThere(`/run/${copy.container}`)) return await enterUnit(copy.container, words);
+  if (isThere(`${copy.root}/rootfs`)) {
+    throw refuse(`the copy ${name} has stopped`, `its files are in ${copy.root}/rootfs`);
+  }
+
+  Deno.chdir(`${copy.root}/files`);
+  return become(words.length > 0 ? words : [cli.io.env("SHELL") || "/bin/sh"]);
 }
 
 async function enter(cli: Cli, found: FoundService, id: string, request: ShellRequest) {

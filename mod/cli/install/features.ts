@@ -18,6 +18,7 @@ import { asksForDirectIo, type Drive, listStartDrives } from "../../base/proxmox
 import { STORAGE_ID } from "../../base/volumes/volume.ts";
 import { parseJsonPlaces } from "../../base/text/json_places.ts";
 import { readProtectedRecord } from "../../base/requirements/protected_record.ts";
+import { RESTORED_SERVER } from "../../base/recovery/verbs.ts";
 import { CREATED_SERVER } from "../../base/server/create/verbs.ts";
 import {
   CHECKS_FILE,
@@ -386,11 +387,13 @@ export const FEATURES: readonly Feature[] = [
   {
     // An older daemon would look for a source in the record, and could neither grow nor remove the server.
     name: "created-servers",
-    what: "servers that were made with --create",
+    what: "servers that were made with --create, or restored from a backup",
     remedy: "save their files, then pentad unprotect NAME --remove",
     uses: async (cluster) =>
       readProtectedRecord(await cluster.text(PROTECTED_FILE)).entries.map(Object)
-        .flatMap(({ recipe, service }) => recipe === CREATED_SERVER ? [`${service?.name}`] : []),
+        .flatMap(({ recipe, service }) =>
+          [CREATED_SERVER, RESTORED_SERVER].includes(recipe) ? [`${service?.name}`] : []
+        ),
   },
   {
     // An older daemon cannot mount such a disk, and the pool cannot be taken away in place.

@@ -12,6 +12,33 @@ export async function ask(): Promise<string> {
   return count === null ? "" : (decodeText(buffer.subarray(0, count)) ?? "").trim();
 }
 
+/** Asks for a password, which the terminal does not show. */
+export async function askSecretly({ io }: Cli, question: string): Promise<string> {
+  const [buffer, decoder] = [new Uint8Array(ANSWER_BYTES_MAX), new TextDecoder()];
+  let typed = "";
+  Deno.stdin.setRaw(true);
+  io.err(`${question} `);
+  try {
+    // Ctrl-C and Ctrl-D end the input as any other control character does, except for a backspace.
+    while (!/[^\P{Cc}\b\x7f]/u.test(typed)) {
+      const count = await Deno.stdin.read(buffer);
+      typed += count === null ? "\0" : decoder.decode(buffer.subarray(0, count), { stream: true });
+    }
+  } finally {
+    Deno.stdin.setRaw(false);
+    io.err("\n");
+  }
+
+  const kept: string[] = [];
+  for (const character of typed) {
+    if (/[\r\n]/.test(character) && kept.length > 0) return kept.join("").trim();
+    if (/[\b\x7f]/.test(character)) kept.pop();
+    else if (/\p{Cc}/u.test(character)) break;
+    else kept.push(character);
+  }
+  throw new ProblemError("operation.cancelled", "you have entered no password");
+}
+
 export async function agrees({ io }: Cli, question: string): Promise<boolean> {
   io.err(`${question} [yes/no] `);
   return /^y(es)?$/i.test(await ask());

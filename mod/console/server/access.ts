@@ -141,6 +141,9 @@ const CLOSED = `
   POST /v1/services/fetch
   POST /v1/services/{name}/backup/password
   POST /v1/service-backups/ssh-key
+  POST /v1/services/{name}/recover
+  POST /v1/services/{name}/restore-copy
+  POST /v1/services/{name}/restore-import
   GET /metrics
   GET /livez
   GET /readyz

@@ -231,6 +231,7 @@ export const FEATURES = {
     needs: null,
     operations: [
       "protect",
+      "recover",
       "service fetch",
       "disk add",
       "disk adopt",
@@ -253,13 +254,13 @@ export const FEATURES = {
   "restore": {
     title: "restores of services",
     needs: "services",
-    operations: ["restore"],
+    operations: ["restore", "restore import"],
     cells: { ...WITH_MAJORITY, "disarmed": "refuses", "moving": "waits" },
   },
   "restore-paths": {
     title: "restores of files",
     needs: "services",
-    operations: ["restore paths"],
+    operations: ["restore paths", "restore copy"],
     cells: { ...WITH_MAJORITY, "moving": "waits" },
   },
   "update": {

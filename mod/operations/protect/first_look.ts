@@ -34,11 +34,15 @@ import { planJobs } from "../jobs/plan.ts";
 import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
 import { describeClients } from "./units/clients.ts";
 
-/** Returns a plan without hosts. `others` are the plans of the protected services. */
+/**
+ * Returns a plan without hosts. `others` are the plans of the protected services. A service that a
+ * backup describes is `given`, and not inspected.
+ */
 export function* firstLook(
   request: ProtectRequest,
   others: readonly Plan[],
   cluster: Cluster,
+  given?: Pick<Plan, "recipe" | "service">,
 ): Asking<{ readonly plan: Plan; readonly needs: Needs }> {
   const source = cluster.status.node?.name ?? "";
   if (request.address !== undefined) checkAddress(request.address);
@@ -54,7 +58,7 @@ export function* firstLook(
   if (request.recover_on === "storage") mustAllTakePart(cluster, SEVERAL_UNITS);
   const address = request.address === undefined ? null : yield* addPrefix(request.address);
   const recipe = recipeFor(request.service, request);
-  const found = yield* recipe.inspect(request, cluster);
+  const found = given?.service ?? (yield* recipe.inspect(request, cluster));
   if (others.some(({ service }) => service.name === found.name)) {
     const why = `a service called "${found.name}" is protected already; choose another --name`;
     throw new ProblemError("ha.exists", why);
@@ -64,7 +68,8 @@ export function* firstLook(
   if (request.place !== undefined) {
     yield* mustStay(request.place, [service, ...others.map((each) => each.service)]);
   }
-  const outline = { recipe: recipe.name, request, service, address, source, standby, hosts: {} };
+  const recipeName = given?.recipe ?? recipe.name;
+  const outline = { recipe: recipeName, request, service, address, source, standby, hosts: {} };
   const { plan, owners } = yield* planDisk({ ...outline, disk: null }, cluster);
   return yield* addNeeds(yield* addLink(plan, cluster), owners, cluster);
 }

@@ -1,10 +1,12 @@
 /** What `protect` has found out, from which its tasks follow. Pure. @module */
+import { RESTORED_SERVER } from "../../base/recovery/verbs.ts";
 import type { OwnVolume } from "../../base/replication/in_place.ts";
 import { readProtectedRecord } from "../../base/requirements/protected_record.ts";
 import { matchesWaiver } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
 import { CREATED_SERVER } from "../../base/server/create/verbs.ts";
 import type { SnapshotSettings } from "../../base/snapshots/policy.ts";
+import type { Restoration } from "../recovery/restoration.ts";
 import type { Link } from "../links/choice.ts";
 import type { EncryptionFinding } from "../../base/replication/storage_traits.ts";
 import { ANYWHERE } from "../../base/cluster/disk_place.ts";
@@ -207,10 +209,13 @@ export interface Plan<Details = unknown> {
   readonly before?: Plan<Details>;
   /** What only the plan sees: the owners of all its files, and its former ports. Not recorded. */
   readonly owners?: readonly Requirement[];
+  /** What a restored server takes from its backup. Its commands may hold a token. Not recorded. */
+  readonly restoration?: Restoration;
 }
 
 /** Returns the plan that is recorded in the end. */
-export function applyChange({ before, attempt: _attempt, ...given }: Plan): Plan {
+export function applyChange({ before, ...all }: Plan): Plan {
+  const { attempt: _attempt, restoration: _restoration, ...given } = all;
   const { owners: _, link: _link, places: _places, sectorBytes: _sectorBytes, ...plan } = given;
   if (before === undefined) return plan;
   const { service, request, disk } = before;
@@ -270,9 +275,9 @@ export function isServer({ service }: Pick<ProtectRequest, "service">): boolean 
   return service.startsWith("server:");
 }
 
-/** Returns true for a server that `--create` has made, which has no source. */
+/** Returns true for a server that `--create` or a restore has made, which has no source. */
 export function isCreatedServer({ recipe }: Pick<Plan, "recipe">): boolean {
-  return recipe === CREATED_SERVER;
+  return recipe === CREATED_SERVER || recipe === RESTORED_SERVER;
 }
 
 /** Returns true for a server that is the copy of a machine, or for a change that names one as a server. */

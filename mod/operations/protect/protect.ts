@@ -227,17 +227,29 @@ export const PROTECT = operation({
       throw new ProblemError("storage.disk-exists", why);
     }
     const found = yield* firstLook(request, others, cluster);
-    const attempt = planAttempt(found.plan, cluster);
-    const tried = yield* tryPlan(yield* inspectSourceStorage(attempt, cluster), cluster);
-    const { plan, lacks } = yield* compareStorage(tried.plan, cluster);
-    const inspecting = { ...found, plan, lacks: [...tried.lacks, ...lacks], isPlanOnly, agreed };
-    const state = yield* inspect(inspecting, cluster);
-    // A dry run ends here, and must not hide what this host lacks.
-    if (cluster.isDryRun) mustLackNothing(state);
-    return { state, progress: "inspecting the hosts", preview: outcome(state.plan) };
+    return yield* beginInspection(found, { isPlanOnly, agreed }, cluster);
   },
   steps: { next, undo },
 });
+
+/** The steps of `protect`, for another operation that begins with {@link beginInspection}. */
+export const PROTECT_STEPS = { next, undo };
+
+/** Tries a new service's plan on this host. The next steps visit the others, and then take its tasks. */
+export function* beginInspection(
+  found: Pick<Inspecting, "plan" | "needs">,
+  terms: Terms,
+  cluster: Cluster,
+): Asking<FirstStep<State, Outcome>> {
+  const attempt = planAttempt(found.plan, cluster);
+  const tried = yield* tryPlan(yield* inspectSourceStorage(attempt, cluster), cluster);
+  const { plan, lacks } = yield* compareStorage(tried.plan, cluster);
+  const inspecting = { ...found, ...terms, plan, lacks: [...tried.lacks, ...lacks] };
+  const state = yield* inspect(inspecting, cluster);
+  // A dry run ends here, and must not hide what this host lacks.
+  if (cluster.isDryRun) mustLackNothing(state);
+  return { state, progress: "inspecting the hosts", preview: outcome(state.plan) };
+}
 
 function keep(plan: Plan, { note }: Cluster, isAmended = false): Finish<Outcome> {
   const { request, service } = plan;

@@ -1,5 +1,6 @@
 /** The table of recipes. Pure. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
+import { RESTORED_SERVER_RECIPE } from "../recovery/recipe.ts";
 import { COMPOSE_RECIPE } from "./compose/recipe.ts";
 import { NFS_RECIPE } from "./nfs/nfs.ts";
 import type { Plan, ProtectRequest } from "./plan.ts";
@@ -13,6 +14,7 @@ import { UNIT_RECIPE } from "./units/unit.ts";
 const RECIPES: readonly Recipe<unknown>[] = [
   SERVER_RECIPE,
   CREATED_SERVER_RECIPE,
+  RESTORED_SERVER_RECIPE,
   COMPOSE_RECIPE,
   NFS_RECIPE,
   ...DATABASE_RECIPES,

@@ -13,6 +13,7 @@ import { NO_TRAITS } from "../../base/server/source/traits.ts";
 import { readServerExpectations } from "../../ha/agents/server/expectations.ts";
 import { readServer } from "../../ha/agents/server/server.ts";
 import { CHECKS_FILE, parseSections, propertiesOf, readChecks } from "../../ha/mod.ts";
+import { readBackupConfig } from "../backups/stored.ts";
 import type { Draft } from "../draft.ts";
 import { resourceIn } from "../files/definitions.ts";
 import { listServiceEntries } from "../protect/cluster_file.ts";
@@ -20,6 +21,7 @@ import { partsOfService } from "../protect/group/members.ts";
 import { readRequirements } from "../protect/outline.ts";
 import { isCopiedServer, isServer, type Plan } from "../protect/plan.ts";
 import { keepsLease, planTrialBoot, type ServerPlan } from "../protect/server/plan.ts";
+import { pickSettings } from "../snapshots/settings.ts";
 
 /** Returns the definition for a backup. The host that makes the backup adds what it sees itself. */
 export function describeForBackup(plan: Plan, files: Draft): ServiceDefinition {
@@ -34,6 +36,8 @@ export function describeForBackup(plan: Plan, files: Draft): ServiceDefinition {
     ...kind,
     checks: listChecks(plan, files),
     waived: readRequirements(files, resource).waived.slice(0, NAMES_MAX),
+    backups: readBackupConfig(files, name)?.settings,
+    snapshots: pickSettings(plan.request),
   };
 }
 

@@ -122,7 +122,7 @@ function buildInputShape() {
   };
 }
 
-function buildPathsSchema() {
+export function buildPathsSchema() {
   const isName = (name: string) =>
     !name.includes("\0") && encodeText(name).length <= NAME_BYTES_MAX;
   const path = z.string().refine(

@@ -249,6 +249,7 @@ export const CHANGES: readonly Change[] = [
   }),
   operation("restore", "nginx --to before-upgrade --yes"),
   use("restore", "nginx --to 1 /var/www/index.html --yes", like("restore paths")),
+  use("restore", "nginx --to 1 --as old", like("restore copy")),
   operation("service unmanage", "nginx"),
   operation("service manage", "nginx", {
     prepare(node, world) {

@@ -9,6 +9,9 @@ def describe_contents(path, status):
     """Returns where the file has data, and a hash of that data."""
     digest, ranges, end = hashlib.sha256(), [], 0
     with open(path, "rb", buffering=0) as file:
+        # A file that has all its room may still report the parts that nobody has written as holes.
+        if status.st_blocks * 512 >= status.st_size:
+            return status.st_size, hashlib.sha256(file.readall()).hexdigest()
         while end < status.st_size:
             try:
                 start = os.lseek(file.fileno(), end, os.SEEK_DATA)

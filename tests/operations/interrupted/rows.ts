@@ -12,6 +12,7 @@ import { SNAPSHOT_ROWS } from "./snapshots.ts";
 import { JOB_ROWS } from "./jobs.ts";
 import { PROTECT_ROWS } from "./protect.ts";
 import { PROTECT_DATABASE_ROWS } from "./protect_database.ts";
+import { RECOVERY_ROWS } from "./recovery.ts";
 import { RESTORE_ROWS } from "./restore.ts";
 import type { Row } from "./row.ts";
 import { UPDATE_ROWS } from "./update.ts";
@@ -32,4 +33,5 @@ export const ROWS: readonly Row[] = [
   ...COMPOSE_ROWS,
   ...PROTECT_DATABASE_ROWS,
   ...RESTORE_ROWS,
+  ...RECOVERY_ROWS,
 ];

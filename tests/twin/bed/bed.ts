@@ -243,6 +243,19 @@ export class Bed {
     await this.#installNode(node);
   }
 
+  /** Destroys both nodes with all their data, and the witness. New machines form a new cluster. */
+  async replaceCluster(): Promise<void> {
+    for (const node of this.liveNodes) await this.cutPower(node);
+    await this.#disk.erase();
+    await this.rack.must(
+      "client",
+      "systemctl stop pentad-witness; rm -r /var/lib/pentad-witness/*",
+    );
+
+    await finishAll([this.#installWitness(), ...NODES.map((node) => this.renew(node))]);
+    await this.formCluster();
+  }
+
   /** The first half of a reboot. Returns false if it hung, and the power had to be cut. */
   async shutDown(node: Node): Promise<boolean> {
     const late = Promise.withResolvers<boolean>();

@@ -86,6 +86,17 @@ export class SharedDisks {
     }
   }
 
+  /** Forgets every disk, and its data. Both hosts must be off. */
+  async erase(): Promise<void> {
+    for (const name of this.#names) {
+      await Deno.remove(`${this.#state}/${name}`, { recursive: true });
+    }
+    for (const device of this.#devices) await must("blockdev", "--flushbufs", device);
+    for (const image of this.#images) {
+      await must("fallocate", "--punch-hole", `--length=${Deno.statSync(image).size}`, image);
+    }
+  }
+
   async close(): Promise<void> {
     for (const device of this.#devices) await must("losetup", "--detach", device);
   }

@@ -33,8 +33,13 @@ export async function enterServer(cli: Cli, id: string, words: readonly string[]
     throw new ProblemError("ha.no-shell", await explainAbsence(cli, id));
   }
 
+  return await enterUnit(serverUnit(name), words);
+}
+
+/** Like {@link enterServer}, for the container in one of this host's units. */
+export async function enterUnit(unit: string, words: readonly string[]): Promise<never> {
   const { execute } = await import("../../../host/ffi/execute.ts");
-  execute(hideTerminal(enterCommand(serverUnit(name), words.length > 0 ? words : LOGIN)));
+  execute(hideTerminal(enterCommand(unit, words.length > 0 ? words : LOGIN)));
   throw new ProblemError("ha.no-shell", "/bin/sh cannot be started");
 }
 

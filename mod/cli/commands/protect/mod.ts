@@ -129,7 +129,10 @@ function unprotectCommand(cli: Cli): CommandUnknownOpts {
   return new Command("unprotect")
     .description("turn a protected service into a plain one, on the host where it runs now")
     .argument("<service>", "its name, or what was given to pentad protect")
-    .option("--remove", "for a server made with --create: shut it down for good, and keep its disk")
+    .option(
+      "--remove",
+      "for a created or restored server: shut it down for good, and keep its disk",
+    )
     .option("--yes", YES_HELP)
     .option("--dry-run", DRY_RUN_HELP)
     .action(async (service, { remove, ...consent }) => {
@@ -168,7 +171,7 @@ function addPath(path: string, earlier: readonly string[] = []): string[] {
   return [...earlier, resolve(path)];
 }
 
-function addKey(key: string, earlier: readonly string[] = []): string[] {
+export function addKey(key: string, earlier: readonly string[] = []): string[] {
   return [...earlier, key.startsWith("/") ? resolve(key) : key];
 }
 

@@ -1,6 +1,7 @@
 /** `pentad restore`: a service, or some of its files, as they were at an earlier time. @module */
 import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
+import type { BackupRestore } from "../../backup/recovery.ts";
 import type { Cli } from "../../cli.ts";
 import {
   DRY_RUN_HELP,
@@ -10,6 +11,7 @@ import {
 } from "../../client/operation.ts";
 import { mustAgree } from "../../join/ask.ts";
 import { safeText } from "../../output/print.ts";
+import { addKey } from "./mod.ts";
 
 /** Before it answers, the daemon may read the disk's list of snapshots. */
 const CHECK_MS = 5 * 60_000;
@@ -17,7 +19,9 @@ const EXAMPLES = `
 Examples:
   pentad restore office --to 14:00 /etc/postfix
   pentad restore office --to before-upgrade
-  pentad restore office --to "yesterday 18:00"`;
+  pentad restore office --to "yesterday 18:00"
+  pentad restore office --repository sftp:backup@nas:/pentad
+  pentad restore office --to 14:00 --as office-old`;
 
 interface Restored {
   readonly snapshot: { readonly id: number };
@@ -33,24 +37,67 @@ export interface SnapshotRestore {
   readonly paths: readonly string[];
   readonly yes?: true | undefined;
   readonly dryRun?: true | undefined;
+  /** True if the user has seen another plan that covers this one. */
+  readonly isAgreed?: true;
 }
 
 export function restoreCommand(cli: Cli): CommandUnknownOpts {
   return new Command("restore")
-    .description("return a service to a snapshot, or get single files back while it runs")
+    .description(
+      "return a service to a snapshot or a backup, or get single files back while it runs",
+    )
     .addHelpText("after", EXAMPLES)
     .argument("<name>", "a protected service, as pentad list names it")
     .argument("[paths...]", "only these files and directories, as the service sees them")
-    .option("--to <when>", "a snapshot's name or ID, or a time in this terminal's time zone")
+    .option("--to <when>", "a name, an ID or a local time; default with --repository: the newest")
+    .option("--repository <location>", "use a backup there; a new pair gets a whole server from it")
+    .option("--password-file <file>", "has the repository's password; without it, you are asked")
+    .option("--env-file <file>", "has lines NAME=VALUE for restic, such as the keys for S3")
+    .option("--as <name>", "only make a copy to look at, which has no network")
+    .option("--discard", "remove the copy with this name from this host")
+    .option("--original-is-gone", "on a new pair: your word that the original will never run again")
+    .option("--trust-definition", "there, with --yes: accept the backup's commands and privileges")
+    .option("--size <size>", "there: of the replicated disk; default: that of the former one")
+    .option("--place <place>", "there: the volume group, thin pool or directory for that disk")
+    .option("--link <link>", "there: the interface or network for replication")
+    .option("--standby <node>", "there: the node that takes over, if there are more than two")
+    .option("--waive <key>", "there: accept a finding; may be repeated", addKey)
     .option("--yes", "do not ask before the change")
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (name, paths, { to, yes, dryRun }) => {
-      if (to === undefined) {
-        const why = `name a snapshot or a time with --to; pentad snapshot list ${name} shows them`;
-        throw new ProblemError("cli.usage", why);
-      }
-      await restoreFromSnapshot(cli, { name, to, paths, yes, dryRun });
+    .action((name, paths, options) => restore(cli, { ...options, name, paths }));
+}
+
+async function restore(
+  cli: Cli,
+  wish: BackupRestore & { readonly discard?: true | undefined },
+): Promise<void> {
+  const { name, paths, to, yes, dryRun, discard, repository, as, ...others } = wish;
+  if (discard) {
+    if ([to, dryRun, repository, as, ...paths, ...Object.values(others)].some(Boolean)) {
+      throw new ProblemError("cli.usage", "--discard takes only the name of a copy");
+    }
+    return await (await import("../../backup/copies.ts")).discardCopy(cli, name);
+  }
+  if (repository === undefined && Object.keys(others).length > 0) {
+    throw new ProblemError("cli.usage", "these options are for a backup; add --repository");
+  }
+
+  if (repository !== undefined || as !== undefined) {
+    const made = await (await import("../../backup/recovery.ts")).restoreFromBackup(cli, wish);
+    if (made === null) return;
+    return await restoreFromSnapshot(cli, {
+      name,
+      to: `${made}`,
+      paths,
+      yes: true,
+      isAgreed: true,
     });
+  }
+  if (to === undefined) {
+    const why = `name a snapshot or a time with --to; pentad snapshot list ${name} shows them`;
+    throw new ProblemError("cli.usage", why);
+  }
+  await restoreFromSnapshot(cli, { name, to, paths, yes, dryRun });
 }
 
 /** Shows the plan, asks, and follows the restore. With `yes`, the operation prints its own plan. */
@@ -72,7 +119,7 @@ export async function restoreFromSnapshot(cli: Cli, wish: SnapshotRestore): Prom
     to = String(planned.result?.snapshot.id);
   }
 
-  const call = buildCall({ ...wish, to }, { agreed: !yes });
+  const call = buildCall({ ...wish, to }, { agreed: wish.isAgreed ?? !yes });
   const ended = await runUnlessInterrupted<Restored>(cli, call, {});
   if (cli.print.format === "json") return cli.print.json(ended);
 

@@ -12,7 +12,7 @@ export async function findBackup(
   access: RepositoryAccess,
   choice: BackupChoice,
 ): Promise<FoundBackup> {
-  const found = chooseBackup((await readRepository(access)).backups, choice);
+  const found = chooseBackup((await readRepository(access)).backups, choice, Date.now());
 
   const { readable, writable: output } = new TransformStream<Uint8Array, Uint8Array>();
   const dump = ["dump", "--no-lock", found.backup.definitionId, `/${DEFINITION_FILE}`];

@@ -1,6 +1,7 @@
 /** Maps the data worker's verbs for whole servers to their implementations. @module */
 import type { ServerVerb } from "../../../base/shell/data_verbs.ts";
 import type { VerbHandlers } from "../data/verb_handlers.ts";
+import { RECOVERY_HANDLERS } from "../recovery/handlers.ts";
 import { awaitNewServer } from "./create/first_boot.ts";
 import { installNewServer } from "./create/install.ts";
 import { surveyNewServer } from "./create/survey.ts";
@@ -40,4 +41,5 @@ export const SERVER_HANDLERS: Pick<VerbHandlers, ServerVerb> = {
   "create-guest-root": createGuestRoot,
   "destroy-guest": destroyGuest,
   ...BACKUP_HANDLERS,
+  ...RECOVERY_HANDLERS,
 };

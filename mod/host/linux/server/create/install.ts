@@ -1,9 +1,4 @@
-/**
- * Installs Debian on a new server's disk. The work happens in a directory of its own, which becomes
- * `rootfs` by a rename once it is complete and flushed. So a repetition begins again, or finds it done.
- *
- * @module
- */
+/** Installs Debian on a new server's disk. @module */
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { hideCredentials, renderSources } from "../../../../base/server/create/apt_sources.ts";
@@ -11,11 +6,11 @@ import { listNetworkFiles } from "../../../../base/server/create/system_files.ts
 import { BOOTSTRAP_TOOL } from "../../../../base/server/create/verbs.ts";
 import type { DataRequest } from "../../../../base/shell/data_verbs.ts";
 import { run } from "../../data/programs.ts";
-import { openDisk } from "../../data/service_disk.ts";
 import { folderOf, isThere } from "../../fs/files.ts";
 import { commandOf } from "../../system/command.ts";
 import type { AptSetup } from "./mirrors.ts";
 import type { RootLogin } from "./root_login.ts";
+import { buildRootfs } from "./rootfs.ts";
 import { type HostTemplate, readHostTemplate } from "./survey.ts";
 
 /** What a server gets besides Debian's base system, which has ifupdown, cron and logrotate. */
@@ -39,25 +34,14 @@ const REVOKED_KEYS = "/etc/ssh/revoked_keys";
 
 /** Installs and configures the server, unless that has been done. */
 export async function installNewServer(request: DataRequest<"install-new-server">): Promise<void> {
-  using disk = await openDisk(request.root);
-  const work = `${disk.path}/installation`;
-  const [target, rootfs] = [`${work}/rootfs`, `${disk.path}/rootfs`];
-  const removeWork = () => run("rm", "-rf", "--one-file-system", "--", work);
   Deno.umask(0o022);
-
-  if (!isThere(rootfs)) {
-    await removeWork();
-    await Deno.mkdir(work);
+  await buildRootfs(request.root, async (work) => {
     const template = await readHostTemplate(request);
     await bootstrap(template, work);
 
     console.log("configuring it");
-    await configure(template, target);
-    await run("sync", "-f", "--", target);
-    await Deno.rename(target, rootfs);
-  }
-  await removeWork();
-  await run("sync", "-f", "--", rootfs);
+    await configure(template, `${work}/rootfs`);
+  });
 }
 
 /** The settings go through files, because every user can read the arguments of a process. */

@@ -21,21 +21,21 @@ export function planRequest({ service, address }: NewServerPlan): NewServerReque
 }
 
 /** Returns the resource that runs the server. It has its own MAC, which outlasts a change of address. */
-export function planResource(plan: NewServerPlan): Member {
+export function planResource(plan: Plan): Member {
   const { name, mac, innerInterface } = planBoot(plan);
   const properties = { address: plan.address ?? "", mac, inner_interface: innerInterface };
   return { id: `server:${name}`, properties: { ...properties, ...planConfinement(plan) } };
 }
 
 /** Nobody answers at the new address, so the hosts try a second MAC on the router. */
-export function planHostCheck(plan: NewServerPlan): ServerBoot {
+export function planHostCheck(plan: Plan<Pick<NewServerDetails, "gateway">>): ServerBoot {
   const { gateway } = plan.service.details;
   const isInSubnet = gateway !== null && !gateway.startsWith("fe80:");
   return isInSubnet ? { ...planBoot(plan), address: gateway } : planBoot(plan);
 }
 
 /** Returns how a host boots the server. */
-export function planBoot(plan: NewServerPlan): ServerBoot {
+export function planBoot(plan: Plan): ServerBoot {
   const { name } = plan.service;
   const [address = ""] = plan.address?.split("/") ?? [];
   const mac = deriveMac(name, address);

@@ -4,28 +4,37 @@ import { formatBytes } from "../../../../base/size.ts";
 import { counted } from "../../../../base/text/counted.ts";
 import { firstOf } from "../../../../base/text/first_of.ts";
 import { listLinkLines } from "../../link.ts";
+import type { Plan } from "../../plan.ts";
 import { type NewServerPlan, planBoot } from "./plan.ts";
 
 const KEYS_NAMED_MAX = 10;
 
 /** Returns the plan of `protect --create`, as sentences. */
 export function describeCreation(plan: NewServerPlan): string[] {
-  const { source, standby, hosts, disk, request, service: { name, details } } = plan;
+  const { source, standby, request, service: { name, details } } = plan;
   const { release, mirror, hostname, timeZone, locale } = details;
-  const places = [source, standby].map((node) => `${hosts[node]?.volume ?? "a volume"} on ${node}`);
   const privileges = request.privileged
     ? "it is PRIVILEGED: its administrator can gain root on both hosts"
     : "it uses the kernel of its host, where its root has no privileges";
 
   return [
     `server:${name} is a new, empty Debian server: ${source} runs it, and ${standby} takes over`,
-    `it gets a new replicated disk of ${formatBytes(disk?.size ?? 0)}: ${places.join(", ")}`,
-    ...listLinkLines(plan),
+    ...describeNewDisk(plan),
     `${BOOTSTRAP_TOOL} installs Debian ${release} from ${mirror}, and verifies Debian's signatures`,
     `it has the host name ${hostname}, the time zone ${timeZone} and the locale ${locale}`,
     ...describeNetwork(plan),
     describeLogin(plan),
     privileges,
+  ];
+}
+
+/** Says where the disk of a server without a source is made, and how it is replicated. */
+export function describeNewDisk(plan: Plan): string[] {
+  const { source, standby, hosts, disk } = plan;
+  const places = [source, standby].map((node) => `${hosts[node]?.volume ?? "a volume"} on ${node}`);
+  return [
+    `it gets a new replicated disk of ${formatBytes(disk?.size ?? 0)}: ${places.join(", ")}`,
+    ...listLinkLines(plan),
   ];
 }
 
@@ -52,7 +61,7 @@ function describeLogin({ source, service: { name, details: { keys } } }: NewServ
 }
 
 /** Returns the plan of `unprotect --remove`, as sentences. */
-export function describeRemoval({ service }: NewServerPlan): string[] {
+export function describeRemoval({ service }: Plan): string[] {
   return [
     `server:${service.name} is shut down and removed; NO MACHINE runs its services afterwards`,
     "the disk is no longer replicated; both hosts keep their volumes, with the server's files",

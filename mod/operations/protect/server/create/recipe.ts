@@ -35,6 +35,13 @@ export const CREATED_SERVER_RECIPE = recipe<NewServerDetails>({
   handover: NO_HANDOVER,
 });
 
+/** Throws if a member is too old for a server without a source. */
+export function mustAllKnow({ nodes }: Cluster["status"], what: string): void {
+  const old = nodes.find(({ version }) => predates(version, FIRST_VERSION));
+  if (old === undefined) return;
+  throw cannotProtect(`${old.name} is too old for ${what}; run pentad upgrade --all`);
+}
+
 function* inspectHostAsTemplate(
   request: ProtectRequest,
   { status }: Cluster,
@@ -46,10 +53,7 @@ function* inspectHostAsTemplate(
         "and then run pentad protect ct:ID",
     );
   }
-  const old = status.nodes.find(({ version }) => predates(version, FIRST_VERSION));
-  if (old !== undefined) {
-    throw cannotProtect(`${old.name} is too old for --create; run pentad upgrade --all`);
-  }
+  mustAllKnow(status, "--create");
 
   const { address = "", release } = request;
   const survey = yield* askDataWorker("survey-new-server", { name, address, release });

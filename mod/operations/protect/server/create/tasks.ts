@@ -20,6 +20,7 @@ import {
 } from "../../group/disk_tasks.ts";
 import {
   isWanted,
+  type Member,
   rootOf,
   stopAll,
   storageOf,
@@ -28,34 +29,48 @@ import {
 } from "../../group/members.ts";
 import { dropMembers, recordService } from "../../group/protect.ts";
 import { mustHaveOwnMembers } from "../../group/unprotect.ts";
+import type { Plan } from "../../plan.ts";
 import { removeRecord } from "../../record.ts";
 import { DONE, hostTask, runJob, type Task } from "../../task.ts";
 import { type NewServerPlan, planRequest, planResource } from "./plan.ts";
 
+/** What differs between the servers that have no source. */
+export interface ServerOrigin {
+  /** These put the files on the disk. */
+  readonly fill: readonly Task[];
+  /** Fails unless the address is still free. */
+  readonly probe: Task;
+  readonly resource: Member;
+  /** Writes what must appear together with the resource. */
+  readonly defineMore?: (cluster: Cluster) => void;
+}
+
 /** Returns the tasks of `protect --create`. */
 export function listCreationTasks(plan: NewServerPlan): Task[] {
-  assert(plan.disk !== null, "A server has a disk");
-  const { source, standby } = plan;
   const request = { ...planRequest(plan), root: rootOf(plan) };
+  const fill = hostTask(plan, {
+    name: "installing Debian",
+    node: plan.source,
+    run: { verb: "install-new-server", request },
+  });
+  const origin = { fill: [fill], probe: checkAddressAgain(plan), resource: planResource(plan) };
+  return [...listTasksWithoutSource(plan, origin), awaitBoot(plan)];
+}
 
+/** Returns the tasks from an empty pair to a server that runs. */
+export function listTasksWithoutSource(plan: Plan, origin: ServerOrigin): Task[] {
+  assert(plan.disk !== null, "A server has a disk");
+  const { fill, probe, resource } = origin;
   return [
     // These are undone in reverse, so a standby that is away delays nothing else.
-    volumeTask(plan, standby),
-    volumeTask(plan, source),
+    volumeTask(plan, plan.standby),
+    volumeTask(plan, plan.source),
     ...makeDisk(plan, plan.disk),
-    hostTask(plan, {
-      name: "installing Debian",
-      node: source,
-      run: { verb: "install-new-server", request },
-    }),
+    ...fill,
     awaitStandby(plan),
-    checkAddressAgain(plan),
-    defineServer(plan),
-    {
-      name: "starting the server",
-      run: (cluster) => untilStarted(cluster, [planResource(plan).id]),
-    },
-    awaitBoot(plan),
+    probe,
+    defineServer(plan, origin),
+    { name: "starting the server", run: (cluster) => untilStarted(cluster, [resource.id]) },
   ];
 }
 
@@ -77,12 +92,13 @@ function checkAddressAgain({ service: { name }, source: node, address }: NewServ
 }
 
 /** This task never waits, so the resource appears in the transaction that passes the point of no return. */
-function defineServer(plan: NewServerPlan): Task {
-  const { id, properties } = planResource(plan);
+function defineServer(plan: Plan, { resource, defineMore }: ServerOrigin): Task {
+  const { id, properties } = resource;
   const define = (cluster: Cluster) => {
     defineResource(cluster, id, { ...properties, state: "started" });
     editGroup(cluster, { edit: "set", name: plan.service.name, members: [...storageOf(plan), id] });
     confineDisk(plan, [plan.source, plan.standby], cluster);
+    defineMore?.(cluster);
   };
   return {
     name: "defining the server",
@@ -111,7 +127,7 @@ function awaitBoot(plan: NewServerPlan): Task {
 }
 
 /** Returns the tasks of `unprotect --remove`. */
-export function listRemovalTasks(plan: NewServerPlan): Task[] {
+export function listRemovalTasks(plan: Plan): Task[] {
   return [
     ...plan.isOrphaned ? remountDisk(plan) : [],
     stopServer(plan),
@@ -120,8 +136,8 @@ export function listRemovalTasks(plan: NewServerPlan): Task[] {
   ];
 }
 
-function stopServer(plan: NewServerPlan): Task {
-  const { id } = planResource(plan);
+function stopServer(plan: Plan): Task {
+  const id = `server:${plan.service.name}`;
   return {
     name: "stopping the server",
     check: (cluster) => mustHaveOwnMembers(plan, [id], cluster),
@@ -135,8 +151,8 @@ function stopServer(plan: NewServerPlan): Task {
   };
 }
 
-function removeServer(plan: NewServerPlan): Task {
-  const { id } = planResource(plan);
+function removeServer(plan: Plan): Task {
+  const id = `server:${plan.service.name}`;
   return {
     name: "removing the server",
     isPointOfNoReturn: true,

@@ -1,0 +1,256 @@
+/**
+ * The operations that fetch an earlier state, and change nothing of the service: `restore copy` makes a
+ * copy to look at, and `restore import` turns a backup into a snapshot, to which `restore` then returns.
+ * Each is one job of the data worker. Pure.
+ *
+ * @module
+ */
+import * as z from "zod";
+import { ProblemError } from "../../base/problem/problem.ts";
+import { describeBackup } from "../../base/recovery/choice.ts";
+import { locateCopy } from "../../base/recovery/copies.ts";
+import type { CopyRequest, FoundBackup, ImportRequest } from "../../base/recovery/verbs.ts";
+import type { WorkerCall } from "../../base/shell/data_verbs.ts";
+import { chooseSnapshot, describeSnapshot } from "../../base/snapshots/choice.ts";
+import { ask, type Asking } from "../calls.ts";
+import { checkName, usage } from "../disks/stored.ts";
+import {
+  type Cluster,
+  type FirstStep,
+  type InputOf,
+  operation,
+  type Step,
+  UNDONE,
+  type UndoStep,
+  waitOrFail,
+} from "../operation.ts";
+import { rootOf, storageOf } from "../protect/group/members.ts";
+import { listLivePlans } from "../protect/outline.ts";
+import { isServer, type Plan, PROTECT_LOCK } from "../protect/plan.ts";
+import { askDataWorker, runJob } from "../protect/task.ts";
+import { handOver } from "../protect/task_list.ts";
+import { buildPathsSchema } from "../restore/operations.ts";
+import { cannotRestore, describeRestore, planRestore } from "../restore/plan.ts";
+import { findHolder } from "../restore/tasks.ts";
+import { findSnapshotService, readSummary } from "../snapshots/stored.ts";
+import { describeForBackup } from "./definition.ts";
+import {
+  type BackupInput,
+  buildBackupShape,
+  openBackup,
+  PENDING_ACCESS_FILE,
+  readPendingConfig,
+} from "./pending_access.ts";
+
+type Fetched = z.infer<ReturnType<typeof buildResultSchema>>;
+
+type Work =
+  | { readonly verb: "make-copy"; readonly request: CopyRequest }
+  | { readonly verb: "import-backup"; readonly request: ImportRequest };
+
+interface State {
+  readonly work: Work;
+  /** `node` is the host that does the work. */
+  readonly result: Fetched;
+}
+
+const PROGRESS = "fetching the files";
+
+const COMMON = {
+  method: "POST",
+  result: buildResultSchema,
+  problems: [
+    "cli.usage",
+    "backup.wrong-password",
+    "backup.unreachable",
+    "backup.denied",
+    "backup.no-such-backup",
+    "backup.bad-backup",
+    "ha.no-such-resource",
+    "ha.cannot-restore",
+    "ha.task-failed",
+    "storage.snapshots-unavailable",
+  ],
+  timeoutS: 300,
+  subject: ({ name }: { readonly name: string }) => name,
+  locks: () => [PROTECT_LOCK],
+  steps: { next, undo },
+} as const;
+
+export const FETCH_OPERATIONS = [
+  operation({
+    ...COMMON,
+    name: "restore copy",
+    path: "/v1/services/{name}/restore-copy",
+    summary: "Makes a copy of a backup or a snapshot to look at, which has no network",
+    input: buildCopyShape,
+    begin: beginCopy,
+  }),
+  operation({
+    ...COMMON,
+    name: "restore import",
+    path: "/v1/services/{name}/restore-import",
+    summary: "Makes a snapshot in which a service, or some of its files, are as in a backup",
+    input: buildImportShape,
+    begin: beginImport,
+  }),
+];
+
+function buildCopyShape() {
+  const as = z.string().min(1).max(100).meta({ description: "The name of the copy" });
+  return { ...buildBackupShape(), as };
+}
+
+function buildImportShape() {
+  const agreed = z.boolean().optional().meta({
+    description: "True if the user has seen the plan, which the notes then do not repeat",
+  });
+  return { ...buildBackupShape(), paths: buildPathsSchema().optional(), agreed };
+}
+
+function buildResultSchema() {
+  return z.strictObject({
+    name: z.string(),
+    node: z.string(),
+    backup: z.string().nullable().meta({ description: "The ID of the backup that is fetched" }),
+    snapshot: z.number().nullable().meta({ description: "The snapshot that an import has made" }),
+    plan: z.array(z.string()).readonly(),
+  });
+}
+
+function* beginCopy(
+  input: InputOf<ReturnType<typeof buildCopyShape>>,
+  cluster: Cluster,
+): Asking<FirstStep<State, Fetched>> {
+  const { name, as: copy } = input;
+  checkName(copy);
+  if (copy === name || listLivePlans(cluster.files).some((each) => each.service.name === copy)) {
+    throw usage(`${copy} is the name of a service; give the copy another one`);
+  }
+
+  const { origin, definition, node, backup, title } = input.repository === undefined
+    ? findSnapshotToCopy(input, cluster)
+    : describeBackupToCopy(yield* openBackup(input, cluster), input, cluster);
+  const { server, disk } = definition;
+  const plan = [
+    `${copy} is a copy of ${name} as in ${title}, in ${locateCopy(copy).root} on ${node}`,
+    server === undefined
+      ? "it is only files, and no program runs with them"
+      : "it boots without a network and without privileges, and has neither jobs nor backups",
+    `it lasts until you run pentad restore ${copy} --discard there, or until ${node} reboots`,
+  ];
+  const request = { name: copy, token: `copy-${cluster.now}`, origin, server, disk };
+  const result = { name: copy, node, backup, snapshot: null, plan };
+  return begin({ work: { verb: "make-copy", request }, result }, input, cluster);
+}
+
+function describeBackupToCopy(
+  { backup: { id, definitionId, takenAt }, definition }: FoundBackup,
+  { time_zone: zone }: BackupInput,
+  { status }: Cluster,
+) {
+  const title = describeBackup({ id, takenAt }, zone);
+  const origin = { backup: { id, definitionId } };
+  return { origin, definition, node: status.node?.name ?? "", backup: id, title };
+}
+
+function findSnapshotToCopy({ name, to, time_zone: zone }: BackupInput, cluster: Cluster) {
+  if (to === undefined) throw usage("name a snapshot with --to, or a repository with --repository");
+  const plan = findSnapshotService(name, cluster);
+  const snapshots = readSummary(cluster.files, plan.service.name)?.snapshots ?? [];
+  const snapshot = chooseSnapshot(snapshots, to, { now: cluster.now, zone });
+  return {
+    origin: { root: rootOf(plan), snapshot: snapshot.id },
+    definition: describeForBackup(plan, cluster.files),
+    node: mustBeMounted(plan, cluster),
+    backup: null,
+    title: describeSnapshot(snapshot, zone),
+  };
+}
+
+function* beginImport(
+  input: InputOf<ReturnType<typeof buildImportShape>>,
+  cluster: Cluster,
+): Asking<FirstStep<State, Fetched>> {
+  const service = findSnapshotService(input.name, cluster);
+  const { name } = service.service;
+  const node = mustBeMounted(service, cluster);
+  const { backup: { id, definitionId, takenAt }, definition: { server, disk } } = yield* openBackup(
+    { ...input, name },
+    cluster,
+  );
+  const title = describeBackup({ id, takenAt }, input.time_zone);
+  if (isServer(service.request) !== (server !== undefined)) {
+    throw cannotRestore(`${title} is of another kind of service, which had the same name`);
+  }
+
+  // The plan is that of a return to a snapshot from the backup's time.
+  const snapshot = { id: 0, takenAt, origin: "request", name: null } as const;
+  const request = { ...input, to: `${snapshot.id}` };
+  const restore = planRestore(service, { request, snapshots: [snapshot] }, cluster);
+  const lines = describeRestore(restore, { plan: service, snapshots: [] }, cluster);
+  const plan = [
+    ...lines.map((line) => line.replace(describeSnapshot(snapshot, restore.zone), title)),
+    `${node} first fetches the files into room of its own, while ${name} keeps running`,
+  ];
+
+  const isWhole = restore.paths.length === 0;
+  const places = isWhole
+    ? restore.places.filter((place) => !restore.laterPlaces.includes(place))
+    : restore.paths.map(({ place }) => place);
+  const wanted = { places, isWhole, isServer: server !== undefined, disk };
+  const token = `import-${cluster.now}`;
+  const work = { ...wanted, name, root: restore.root, token, backup: { id, definitionId } };
+  const result = { name, node, backup: id, snapshot: null, plan };
+  return begin({ work: { verb: "import-backup", request: work }, result }, input, cluster);
+}
+
+function mustBeMounted(plan: Plan, cluster: Cluster): string {
+  const [, files] = storageOf(plan);
+  const node = findHolder(files, cluster);
+  if (node !== null) return node;
+  throw cannotRestore(`its disk is not mounted; first run pentad ha start ${files}`);
+}
+
+function begin(
+  state: State,
+  { plan_only: isPlanOnly, agreed }: BackupInput & { readonly agreed?: boolean | undefined },
+  { note }: Cluster,
+): FirstStep<State, Fetched> {
+  const { result } = state;
+  if (isPlanOnly) return { result, did: "planned" };
+  for (const line of agreed ? [] : result.plan) note(line);
+  return { state, progress: PROGRESS, preview: result };
+}
+
+function* next(state: State, cluster: Cluster): Asking<Step<State, Fetched>> {
+  const { work, result } = state;
+  const away = handOver(result.node, cluster);
+  if (away !== null) {
+    return "node" in away ? { state, progress: PROGRESS, ...away } : waitOrFail(cluster, away.wait);
+  }
+
+  const access = result.backup === null ? null : readPendingConfig(cluster.files).repository;
+  const call = { ...work, request: { ...work.request, access } } as WorkerCall;
+  const step = yield* runJob({ service: result }, { ...call, name: PROGRESS }, cluster);
+  if ("wait" in step) return step;
+
+  cluster.files.remove(PENDING_ACCESS_FILE);
+  if (work.verb === "make-copy") return { result, did: "done" };
+  const { name, root, token } = work.request;
+  yield* ask("callMember", result.node, { kind: "snapshots", name, call: { kind: "refresh" } });
+  const snapshot = yield* askDataWorker("find-return", { root, token });
+  if (snapshot !== null) return { result: { ...result, snapshot }, did: "done" };
+  throw new ProblemError("ha.task-failed", "the new snapshot has been removed for lack of room");
+}
+
+/** Whatever the job has made ends with it, or with its host. */
+function* undo({ result }: State, cluster: Cluster): Asking<UndoStep<State, Fetched>> {
+  if (result.node === cluster.status.node?.name) {
+    const job = { name: "ending the restore", script: ":", args: [] };
+    const step = yield* runJob({ service: result }, job, cluster);
+    if ("wait" in step) return step;
+  }
+  cluster.files.remove(PENDING_ACCESS_FILE);
+  return UNDONE;
+}

@@ -1,0 +1,88 @@
+/**
+ * Opens the repository that a restore names. An operation's state holds no secret, so the access waits
+ * in `priv/` while the restore runs, where it also outlasts a power cut. Pure.
+ *
+ * @module
+ */
+import * as z from "zod";
+import {
+  type BackupConfig,
+  type BackupSettings,
+  DEFAULT_SETTINGS,
+  parseBackupConfig,
+} from "../../base/backups/config.ts";
+import { parseSftpTarget, type RepositoryAccess } from "../../base/backups/repository.ts";
+import { ProblemError } from "../../base/problem/problem.ts";
+import type { FoundBackup } from "../../base/recovery/verbs.ts";
+import { isTimeZone } from "../../base/snapshots/choice.ts";
+import { BACKUP_SECRETS_FOLDER } from "../../base/tree_paths.ts";
+import {
+  addSshKey,
+  checkRepository,
+  describeRepositoryInput,
+  provideBackupKeys,
+} from "../backups/access.ts";
+import { readBackupConfig } from "../backups/stored.ts";
+import type { Asking } from "../calls.ts";
+import type { Draft } from "../draft.ts";
+import type { Cluster, InputOf } from "../operation.ts";
+import { askDataWorker } from "../protect/task.ts";
+
+/** All restores hold one lock, so one file is enough. */
+export const PENDING_ACCESS_FILE = `${BACKUP_SECRETS_FOLDER}/restore.pending`;
+
+/** The fields with which every restore from a repository chooses its backup. */
+export function buildBackupShape() {
+  const { repository, password, ...login } = describeRepositoryInput();
+  return {
+    name: z.string().min(1).max(100),
+    repository,
+    password: password.meta({ description: "Needed unless the service has this repository" }),
+    ...login,
+    to: z.string().min(1).max(100).optional().meta({
+      description: "The ID of a backup, or a time; default: the newest backup",
+    }),
+    time_zone: z.string().max(64).refine(isTimeZone, "no such time zone").default("UTC"),
+    plan_only: z.boolean().optional().meta({ description: "End with the plan" }),
+  };
+}
+
+export type BackupInput = InputOf<ReturnType<typeof buildBackupShape>>;
+
+/** Finds the backup that a request means. Unless that only asks for a plan, the access is stored. */
+export function* openBackup(input: BackupInput, cluster: Cluster): Asking<FoundBackup> {
+  const { name: service, to, time_zone: zone } = input;
+  const access = yield* chooseAccess(input, cluster.files);
+  const choice = { service, to, zone, cluster: cluster.status.cluster?.id };
+  const found = yield* askDataWorker("find-backup", { ...choice, access });
+  if ("problem" in found) throw new ProblemError(found.problem.code, found.problem.why);
+
+  const settings: BackupSettings = found.definition.backups ?? DEFAULT_SETTINGS;
+  const config = { repository: access, settings, since: cluster.now, changedAt: cluster.now };
+  if (!input.plan_only) cluster.files.write(PENDING_ACCESS_FILE, JSON.stringify(config));
+  return found;
+}
+
+/** Returns the repository of the restore that runs, with the settings that its backup carries. */
+export function readPendingConfig(files: Draft): BackupConfig {
+  const config = parseBackupConfig(files.text(PENDING_ACCESS_FILE));
+  if (config !== null) return config;
+  throw new ProblemError("ha.bad-file", `"${PENDING_ACCESS_FILE}" has been changed meanwhile`);
+}
+
+/** A restore has no bandwidth limit, because somebody waits for it. */
+function* chooseAccess(input: BackupInput, files: Draft): Asking<RepositoryAccess> {
+  if (input.repository === undefined) throw new ProblemError("cli.usage", "name a repository");
+  const { location, variables } = checkRepository(input.repository, input.variables);
+  const stored = readBackupConfig(files, input.name)?.repository;
+  const known = stored?.location === location ? stored : undefined;
+
+  const password = input.password ?? known?.password;
+  if (password === undefined) {
+    throw new ProblemError("backup.wrong-password", "this pair does not know its password");
+  }
+  const access = { location, password, variables: variables ?? known?.variables };
+  if (known?.ssh !== undefined) return { ...access, ssh: known.ssh };
+  if (parseSftpTarget(location) === null) return access;
+  return addSshKey(access, yield* provideBackupKeys(files), input.host_keys);
+}
