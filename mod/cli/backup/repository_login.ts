@@ -6,7 +6,7 @@
  */
 import { parseSftpTarget, type SftpTarget } from "../../base/backups/repository.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
-import { commandOf, outputOf } from "../../host/linux/system/command.ts";
+import { outputOf } from "../../host/linux/system/command.ts";
 import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
 import { runOperation } from "../client/operation.ts";
@@ -100,14 +100,17 @@ async function authorizeCluster(cli: Cli, target: SftpTarget, refusal: unknown):
 }
 
 /** With `-s`, ssh-copy-id needs only SFTP, because many such servers offer no shell. */
-async function copyKey({ io, home }: Cli, { login, port }: SftpTarget, line: string) {
+async function copyKey({ io, home, print }: Cli, { login, port }: SftpTarget, line: string) {
   const folder = await Deno.makeTempDir();
   try {
     await Deno.writeTextFile(`${folder}/key.pub`, `${line}\n`);
     await Deno.mkdir(`${home}/.ssh`, { recursive: true, mode: 0o700 });
     const options = ["-o", `Port=${port}`, "-o", `BatchMode=${io.inputTerminal ? "no" : "yes"}`];
     const command = ["ssh-copy-id", "-s", "-f", "-i", `${folder}/key.pub`, ...options, login];
-    return (await commandOf(command, { stdin: "null", stdout: "null" }).spawn().status).success;
+    // ssh asks its questions on the terminal. The program complains even when it succeeds.
+    const { code, err } = await outputOf(command);
+    if (code !== 0) print.note(err.trim());
+    return code === 0;
   } finally {
     await Deno.remove(folder, { recursive: true });
   }

@@ -89,14 +89,16 @@ async function expectMadeUp(bed: Bed, node: Node, since: number): Promise<void> 
 }
 
 const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
-  async "manual"(bed) {
+  async "set"(bed) {
     await expectError(bed, "pentad backup set shop --repository /srv/usb", "backup.one-host");
     const { code, out, err } = await bed.run("nodeA", quote(0));
     console.log(err);
-    assert.match(`${code} ${out}`, /^0 [\da-f-]{47}\n$/);
-    Deno.writeTextFileSync(`${bed.rack.given}/password`, out);
+    assert.match(`${code} ${out}`, /^0 [\da-f-]{47}$/);
+    Deno.writeTextFileSync(`${bed.rack.given}/password`, `${out}\n`);
     assert.equal((await bed.run("nodeA", quote(0))).out, "", "the password is shown once");
+  },
 
+  async "manual"(bed) {
     assert.match(await show(bed, "nodeB", quote(1)), /^[\da-f]{8}\t/m);
     assert.match(await show(bed, "nodeA", quote(2)), /^keeps +30 daily.*\n.*10 MiB\/s/m);
     assert.match(await show(bed, "nodeA", quote(3)), /has passed its trial/);
@@ -105,7 +107,7 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
       "nodeB",
       "stat -c '%u:%g %s' /root/restored/srv/shop/mail/order",
     );
-    assert.equal(restored, "1234:5678 6\n");
+    assert.equal(restored, "1234:5678 6");
 
     const shown = await show(
       bed,
@@ -125,7 +127,7 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
       pentad operation list --json > operations; pentad status --json > status || :
       grep -rlF -f /given/password -e 'OPENSSH PRIVATE KEY' . || echo none`,
     );
-    assert.match(seen, /none\n$/);
+    assert.match(seen, /none$/);
   },
 
   async "full"(bed) {
@@ -203,11 +205,11 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await findMissing()) }, async (t
     await bed.shell("nodeA", `${PROTECT}; systemctl show -P MainPID shop > /given/pid`);
 
     const isChosen = (name: string) =>
-      Deno.args.length === 0 || ["manual", ...Deno.args].includes(name);
+      Deno.args.length === 0 || ["set", ...Deno.args].includes(name);
     for (const [name, step] of Object.entries(STEPS).filter(([name]) => isChosen(name))) {
       if (await test.step(name, () => step(bed))) continue;
       console.log(await bed.collectEvidence(60));
-      if (name === "manual") break;
+      if (name === "set") break;
     }
   } finally {
     await bed.close();
