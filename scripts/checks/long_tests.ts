@@ -59,7 +59,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("twin/servers/container", "machine_units"),
   ...nameTests("twin/servers/source", "bridge", "variants", "attempts"),
   ...nameTests("twin/servers/create", "manual"),
-  ...nameTests("twin/servers/recovery", "manual"),
+  ...nameTests("twin/servers/recovery", "manual", "unit"),
   ...nameTests("twin/servers/emulated", "uefi", "chroot"),
   ...nameTests("twin/servers/ordinary", "sources"),
   ...nameTests("twin/servers/troubles", "troubles"),

@@ -23,6 +23,7 @@ const SETTINGS = [
   ...["addressing", "gateway", "dns", "comment", "memory", "cores", "priority", "auto-rebalance"],
   ...["max_restart", "max_relocate", "failback", "failback_delay", "failure_threshold"],
   ...["monitor_interval", "monitor_timeout", "start_timeout", "stop_timeout", "on_stop_failure"],
+  "network_gate",
 ];
 const HOOKS = ["on_start", "on_stop"];
 /** These kinds of checks run no program. */
@@ -48,7 +49,9 @@ export function planRestoration(
   definition: ServiceDefinition & { readonly server: ServerDefinition },
   ground: Ground,
 ): Restoration {
-  const { state: _, privileges, ...given } = definition.server.properties;
+  const { state: _, privileges, network_gate: gate, ...others } = definition.server.properties;
+  // This pair decides whether the server gets a gate, so a backup can only turn that off.
+  const given = gate === "0" ? { ...others, network_gate: gate } : others;
   const isPrivileged = privileges === "host";
   const pick = (keys: readonly string[]) =>
     Object.entries(given).filter(([key]) => keys.includes(key));

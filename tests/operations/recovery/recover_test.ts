@@ -178,7 +178,12 @@ Deno.test("a backup's settings return, except those that concern other hosts or 
   ];
   const waived = ["unit:nfs.mount", "watchdog"];
   const snapshots = { keep_hourly: 48 };
-  const properties = { max_restart: "3", interface: "eno9", recover_on: "storage" };
+  const properties = {
+    max_restart: "3",
+    interface: "eno9",
+    recover_on: "storage",
+    network_gate: "0",
+  };
   world.changeServer(properties, { checks, backups, snapshots, waived });
 
   const { status, why, notes } = await world.request(PATH, { ...AGREED, to: "2020-01-01 23:00" });
@@ -186,6 +191,7 @@ Deno.test("a backup's settings return, except those that concern other hosts or 
   assert.equal(world.restored, "1".repeat(64));
   assert.match(notes.join("\n"), /cable.* is off until.*loses the check newer.*loses interface=/s);
   assert.doesNotMatch(node.text(RESOURCES_FILE), /eno9|recover_on storage|state stopped/);
+  assert.match(node.text(RESOURCES_FILE), /network_gate 0/);
   assert.doesNotMatch(node.text(CHECKS_FILE), /ip:other|old1|groups x/);
   assert.match(node.text(CHECKS_FILE), /link: cable.*disable 1/s);
   assert.deepEqual(parseBackupConfig(node.text(locateBackupConfig("office")))?.settings, backups);

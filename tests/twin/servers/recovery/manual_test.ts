@@ -157,6 +157,7 @@ testOffice("a new pair gets a server back from its repository", {
     const said = await type(bed, quote(RESTORE), [PASSWORD, "yes", "yes"]);
     console.log(said.replace(/^.*restoring the files: .*\n/gm, ""));
     assert.match(said, /office survives the loss of any one host/);
+    assert.doesNotMatch(said, /loses .*network_gate/);
     await expectPage(bed, "welcome");
 
     const [saved, restored] = ["saved", "restored"].map((name) =>
