@@ -29,8 +29,10 @@ export function explainProgramSteps(
       `on both hosts, install the container engine; on this one, put ${shellWord(service)} back, ` +
         `and start the project (this command with --as ${name}-old shows the backup's files)`,
     );
-  } else if (directories.length > 0) {
-    steps.push(`on this host: ${formatCommand("mkdir -p --", directories)}`);
+  } else {
+    const units = [service, ...program.options.with ?? []];
+    const start = formatCommand("systemctl start --", units);
+    steps.push(`on this host: ${formatCommand("mkdir -p --", directories)}; ${start}`);
   }
   steps.push(`on this host: ${formatCommand("pentad protect", listArguments(name, program))}`);
   steps.push("repeat this command at once, because clients find an empty service until it ends");
@@ -47,8 +49,8 @@ export function explainProgramSteps(
 
 /** A package gives a new account any free ID, but the backup's files keep the former one. */
 function listAccountSteps({ accounts }: ProgramDefinition): string[] {
-  const groups = accounts.filter(({ type }) => type === "group");
-  const users = accounts.filter(({ type }) => type === "user");
+  const groups = accounts.filter(({ type, id }) => type === "group" && id > 0);
+  const users = accounts.filter(({ type, id }) => type === "user" && id > 0);
   const commands = [
     ...groups.map(({ name, id }) => `groupadd -r -g ${id} ${name}`),
     ...users.map(({ name, id }) => {
