@@ -2,7 +2,7 @@
  * `deno task bench [cost [idle] | config | database | mount | growth | load | disks [lab] |
  * witness | apply | rest [fast] [mixed] | takeover | power-cuts | keepalived | outage | resync |
  * place [lab] | protect | replication | server | observation | volumes [writes] | proxmox |
- * console | gate | soak [minutes]]`:
+ * snapshots | console | gate | soak [minutes]]`:
  * measures speed, together with the limits of the host in the same run: a durable write of a
  * preallocated block, and a round trip on loopback. Quote the ratios to these limits, not the times.
  * `cost`: a table of CPU, disk and memory usage, compared with the last release, its peers and
@@ -28,6 +28,8 @@
  * pentad of those hosts; --ssh, --reference, --storage, --first-id and --yes are as in `deno task compare`.
  * `place`: flushed writes to a disk in a file; with `lab`, PostgreSQL's commits in a whole server on
  * DRBD, beside a plain server and plain DRBD on a logical volume. It needs root.
+ * `snapshots`: commits with 31 snapshots beside a server of 0.4.0, the delay of a write by a snapshot,
+ * and a whole restore beside a move. It needs lab hosts.
  * `replication`: PostgreSQL and Redis with a replica, beside a single server; it needs root.
  * `observation`: what it costs a service to be observed; it needs root, systemd, nginx and wrk.
  *
@@ -68,6 +70,7 @@ import { benchOutage } from "./bench/outage/mod.ts";
 import { benchFilePlace } from "./bench/places/file.ts";
 import { benchResync } from "./bench/resync/mod.ts";
 import { benchServerCommits } from "./bench/places/server_commits.ts";
+import { benchSnapshots } from "./bench/places/snapshots.ts";
 import { benchPlan } from "./bench/plan.ts";
 import {
   measureFsync,
@@ -131,6 +134,7 @@ const ALONE: Readonly<Record<string, () => Promise<void>>> = {
   server: benchServer,
   gate: benchGate,
   place: () => words[1] === "lab" ? benchServerCommits() : benchFilePlace(),
+  snapshots: benchSnapshots,
   "in-place": () => benchInPlace(words.slice(1)),
   observation: benchObservation,
   console: benchConsole,
@@ -147,7 +151,7 @@ const words = Deno.args.filter((word) => word !== "--sources");
 const alone = words[0] === undefined ? all : ALONE[words[0]];
 if (alone === undefined) refuseArguments(`there is no part "${words[0]}"`);
 if (words[0] === "outage" || words[0] === "soak") await alone();
-else if (words[0] === "replication") await withLoad(alone);
+else if (words[0] === "replication" || words[0] === "snapshots") await withLoad(alone);
 else if (
   ["power-cuts", "resync", "volumes", "proxmox", "server", "gate", "place", "in-place"].includes(
     words[0] ?? "",

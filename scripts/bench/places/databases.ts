@@ -35,7 +35,7 @@ echo 'CREATE TABLE written (n int)' |
   runuser -u postgres -- ${POSTGRES} --single -F -D ${SETTINGS} postgres`;
 /** Copying takes most of the set-up, so the machine loses the compiler of queries and Perl's library. */
 const INSTALL_SOURCE = `${CREATE_DATABASE}
-dpkg --force-unsafe-io --purge drbd-utils systemd-container lvm2
+dpkg --force-unsafe-io --purge drbd-utils systemd-container lvm2 restic thin-provisioning-tools
 rm -rf /usr/lib/*/libLLVM* /usr/lib/*/libz3* /usr/lib/postgresql/17/lib/bitcode
 rm -rf /usr/lib/*/perl /usr/share/perl /usr/share/i18n /srv/packages
 rm -rf /usr/share/postgresql/17/extension /usr/share/postgresql/17/man
@@ -67,28 +67,40 @@ export async function makeSite(options: BootedSiteOptions): Promise<BootedSite> 
   return await BootedSite.makeBare({ ...options, image, scripts, secondDisk: "512M" }, 1);
 }
 
-/** Protects a machine as a whole server, and starts the other databases beside it. */
-export async function startDatabases(site: BootedSite): Promise<Databases> {
-  const source = new Source(site.lab, "office");
-  const bootSource = async () => {
-    await installSource(source, await provideDatabaseImage(), INSTALL_SOURCE);
-    await source.reset();
-    await source.expectServing("source");
-  };
-  const [references] = await Promise.all([startReferences(site), bootSource()]);
+/** Installs and starts a machine with PostgreSQL. */
+export async function bootSource(source: Source): Promise<void> {
+  await installSource(source, await provideDatabaseImage(), INSTALL_SOURCE);
+  await source.reset();
+  await source.expectServing("source");
+}
 
+/** Protects a machine, switches it off, and returns the database of the whole server. */
+export async function protectSource(
+  site: BootedSite,
+  source: Source,
+  options = "",
+): Promise<Database> {
+  const { name, address } = source;
   const nodeA = site.host("nodeA");
   await source.admit(nodeA);
-  await nodeA.must("pentad protect server:office --source root@office --yes");
+  await nodeA.must(`pentad protect server:${name} --source root@${name} ${options} --yes`);
   await source.expectServing("server");
   await source.host.cut();
   await site.heal();
+  return { address, port: 5432 };
+}
+
+/** Protects a machine as a whole server, and starts the other databases beside it. */
+export async function startDatabases(site: BootedSite): Promise<Databases> {
+  const source = new Source(site.lab, "office");
+  const [references] = await Promise.all([startReferences(site), bootSource(source)]);
+  const server = await protectSource(site, source);
 
   // Only root may enter the disk's own mount point.
   const folder = "/var/lib/pentad-services/office/bench";
   await site.run("nodeA", `mkdir ${folder} /srv/file; mount --bind ${folder} /srv/file`);
   const file = await startOnHost(site, "/srv/file", 6003);
-  return { ...references, file, server: { address: source.address, port: 5432 } };
+  return { ...references, file, server };
 }
 
 /** Forms the cluster, and starts the two databases in which pentad takes no part. */

@@ -4,20 +4,16 @@
  *
  * @module
  */
-import { type BootedSite, NODE_NAMES, provideSite } from "../../../tests/lab/booted/site.ts";
+import { type BootedSite, provideSite } from "../../../tests/lab/booted/site.ts";
 import { programsMissing } from "../../../tests/support/skip.ts";
 import { labMissing } from "../../lab/missing.ts";
-import { must } from "../../lab/shell.ts";
 import { row } from "../machine_limits.ts";
-import { PROGRAMS } from "../outage/clusters/postgresql.ts";
-import { type Database, type Databases, makeSite, startDatabases } from "./databases.ts";
+import { type Databases, makeSite, startDatabases } from "./databases.ts";
+import { commit, countRequests } from "./pgbench.ts";
 import { findQuartiles, measureInTurns } from "./turns.ts";
 
 const CLIENTS = [1, 8];
 const ROUNDS = 11;
-/** A time limit would include the logins, and eight of those can take longer than a whole turn. */
-const COMMITS_PER_TURN = 400;
-const COUNTED_COMMITS = 500;
 
 type Side = keyof Databases;
 const TITLES: Readonly<Record<Side, string>> = {
@@ -35,8 +31,6 @@ const COMPARISONS: readonly (readonly [Side, Side])[] = [
   ["server", "plain"],
   ["server", "drbd"],
 ];
-/** These are the positions of the written sectors and of the flushes in a disk's `stat` file. */
-const [SECTORS_AT, FLUSHES_AT] = [6, 15];
 
 export async function benchServerCommits(): Promise<void> {
   const missing = labMissing() ?? programsMissing("pgbench");
@@ -45,7 +39,7 @@ export async function benchServerCommits(): Promise<void> {
   const site = await provideSite({}, makeSite);
   try {
     const databases = await startDatabases(site);
-    for (const side of SIDES) await countRequests(site, side, databases[side]);
+    for (const side of SIDES) await countRequests(site, TITLES[side], databases[side]);
     for (const clients of CLIENTS) await compareCommits(site, databases, clients);
   } finally {
     site.hangUp();
@@ -58,8 +52,7 @@ async function compareCommits(
   databases: Databases,
   clients: number,
 ): Promise<void> {
-  const options = [`-t${COMMITS_PER_TURN / clients}`, `-c${clients}`];
-  const turns = SIDES.map((side) => () => commit(site, databases[side], options));
+  const turns = SIDES.map((side) => () => commit(site, databases[side], { clients }));
   const rates = await measureInTurns(turns, ROUNDS);
   const ratesOf = (side: Side) => rates[SIDES.indexOf(side)] ?? [];
 
@@ -70,43 +63,4 @@ async function compareCommits(
       `quartiles ${low} to ${high}, median ${median} × ${TITLES[reference]}`,
     );
   }
-}
-
-/** Includes what the hosts write meanwhile for other reasons. */
-async function countRequests(
-  site: BootedSite,
-  side: Side,
-  database: Database,
-): Promise<void> {
-  const readCounters = () =>
-    Promise.all(NODE_NAMES.map((node) => site.run(node, "cat /sys/block/ubd[ab]/stat")));
-  const before = await readCounters();
-  await commit(site, database, [`-t${COUNTED_COMMITS}`]);
-  const after = await readCounters();
-
-  const counts = NODE_NAMES.map((node, at) => {
-    const perCommit = (field: number) =>
-      (sumField(after[at], field) - sumField(before[at], field)) / COUNTED_COMMITS;
-    const kib = perCommit(SECTORS_AT) / 2;
-    return `${node} ${kib.toFixed(1)} KiB and ${perCommit(FLUSHES_AT).toFixed(2)} flushes`;
-  });
-  row(`each commit of ${TITLES[side]}`, counts.join(", "));
-}
-
-function sumField(lines: string | undefined, field: number): number {
-  return (lines ?? "").split("\n")
-    .reduce((sum, line) => sum + Number(line.trim().split(/\s+/)[field]), 0);
-}
-
-/** Inserts one row in each transaction, and returns the commits per second. */
-async function commit(
-  { lab }: BootedSite,
-  { address, port }: Database,
-  options: readonly string[],
-): Promise<number> {
-  const script = `${lab.folder}/insert.sql`;
-  await Deno.writeTextFile(script, "INSERT INTO written VALUES (1)");
-  const login = ["-h", address, "-p", String(port), "-U", "postgres", "postgres"];
-  const pgbench = [`${PROGRAMS}/pgbench`, "-n", "-f", script, ...options, ...login];
-  return Number(/^tps = (\S+)/m.exec(await must(...lab.network.prefix, ...pgbench))?.[1]);
 }
