@@ -53,7 +53,7 @@ export const SERIES_ONLY: readonly string[] = [
   ),
   ...nameTests("twin/stories", "updates", "update_troubles"),
   ...nameTests("twin/stories/update_cuts", "services", "standby", "active", "peer"),
-  ...nameTests("twin/stories", "differences", "clients"),
+  ...nameTests("twin/stories", "differences", "clients", "past"),
   ...nameTests("twin/verdicts", "twelve", "drawn", "redrawn"),
   ...nameTests("twin/servers/comparison", "trial"),
   ...nameTests("twin/servers/container", "machine_units"),

@@ -9,5 +9,6 @@ const STEPS = 16;
 
 testStory(`the plan of seed ${testSeed()} is clean`, {
   services: SERVICES,
+  bed: { hasMapper: true },
   steps: drawPlan(testSeed(), STEPS, SERVICES),
 });

@@ -48,15 +48,23 @@ export async function endure(scene: Scene, when: string, seconds?: number): Prom
 }
 
 /** Cuts the power, and forgives what one server would lose too: nginx's and Redis's last writes. */
-export async function cutPower({ bed, twins }: Scene, node: Node): Promise<void> {
+export async function cutPower(scene: Scene, node: Node): Promise<void> {
+  await (await prepareCut(scene, node))();
+}
+
+/** Flushes nginx's files, and returns the cut, which forgives the writes from now on. */
+export async function prepareCut({ bed, twins }: Scene, node: Node): Promise<() => Promise<void>> {
   const unflushed = twins.filter(({ service }) => !FACTS[service].isDurable)
     .map(({ ledger }) => ({ ledger, row: ledger.next - 2 }));
   await bed.rack.must(node, "if mountpoint -q /var/www; then sync -f /var/www; fi");
   if (twins.some(({ service, pair }) => service === "nginx" && !pair.isProtected)) {
     await bed.rack.must(node, "sync -f /var/www");
   }
-  await bed.cutPower(node);
-  for (const { ledger, row } of unflushed) ledger.forgetFrom(row);
+
+  return async () => {
+    await bed.cutPower(node);
+    for (const { ledger, row } of unflushed) ledger.forgetFrom(row);
+  };
 }
 
 async function reboot(scene: Scene, node: Node): Promise<void> {

@@ -7,6 +7,14 @@ const INTERVAL_MS = 300;
 /** Larger than any other number in nginx's listing of a directory. */
 const FIRST_ROW = 1_000_000;
 
+/** What a copy holds. A row that was written while it was taken may be in it or not. */
+export interface Moment {
+  readonly present: readonly number[];
+  readonly absent: readonly number[];
+  /** This row and all later ones are absent too. */
+  readonly firstLater: number;
+}
+
 export class Ledger {
   acknowledged: number[] = [];
   /** The rows that a restore has taken back. */
@@ -58,13 +66,25 @@ export class Ledger {
 
   /** Takes a backup with `work`. Returns the function to call when that backup has been restored. */
   async bracket(work: () => Promise<unknown>): Promise<() => void> {
-    const firstUncertain = (this.acknowledged.at(-1) ?? 0) + 1;
+    const endMoment = this.beginMoment();
     await work();
-    const firstLater = this.next;
-    return () => {
-      this.revoked.push(...this.acknowledged.filter((row) => row >= firstLater));
-      this.forgetFrom(firstUncertain);
-    };
+    const moment = endMoment();
+    return () => this.returnTo(moment, this.beginMoment()());
+  }
+
+  /** Returns the function that ends the time within which a copy is taken. */
+  beginMoment(): () => Moment {
+    const [present, absent] = [[...this.acknowledged], [...this.revoked]];
+    return () => ({ present, absent, firstLater: this.next });
+  }
+
+  /** Expects the rows of `target` again. Within the moment `replaced`, its copy has been restored. */
+  returnTo(target: Moment, replaced: Moment): void {
+    const between = [...replaced.present, ...replaced.absent]
+      .filter((row) => row >= target.firstLater);
+    const since = this.acknowledged.filter((row) => row >= replaced.firstLater);
+    this.revoked = [...target.absent, ...between];
+    this.acknowledged = [...target.present, ...since];
   }
 
   async #write(): Promise<void> {

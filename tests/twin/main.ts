@@ -43,7 +43,8 @@ function readPlan(given: readonly string[]): Step[] {
     ? [...given]
     : ["protect", ...given];
   if (values["upgrade-from"] !== undefined && !names.includes("upgrade")) {
-    names.splice(names.findIndex((name) => name.startsWith("protect")) + 1, 0, "upgrade");
+    const after = names.findIndex((name) => name.startsWith("protect")) + 1;
+    names.splice(after, 0, "upgrade", "add-snapshots");
   }
   return parsePlan(names);
 }
@@ -88,6 +89,7 @@ addEventListener("unload", () => Deno.removeSync(folder, { recursive: true }));
 const run = new Run({
   ...plan,
   deb: values.package ?? await buildPackage(folder),
+  bed: { hasMapper: true },
   upgradeFrom: values["upgrade-from"],
   keepsGoing: values["keep-going"],
   wantsAllEvidence: values.log !== undefined,

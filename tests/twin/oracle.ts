@@ -4,6 +4,7 @@
  * - `same`: a client sees what it sees on the plain server, or the status has named the difference.
  * - `serves`: while the plain server serves, so does the pair, but for a fault or a move.
  * - `quiet`: on a healthy pair, the status complains of nothing but such a difference.
+ * - `tells`: a command that cannot do its work says why, and one that succeeds has done it.
  *
  * @module
  */
@@ -12,7 +13,7 @@ import type { Reply } from "./bed/client.ts";
 import { FACTS, type Service, SERVICES } from "./services/all.ts";
 
 export interface Violation {
-  readonly rule: "same" | "serves" | "quiet";
+  readonly rule: "same" | "serves" | "quiet" | "tells";
   readonly service: string;
   readonly text: string;
   /** The action whose probe differs. */
@@ -127,12 +128,36 @@ export function judgeBackup(
 
 /** Judges how a command of pentad has ended. It may refuse, with a code, only while a fault lasts. */
 export function judgeCommand(
-  { code, err }: { readonly code: number; readonly err: string },
+  { code, err }: Ending,
   isHealthy: boolean,
 ): "done" | "refused" | "failed" {
   // 3 means done, but not protected, which the rule `quiet` judges by the status.
   if (code === 0 || code === 3) return "done";
   return !isHealthy && /^ +code +\w+\.\S+/m.test(err) ? "refused" : "failed";
+}
+
+/** How a command has ended. */
+export interface Ending {
+  readonly code: number;
+  readonly err: string;
+}
+
+/** Judges a command that must fail: its message has all four parts, and matches `subject`. */
+export function judgeFailure(service: Service, { code, err }: Ending, subject = /./): Violation[] {
+  const isClear = /^error: .+\n +why +\S[^]*\n +fix +\S[^]*\n +code +\w+\.\S+/m.test(err);
+  if (code !== 0 && isClear && subject.test(err.replace(/\s+/g, " "))) return [];
+  const text = `expected a failure with ${subject}, but the command exits with ${code}: ${err}`;
+  return [{ rule: "tells", service, text }];
+}
+
+/**
+ * Judges a command during which the power was cut. Its change may have happened or not, unless it has
+ * reported success. The rule `same` then compares the pair with the plain server in that state.
+ */
+export function judgeInterruption(service: Service, ending: Ending, isDone: boolean): Violation[] {
+  if (judgeCommand(ending, true) !== "done") return judgeFailure(service, ending);
+  const text = "the command has reported success, but its change is lost";
+  return isDone ? [] : [{ rule: "tells", service, text }];
 }
 
 /** Judges the errors that the application got on each side, at a time without an announced outage. */

@@ -4,6 +4,9 @@ import type { Action } from "./actions/action.ts";
 import { ACTIONS } from "./actions/all.ts";
 import { FAULTS } from "./faults.ts";
 import { LIFECYCLE } from "./lifecycle/all.ts";
+import { CUTS } from "./lifecycle/past/cuts.ts";
+import { DISK_SERVICE } from "./lifecycle/past/past.ts";
+import { PAST_STAGES, PAST_TROUBLES } from "./lifecycle/past/steps.ts";
 import type { Procedure } from "./lifecycle/procedure.ts";
 import { type Service, SERVICES } from "./services/all.ts";
 
@@ -12,6 +15,8 @@ export interface ProcedureStep {
   readonly name: string;
   readonly procedure: Procedure;
   readonly service: Service | null;
+  /** See `Scene.number`. */
+  readonly number: number | null;
   /** The steps through which a fault lasts. */
   readonly during: readonly Step[];
 }
@@ -27,6 +32,10 @@ const STEPS_PER_EARLY_ACTION = 10;
 const STAGE_CHANCE = 0.22;
 /** The chance that a fault lasts through one more step. */
 const LASTING_CHANCE = 0.6;
+/** The deck of stages has so many cards that stand for a step with snapshots or backups. */
+const PAST_CARDS = 4;
+
+type DeckName = "stage" | "past" | "ending" | "takeover" | "cut" | "other";
 
 /** Deals its cards in a random order, and none again until all that fit have had their turn. */
 class Deck {
@@ -51,7 +60,7 @@ class Deck {
 class PlanGenerator {
   readonly #random: Prng;
   readonly #services: readonly Service[];
-  readonly #decks: Readonly<Record<"stage" | "ending" | "takeover" | "other", Deck>>;
+  readonly #decks: Readonly<Record<DeckName, Deck>>;
   #actions: Action[];
   /** At most one is, so that one node can always be a mere standby. */
   #unprotected: Service | null = null;
@@ -64,12 +73,17 @@ class PlanGenerator {
 
     const faults = Object.keys(FAULTS);
     const isTakeover = (name: string) => FAULTS[name]?.isTakeover === true;
+    const stages = ["job", "protect-again", "change", "restore", "unprotect", "protect"];
+    const endings = ["takeover", "update", "other", "other"];
+    if (services.includes(DISK_SERVICE)) {
+      stages.push(...Array.from({ length: PAST_CARDS }, () => "past"));
+      endings.push("cut");
+    }
     this.#decks = {
-      stage: new Deck(
-        ["job", "protect-again", "change", "restore", "unprotect", "protect"],
-        random,
-      ),
-      ending: new Deck(["takeover", "update", "other", "other"], random),
+      stage: new Deck(stages, random),
+      past: new Deck(Object.keys({ ...PAST_STAGES, ...PAST_TROUBLES }), random),
+      ending: new Deck(endings, random),
+      cut: new Deck(Object.keys(CUTS), random),
       takeover: new Deck(faults.filter(isTakeover), random),
       other: new Deck(
         [...faults.filter((name) => !isTakeover(name)), "replace", "replace"],
@@ -99,10 +113,18 @@ class PlanGenerator {
       { length: count - (lasts ? 2 : 1) },
       () => (random.chance(STAGE_CHANCE) ? null : this.drawAction(false)) ?? this.#drawStage(false),
     );
+    if (kind === "cut") return [...steps, this.#drawCut()];
     const service = (kind === "other" ? this.#unprotected : null) ?? random.pick(this.#services);
     if (!lasts) return [...steps, `${ending}@${service}`];
     const during = random.chance(0.1) ? "update" : this.#drawStage(true);
     return [...steps, `${ending}@${service}+${during}`];
+  }
+
+  /** Without its disk, the service has nothing that a cut could interrupt. */
+  #drawCut(): string {
+    if (this.#unprotected === DISK_SERVICE) return `power-cut@${DISK_SERVICE}`;
+    const name = this.#decks.cut.deal();
+    return `${name}:${this.#random.between(0, CUTS[name]?.highestNumber ?? 0)}@${DISK_SERVICE}`;
   }
 
   #drawStage(isInFault: boolean): string {
@@ -112,6 +134,13 @@ class PlanGenerator {
     if (stage === "job") {
       this.#hasJobs = true;
       return stage;
+    }
+
+    if (stage === "past") {
+      // A fault would be a second cause of the failure that a trouble expects.
+      return `${
+        this.#decks.past.deal((each) => !isInFault || each in PAST_STAGES)
+      }@${DISK_SERVICE}`;
     }
 
     const service = this.#random.pick(this.#listCandidates(stage)) ?? null;
@@ -124,6 +153,7 @@ class PlanGenerator {
     return this.#services.filter((service) => {
       if (service === this.#unprotected) return stage === "protect";
       if (stage === "unprotect") return this.#unprotected === null;
+      if (stage === "past") return service === DISK_SERVICE;
       return stage === "change" ? service === "nginx" : stage !== "protect";
     });
   }
@@ -173,10 +203,11 @@ export function splitIntoRounds(steps: readonly Step[], services: readonly Servi
   return rounds.map((round) => [...Map.groupBy(round, findLane).values()]);
 }
 
-/** Writes a step as `SERVICE/ACTION`, or as `PROCEDURE[@SERVICE][+STEP…]`. */
+/** Writes a step as `SERVICE/ACTION`, or as `PROCEDURE[:NUMBER][@SERVICE][+STEP…]`. */
 export function formatStep(step: Step): string {
   if (step.kind === "action") return step.action.name;
-  const head = step.service === null ? step.name : `${step.name}@${step.service}`;
+  const name = step.number === null ? step.name : `${step.name}:${step.number}`;
+  const head = step.service === null ? name : `${name}@${step.service}`;
   return [head, ...step.during.map(formatStep)].join("+");
 }
 
@@ -190,12 +221,13 @@ export function parsePlan(
     if (action !== undefined) return { kind: "action", action };
 
     const [head = "", ...during] = text.split("+");
-    const [name = "", subject] = head.split("@");
+    const [, name = "", digits, subject] = /^([^:@]+)(?::(\d+))?(?:@(.+))?$/.exec(head) ?? [];
+    const number = digits === undefined ? null : Number(digits);
     const procedure = own[name] ?? PROCEDURES[name];
     const service = subject === undefined ? null : SERVICES.find((each) => each === subject);
     if (procedure === undefined || service === undefined) {
       throw new Error(`There is no step "${text}"`);
     }
-    return { kind: "procedure", name, procedure, service, during: parsePlan(during, own) };
+    return { kind: "procedure", name, procedure, service, number, during: parsePlan(during, own) };
   });
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { pause } from "../../mod/host/linux/process/process_tracker.ts";
 import { setUp } from "../support/set_up.ts";
 import { sees } from "./actions/action.ts";
+import { LOOP_DEVICES, openBackupServer } from "./bed/backup_server.ts";
 import { Bed, type BedOptions, findPeer, finishAll } from "./bed/bed.ts";
 import { passNight } from "./lifecycle/job.ts";
 import type { Scene } from "./lifecycle/procedure.ts";
@@ -34,6 +35,11 @@ export interface RunOptions {
 
 /** Ends a run at its first violation. */
 class Stop extends Error {}
+
+function needsBackupServer(step: Step): boolean {
+  return step.kind === "procedure" &&
+    (step.procedure.needsBackupServer === true || step.during.some(needsBackupServer));
+}
 
 export class Run implements Observer {
   readonly #options: RunOptions;
@@ -117,9 +123,15 @@ export class Run implements Observer {
 
   async #open(): Promise<Bed> {
     const { services, deb, upgradeFrom, bed: options } = this.#options;
-    const bed = this.#bed = await Bed.make({ differences: ["zone", "locale", "ids"], ...options });
+    const hasBackups = this.#options.steps.some(needsBackupServer);
+    const bed = this.#bed = await Bed.make({
+      differences: ["zone", "locale", "ids"],
+      prepareBoot: () => hasBackups ? LOOP_DEVICES : "",
+      ...options,
+    });
     await setUp(() => bed.open(upgradeFrom ?? deb, services));
     await bed.openServers();
+    if (hasBackups) await openBackupServer(bed);
 
     this.#twins = services.map((service) => new Twin(bed, service, this));
     for (const twin of this.#twins) {
@@ -199,6 +211,7 @@ export class Run implements Observer {
       },
       active,
       standby: findPeer(active),
+      number: step.number ?? 0,
       meanwhile: async () => {
         if (step.during.length === 0) return;
         await this.#expectRecovery(bed, twins, false);

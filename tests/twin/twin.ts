@@ -3,6 +3,7 @@ import { pause } from "../../mod/host/linux/process/process_tracker.ts";
 import type { Action, Caveat, Probe, Work } from "./actions/action.ts";
 import { type Bed, COMMAND_LIMIT_S, NODES } from "./bed/bed.ts";
 import { Ledger } from "./ledger.ts";
+import type { Past } from "./lifecycle/past/past.ts";
 import {
   type Answers,
   judgeAnswers,
@@ -60,12 +61,15 @@ export class Twin {
   protectOptions = "";
   /** When the administrator last changed something that the standby needs. */
   changedAt = -Infinity;
+  /** What its disk and its repository hold of earlier times. It ends with the protection. */
+  past: Past = {};
   readonly #bed: Bed;
   readonly #observer: Observer;
   readonly #named = new Set<string>();
   readonly #reported = new Set<string>();
   #done: ProbeSet[] = [];
   readonly #obstacles: Caveat[] = [];
+  readonly #excused: RegExp[] = [];
   #rewinds: (() => void)[] = [];
   #caveats: OpenCaveat[] = [];
 
@@ -132,6 +136,12 @@ export class Twin {
     await this.#validateProbes({ name, probes });
   }
 
+  /** Returns the function that goes back to the present probes, for when the files go back. */
+  saveProbes(): () => void {
+    const done = this.#done;
+    return () => void (this.#done = done);
+  }
+
   /** Takes a backup on both sides, and waits for a row that it lacks. */
   async backUp(work: Work): Promise<void> {
     this.#rewinds = [];
@@ -149,6 +159,11 @@ export class Twin {
     if (!await this.doToBoth("the restore", work)) this.isBroken = true;
     for (const rewind of this.#rewinds) rewind();
     this.startWriting();
+  }
+
+  /** Accepts a warning about something that has happened, and that no remedy takes back. */
+  excuseWarning(subject: RegExp): void {
+    this.#excused.push(subject);
   }
 
   addCaveat(action: string, caveat: Caveat): void {
@@ -234,7 +249,7 @@ export class Twin {
 
   async expectQuiet(): Promise<void> {
     if (!this.#bed.isHealthy || this.pair.isUnmanaged || this.isBroken) return;
-    const subjects = this.#caveats.map(({ subject }) => subject);
+    const subjects = [...this.#excused, ...this.#caveats.map(({ subject }) => subject)];
     for (const node of NODES) {
       if (this.#bed.isUnsteady(node)) subjects.push(new RegExp(`${node} keeps losing`));
     }

@@ -1,5 +1,7 @@
 /** The table of the stages in a service's life. @module */
 import { JOB } from "./job.ts";
+import { CUTS } from "./past/cuts.ts";
+import { ADD_SNAPSHOTS, PAST_STAGES, PAST_TROUBLES } from "./past/steps.ts";
 import type { Procedure } from "./procedure.ts";
 import { CHANGE, PROTECT, PROTECT_AGAIN, UNPROTECT } from "./protect.ts";
 import { REPLACE } from "./replace.ts";
@@ -19,4 +21,8 @@ export const LIFECYCLE: Readonly<Record<string, Procedure>> = {
   "replace": REPLACE,
   "upgrade": UPGRADE,
   "unprotect": UNPROTECT,
+  "add-snapshots": ADD_SNAPSHOTS,
+  ...PAST_STAGES,
+  ...PAST_TROUBLES,
+  ...CUTS,
 };

@@ -17,6 +17,8 @@ export interface Scene {
   readonly chosen: Twin;
   readonly active: Node;
   readonly standby: Node;
+  /** What the plan has drawn for the step, as in `cut-in-return:7`; 0 if nothing. */
+  readonly number: number;
   /** Takes the steps that the plan has put into this one, as in `power-cut+unprotect@nginx`. */
   meanwhile(): Promise<void>;
 }
@@ -34,5 +36,9 @@ export interface Procedure {
   readonly isSudden?: boolean;
   /** The generator may put other steps into it. */
   readonly canLast?: boolean;
+  /** The generator draws a number up to this one for it. */
+  readonly highestNumber?: number;
+  /** The bed gets restic and a server for its repositories. */
+  readonly needsBackupServer?: boolean;
   run(scene: Scene): Promise<void>;
 }

@@ -74,6 +74,7 @@ export const UNPROTECT: Procedure = {
     const said = await bed.inTurn(() => twin.command(`pentad unprotect ${twin.service} --yes`));
     twin.pair.home = active;
     twin.pair.isProtected = false;
+    twin.past = {};
     twin.isBroken = said === null;
     if (twin.hasJob && !twin.isBroken) await awaitRelease(bed, active, twin.service);
   },

@@ -5,6 +5,8 @@ import {
   judgeBackup,
   judgeCommand,
   judgeErrors,
+  judgeFailure,
+  judgeInterruption,
   judgeLedger,
   judgeQuiet,
   listComplaints,
@@ -104,4 +106,21 @@ Deno.test("a command may refuse only while a fault lasts, and only with a code",
 Deno.test("after unprotect, the status neither has the service nor warns of it", () => {
   assert.deepEqual(listComplaints({ resources: [] }, "redis", false), []);
   assert.equal(listComplaints(advise("a job of redis has failed"), "redis", false).length, 2);
+});
+
+const FULL = "error: Cannot write\n  why    no room\n  fix    make room\n  code   backup.full\n";
+
+Deno.test("a failure needs all four parts of a message, and the expected cause", () => {
+  const count = (code: number, err: string) => judgeFailure("nginx", { code, err }, /full/).length;
+  assert.equal(count(1, FULL), 0);
+  assert.equal(count(0, FULL), 1);
+  assert.equal(count(1, FULL.replace("full", "failed")), 1);
+  assert.equal(count(1, FULL.replace(/ +fix.*\n/, "")), 1);
+});
+
+Deno.test("an interrupted command may leave either state, unless it has reported success", () => {
+  const count = (code: number, err: string, isDone: boolean) =>
+    judgeInterruption("nginx", { code, err }, isDone).length;
+  assert.deepEqual([count(1, FULL, false), count(1, FULL, true), count(0, "", true)], [0, 0, 0]);
+  assert.deepEqual([count(0, "", false), count(124, "timeout: sending signal", true)], [1, 1]);
 });

@@ -18,15 +18,15 @@ Deno.test("a plan has its length, ends with a takeover, and can be repeated from
 });
 
 Deno.test("a long plan has every action once, every fault, and every stage of a life", () => {
-  const names = drawSingleSteps(1, 300).map((text) => text.replace(/@.*/, ""));
+  const names = drawSingleSteps(1, 300).map((text) => text.replace(/[:@].*/, ""));
   assert.deepEqual(
     names.filter((name) => name.includes("/")).sort(),
     ACTIONS.map(({ name }) => name).sort(),
   );
-  // The first two are the halves of `restore`, and the last needs an older package.
+  // The first two are the halves of `restore`, and the others need an older package.
   assert.deepEqual(
     Object.keys(PROCEDURES).filter((name) => !names.includes(name)),
-    ["back-up", "roll-back", "upgrade"],
+    ["back-up", "roll-back", "upgrade", "add-snapshots"],
   );
 });
 
@@ -36,6 +36,9 @@ Deno.test("each stage meets a service for which it makes sense, also while a fau
     let unprotected: string | undefined;
     for (const text of drawSingleSteps(seed, 40)) {
       const [name = "", service] = text.split("@");
+      if (name.startsWith("cut-in-")) {
+        assert.notEqual(service, unprotected, `seed ${seed}: ${text}`);
+      }
       if (service === undefined || !PROCEDURES[name]?.isPerService) continue;
       assert.equal(service === unprotected, name === "protect", `seed ${seed}: ${text}`);
       if (name === "unprotect") unprotected = service;
@@ -46,10 +49,16 @@ Deno.test("each stage meets a service for which it makes sense, also while a fau
     }
   }
   assert.deepEqual([...inFaults].sort(), [
+    "backup",
     "change",
     "protect",
     "protect-again",
+    "recover",
     "restore",
+    "restore-path",
+    "return",
+    "snapshot",
+    "undo",
     "unprotect",
     "update",
   ]);
