@@ -146,8 +146,8 @@ testOffice("a unit and a compose project return to their snapshots", {
   "a file, its undo, and a directory that is mounted": restoreFile,
   "the whole unit, and its undo": restoreWhole,
   "while it is stopped": restoreStopped,
-  "while it fails": restoreFailed,
   "while it is unmanaged": restoreUnmanaged,
   "after it has gained a directory and room": restoreChanged,
+  "while it fails": restoreFailed,
   "a compose project, after an update": restoreProject,
 }, async () => ({ ...await describeBed(), install: ":", diskMib: 128, disks: 2, hasMapper: true }));
