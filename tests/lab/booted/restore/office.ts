@@ -72,12 +72,16 @@ my $count = 0;
 for (sort { $mapped{$$a[0]} <=> $mapped{$$b[0]} } @files) {
   my ($inode, $path) = @$_;
   open(my $from, "<", $path) or next;
-  if ($mapped{$inode}) { unlink $path, -s $from > 500000 ? pop @ballast : () }
+  if ($mapped{$inode}) { unlink $path }
   elsif ($seen{$inode}++) { next }
   my $to;
   open($to, "+<", $path) or (unlink($path), open($to, ">", $path))[1] or die "$path: $!";
   while (my $length = sysread($from, my $block, 1 << 20)) {
-    syswrite($to, $block ^ substr($key, 0, $length)) == $length or die "$path: $!";
+    my $rest = $block ^ substr($key, 0, $length);
+    while (length $rest) {
+      my $written = syswrite($to, $rest) or unlink(pop @ballast) or die "$path: $!";
+      substr($rest, 0, $written // 0) = "";
+    }
   }
   $count++;
 }
