@@ -10,7 +10,8 @@
 import { type Member, memberOf, nameOf } from "../../base/cluster/cluster.ts";
 import { bootId, type NodeId } from "../../base/id.ts";
 import { type Reason, reason, type ReasonCode } from "../../base/reason.ts";
-import { type DeathProof, isHeard } from "../../streams.ts";
+import { suspicionMs, type Timing } from "../../base/timing.ts";
+import { type DeathProof, isHeard, type MemberHealth } from "../../streams.ts";
 import { type Evidence, isLost, proofOf } from "./death.ts";
 import { isGuardedAgain, UNKNOWN } from "./disarmed_plan.ts";
 import { entriesOf } from "../instances/entries.ts";
@@ -240,7 +241,9 @@ function whyNode(situation: Situation, { id, name }: Member, entry: NodeEntry): 
   if (entry.state === "online") return reason("ha.node-back", { node: name });
   const health = situation.health(id);
   const silentMs = Math.round(health?.silentMs ?? 0);
-  if (health?.state === "unheard") return reason("heartbeat.unheard", { node: name, ms: silentMs });
+  if (health?.state === "unheard" && hasLivedOn(health, situation.timing)) {
+    return reason("heartbeat.unheard", { node: name, ms: silentMs });
+  }
   if (entry.restart !== undefined) return reason("ha.restart-overdue", { node: name });
   if (entry.sole !== undefined) return reason("ha.fence-sole-owner", { node: name });
   if (entry.unguarded) return reason("ha.fence-disarmed", { node: name });
@@ -253,4 +256,9 @@ function whyNode(situation: Situation, { id, name }: Member, entry: NodeEntry): 
     ms: Math.max(deadMs, silentMs),
     max: beatLossMax,
   });
+}
+
+/** A dead node counts as `unheard` for a moment, if a report of its last heartbeat has come late. */
+function hasLivedOn({ lastHeard, silentUntil, silentMs }: MemberHealth, timing: Timing): boolean {
+  return lastHeard - (silentUntil - silentMs) > suspicionMs(timing);
 }
