@@ -31,7 +31,8 @@ Deno.test("every reason is used somewhere in the program", () => {
 
 /**
  * Reasons that no scenario can cause: restored memory, some kinds of damage, a tree of 100 MiB,
- * Proxmox VE or SQLite on the mount, and a join over SSH. A test covers each of them.
+ * Proxmox VE or SQLite on the mount, writes that wait for a replica, and a join over SSH. A test
+ * covers each of them.
  */
 const ELSEWHERE: readonly ReasonCode[] = [
   "heartbeat.rewound",
@@ -44,6 +45,7 @@ const ELSEWHERE: readonly ReasonCode[] = [
   "config.merge-refused",
   "config.wal-refused",
   "config.filling",
+  "storage.early-vote",
   "join.invited",
   "join.revoked",
   "join.denied",
@@ -63,13 +65,17 @@ const IN_PROXMOX_STORIES: readonly ReasonCode[] = [
 /** Only services on replicated data pause, and scenarios have none. These stories check their logs. */
 const PAUSE_STORIES = `${ROOT}tests/ha/pause/stories_test.ts`;
 /** Scenarios have no whole servers either. */
-const SERVER_STORIES = `${ROOT}tests/ha/agents/server_run_test.ts`;
+const SERVER_STORIES = [
+  `${ROOT}tests/ha/agents/server_run_test.ts`,
+  `${ROOT}tests/sim/gates/gates_test.ts`,
+];
 
 Deno.test("every reason occurs in a scenario's log or, if it cannot, in a test", () => {
   const logs = [...files(`${ROOT}tests/scenarios`, ".txt")].map(({ text }) =>
     readScenario(text).log
   ).join("\n");
-  const checked = [PAUSE_STORIES, SERVER_STORIES].map((path) => Deno.readTextFileSync(path)).join();
+  const checked = [PAUSE_STORIES, ...SERVER_STORIES].map((path) => Deno.readTextFileSync(path))
+    .join();
   const unlogged = CODES.filter((code) =>
     !sentenceOf(code).test(logs) && !checked.includes(`hasLogged("${code}")`)
   );

@@ -34,16 +34,6 @@ const CASES: readonly (readonly [string, Partial<GatePlan>, readonly string[], n
   ["the gate was off", { episodes: [{ ...SLOW, prelude: "toggle" }] }, ["wait"]],
   ["the holder is an older version now", { episodes: [{ ...SLOW, prelude: "older" }] }, ["wait"]],
   [
-    "DRBD stays connected for longer than a start may take",
-    {
-      shape: THREE,
-      episodes: [{ ...HANG, cut: "daemon" }],
-      diskProperties: { start_timeout: "2" },
-    },
-    ["gate"],
-    2,
-  ],
-  [
     "the switch is away",
     { episodes: [{ ...HANG, cut: "switch", blow: "none", cutMs: 20_000 }] },
     [],
@@ -66,6 +56,18 @@ for (const [name, plan, proofs, runs] of CASES) {
     assert.equal(stage.errors, 0, "the server is never given up");
   });
 }
+
+Deno.test("a gated server starts although DRBD stays connected for longer than a start may take", () => {
+  const stage = playGates({
+    seed: 1,
+    shape: THREE,
+    episodes: [{ ...HANG, cut: "daemon" }],
+    diskProperties: { start_timeout: "2" },
+  });
+  assert.deepEqual([stage.checks.violations, stage.proofs], [[], ["gate"]]);
+  assert.deepEqual([stage.runs, stage.errors], [2, 0]);
+  assert.ok(stage.hasLogged("ha.gate-closed") && stage.hasLogged("ha.restarted-early"));
+});
 
 Deno.test("a gated server sends from one host: a new daemon gets half of the votes", () => {
   const stage = new GateStage(1, { nodes: 4, witness: false });

@@ -5,7 +5,7 @@
  * @module
  */
 import { resourceId } from "../../../mod/base/id.ts";
-import { withReason } from "../../../mod/base/reason.ts";
+import { type ReasonCode, withReason } from "../../../mod/base/reason.ts";
 import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
 import type { Millis } from "../../../mod/base/time.ts";
 import { timingOf } from "../../../mod/base/timing.ts";
@@ -49,6 +49,7 @@ export class GateStage {
   readonly #hear: ((line: string) => void) | undefined;
   #newest: Proc | null = null;
   readonly #begun = new WeakSet<Proc>();
+  readonly #logged = new Set<ReasonCode | undefined>();
 
   constructor(seed: number, shape: Omit<ClusterShape, "profile">, hear?: (line: string) => void) {
     this.#hear = hear;
@@ -59,6 +60,7 @@ export class GateStage {
         onFact: (node, fact) => this.#onFact(node, fact),
         onSaying: ({ name }, { stream, text, routine, because }) => {
           if (because?.code === "ha.gave-up") this.errors++;
+          this.#logged.add(because?.code);
           if (!routine) this.tell(`${name} ${stream} ${withReason(text, because)}`);
         },
         onLife: (node, what) => this.#onLife(node, what),
@@ -84,6 +86,10 @@ export class GateStage {
       say(cluster.node(host).name, `plant ${id} ${runs ? "runs" : how ?? "is gone"}`);
       this.#check();
     });
+  }
+
+  hasLogged(code: ReasonCode): boolean {
+    return this.#logged.has(code);
   }
 
   gatesOf({ host }: SimNode): HostGates {
