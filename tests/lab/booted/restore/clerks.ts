@@ -69,6 +69,13 @@ export class Clerks {
     }
   }
 
+  /** Forgets the writes that a return to this snapshot has given up, so that no later one owes them. */
+  forgetSince(takenAt: number): void {
+    for (const { confirmed } of this.#stores) {
+      confirmed.length = confirmed.filter(({ at }) => at < takenAt).length;
+    }
+  }
+
   /** Waits until each has confirmed so many further writes, which must be under way. */
   async untilConfirmed(count: number): Promise<void> {
     const goals = this.#stores.map(({ confirmed }) => confirmed.length + count);

@@ -39,6 +39,7 @@ export async function playCuts(scene: Scene): Promise<void> {
     await site.heal();
   }
 
+  clerks.forgetSince(takenAt);
   assert.equal(await site.run(await scene.findHolder(), `ls -A ${DISK} | grep restore || :`), "");
 }
 

@@ -49,6 +49,7 @@ export async function playRansomware(scene: Scene): Promise<void> {
   await undoReturn(scene, attack, undo);
   await returnToLastHour(scene, attack);
   log("ok: the same on a replaced host");
+  scene.clerks.forgetSince(attack.hourly.takenAt);
 }
 
 async function encrypt(scene: Scene): Promise<Attack> {
