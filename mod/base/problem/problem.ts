@@ -108,7 +108,7 @@ export const PROBLEMS = {
     exit: EXIT.failed,
   },
   "cli.usage": {
-    title: "Cannot parse the command",
+    title: "Cannot run the command as it was given",
     remedy: "see pentad help, or the command's own --help",
     status: 400,
     exit: EXIT.usage,
