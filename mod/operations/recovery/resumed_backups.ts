@@ -21,15 +21,19 @@ export function tryRepository({ standby: node }: Plan): Task {
     runsOn: node,
     *run({ files, note }) {
       const { repository, ...pending } = readPendingConfig(files);
+      const noteFailure = (why: string) => note(`the repository cannot take new backups: ${why}`);
       try {
         const { id, hostKeys } = yield* openRepository(repository, { node, mayCreate: false });
-        if (id === null) throw new ProblemError("backup.no-repository", `${node} finds none there`);
+        if (id === null) {
+          noteFailure(`${node} finds none there`);
+          return DONE;
+        }
         const ssh = repository.ssh && { ...repository.ssh, hostKeys };
         const tried = { ...pending, repository: { ...repository, ssh }, repositoryId: id };
         files.write(PENDING_ACCESS_FILE, JSON.stringify(tried));
       } catch (error) {
         if (!(error instanceof ProblemError)) throw error;
-        note(`the repository cannot take new backups: ${error.problem.why}`);
+        noteFailure(error.problem.why);
       }
       return DONE;
     },

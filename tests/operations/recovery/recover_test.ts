@@ -243,7 +243,8 @@ Deno.test("what cannot be restored is refused with its cause, and leaves nothing
 Deno.test("a unit is refused with the steps that bring it back", async () => {
   using world = new NewPair();
   world.repository.definition = PROGRAM;
-  const { why } = await world.request("/v1/services/nginx/recover", AGREED);
+  const { code, why } = await world.request("/v1/services/nginx/recover", AGREED);
+  assert.equal(code, "backup.cannot-restore");
   assert.match(why, /useradd -r -u 990 .*apt-get install nginx\n.*mkdir -p -- \/var\/www /s);
   assert.match(
     why,

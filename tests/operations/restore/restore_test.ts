@@ -210,6 +210,7 @@ Deno.test("what cannot be restored is refused before anything changes", async ()
     [{ ...WHOLE, paths: ["/var/www/a\0b"] }, /no file has such a name/],
   ] as const;
   for (const [input, why] of cases) assert.match((await stage.restore(input)).why, why);
+  assert.equal((await stage.restore({ to: "after-upgrade" })).code, "storage.no-such-snapshot");
 
   setMode(node, "disarmed");
   assert.equal((await stage.restore(WHOLE)).code, "ha.disarmed");
