@@ -11,6 +11,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Draft } from "./plan_state.ts";
 import { isLeaseless } from "./eligibility.ts";
 import { isLongSilent } from "./node_plan.ts";
+import { hasEndedOn } from "./proofs.ts";
 import { wantedNow } from "../files/resources.ts";
 import type { Situation } from "./plan_input.ts";
 import type { ServiceEntry } from "../files/manager_status.ts";
@@ -112,7 +113,8 @@ export function strayOf(
     // Do not wait for a node without a lease to report whether the resource is already running
     // there: it could not take the resource over, so it never checks.
     const looks = report === null
-      ? draft.nodes.get(node)?.state !== "dead" && !isLongSilent(situation, node)
+      ? draft.nodes.get(node)?.state !== "dead" && !isLongSilent(situation, node) &&
+        !hasEndedOn(situation, draft.nodes, { id, node })
       : report.departure === "none" && !isLeaseless(situation, node);
     if (looks) unseen ??= name;
   }

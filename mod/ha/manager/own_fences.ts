@@ -72,6 +72,21 @@ export function ownFenceOf(situation: Situation, node: NodeId, id: ResourceId): 
   return { proof: own.proof, silenceMs };
 }
 
+/**
+ * Returns the fence after which nothing of a resource is left on a silent node; null if only the
+ * node's death shows that. The faster fences merely make it harmless.
+ */
+export function findEndingFence(
+  situation: Situation,
+  node: NodeId,
+  id: ResourceId,
+): OwnFence | null {
+  const watchdog = findWatchdogFence(situation, node, id);
+  if (watchdog === null) return null;
+  const slowest = ownFenceOf(situation, node, id);
+  return slowest && { ...watchdog, silenceMs: Math.max(watchdog.silenceMs, slowest.silenceMs) };
+}
+
 function fenceOf(situation: Situation, node: NodeId, id: ResourceId): OwnFence | null {
   for (const fenceCase of CASES) {
     const fence = fenceCase(situation, node, id);

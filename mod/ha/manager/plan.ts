@@ -53,7 +53,7 @@ import {
 import { followingGroup } from "../policy/group_moves.ts";
 import { afterLeader } from "../instances/follower_moves.ts";
 import { hasInstances, planInstances } from "../instances/plan.ts";
-import { Proofs } from "./proofs.ts";
+import { hasEndedOn, Proofs } from "./proofs.ts";
 import { withoutStopOrders, withStopOrders } from "./stop_orders.ts";
 import {
   inOrder,
@@ -460,7 +460,7 @@ class Planner {
   #stopping(id: ResourceId, old: ServiceEntry, resource: Wanted): ServiceEntry | null {
     const { node } = old;
     const gone = node === null || this.#draft.nodes.get(node)?.state === "dead" ||
-      isGone(this.#situation, id, node);
+      isGone(this.#situation, id, node) || this.#hasEnded(id, node);
     if (gone) return this.#rest(id, old, resource);
     if (resource?.wanted === "started") this.#proofs.awaitDeath(node);
     return unended(this.#situation, id, old);
@@ -530,7 +530,8 @@ class Planner {
     if (proof === null && !back && node !== null) return old;
     if (resource?.wanted !== "started") {
       // After a partial proof the resource may still be running, so it must not count as stopped.
-      return isPartial(proof) ? old : this.#rest(id, old, resource);
+      const mayRun = isPartial(proof) && !this.#hasEnded(id, node);
+      return mayRun ? old : this.#rest(id, old, resource);
     }
     // If the node is back, it has reported that the resource no longer runs there, so the resource
     // is placed like a stopped one, without a proof of death.
@@ -549,8 +550,12 @@ class Planner {
     }
     const proof = this.#proofs.of(node, resource);
     // After a partial proof the resource may still be running, so it must not count as stopped.
-    if (proof === null || (!run && isPartial(proof))) return old;
+    if (proof === null || (!run && isPartial(proof) && !this.#hasEnded(id, node))) return old;
     return run ? this.#place(id, old, { proof }) : this.#rest(id, old, resource);
+  }
+
+  #hasEnded(id: ResourceId, node: NodeId | null): boolean {
+    return node !== null && hasEndedOn(this.#situation, this.#draft.nodes, { id, node });
   }
 
   #isHandedOver(id: ResourceId): boolean {

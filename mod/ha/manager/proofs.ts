@@ -5,14 +5,29 @@
  * @module
  */
 import { memberOf } from "../../base/cluster/cluster.ts";
-import type { NodeId } from "../../base/id.ts";
+import type { NodeId, ResourceId } from "../../base/id.ts";
 import type { DeathProof } from "../../streams.ts";
 import { hasFenced, proofFor } from "./death.ts";
 import { evidenceOf } from "./node_plan.ts";
-import { ownFenceOf } from "./own_fences.ts";
+import { findEndingFence, ownFenceOf } from "./own_fences.ts";
 import type { Resource } from "../files/resources.ts";
 import type { Situation } from "./plan_input.ts";
 import type { NodeEntry } from "../files/manager_status.ts";
+
+/** True if nothing of a resource runs on a silent node, which may not count as dead yet. */
+export function hasEndedOn(
+  situation: Situation,
+  nodes: ReadonlyMap<NodeId, NodeEntry>,
+  { id, node }: { readonly id: ResourceId; readonly node: NodeId },
+): boolean {
+  const entry = nodes.get(node);
+  if (entry?.state !== "fence" || entry.sole === "granted") return false;
+  if (!situation.spec.members.some((member) => member.id === node)) return false;
+
+  const ending = findEndingFence(situation, node, id);
+  const evidence = evidenceOf(situation, node, entry);
+  return ending !== null && evidence !== null && hasFenced(ending, evidence);
+}
 
 /** Tracks the proofs of node death that the manager uses or waits for in one round of planning. */
 export class Proofs {

@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { parseDisk, type ReplicatedDisk } from "../../../mod/base/cluster/replicated_disk.ts";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId, resourceId } from "../../../mod/base/id.ts";
+import { waitMsOf } from "../../../mod/base/padding.ts";
 import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
+import { timingOf } from "../../../mod/base/timing.ts";
 import { Machines } from "../../../mod/ha/files/vm_definitions.ts";
 import { findGuestExit } from "../../../mod/ha/gate/guest_exits.ts";
 import { listUngated } from "../../../mod/ha/gate/view.ts";
@@ -13,9 +15,11 @@ import { recordOf } from "../../../mod/sim/copies/records.ts";
 import { MINOR } from "../../../mod/sim/copies/replicated_disk.ts";
 import { specOf, TIMING } from "../desk.ts";
 import { type Scene, sceneOf, section } from "../scene.ts";
+import { vitalsOf } from "../vitals.ts";
 
 const [HEIR = "", HOLDER = ""] = specOf(3).members.map(({ name }) => name);
 const GROUP = ["disk:data", "ocf:files", "server:data"];
+const STANDARD = timingOf("standard");
 const GUEST = "vm:100";
 const ALL = [...GROUP, GUEST];
 const FENCED = { state: "fence", node: nodeId(2) } as const;
@@ -151,4 +155,52 @@ Deno.test("a guest's definition may have only what is known to be harmless", () 
   for (const text of harmless) assert.equal(judge(`unprivileged: 1\n${text}\n`), null, text);
   for (const text of open) assert.notEqual(judge(`unprivileged: 1\n${text}\n`), null, text);
   assert.equal(judge("memory: 512\n"), "it is a privileged container");
+});
+
+/** Plans for a protected server on a silent node, whose short watchdog has had `spareMs` to spare. */
+function planProtected(spareMs: number, variant: Variant) {
+  const situation = situationOf({ silence: waitMsOf(STANDARD, true) + spareMs, ...variant });
+  const vitals = vitalsOf({ shortWatchdog: true });
+  return plan({
+    ...situation,
+    timing: STANDARD,
+    isUnpadded: (id) => GROUP.includes(id),
+    vitals: () => vitals,
+    health(node) {
+      const known = situation.health(node);
+      return known && { ...known, vitals };
+    },
+  }).status.services;
+}
+
+Deno.test("an unwanted server counts as stopped after the short watchdog, and not after its gate", () => {
+  for (const state of ["fence", "request_stop", "recovery"] as const) {
+    const findState = (spareMs: number, variant: Variant = {}) =>
+      planProtected(spareMs, {
+        properties: "network_gate=1 state=stopped",
+        services: { "server:data": { ...FENCED, state } },
+        ...variant,
+      }).get(resourceId("server:data"))?.state;
+
+    assert.equal(findState(-1), state);
+    assert.equal(findState(0), "stopped");
+    assert.equal(findState(0, TIED), state);
+    for (const mark of [{ unguarded: true }, { armed: false }]) {
+      assert.equal(findState(0, { nodes: { 2: { state: "fence", ...mark } } }), state);
+    }
+  }
+});
+
+Deno.test("after the short watchdog, a start does not wait for the silent node to look for it", () => {
+  const files = resourceId("ocf:files");
+  const variant = {
+    services: {
+      "disk:data": { state: "started", node: nodeId(1) },
+      [files]: {},
+      "server:data": {},
+    },
+    reports: { 1: { "disk:data": "running", [files]: "stopped" }, 3: { [files]: "stopped" } },
+  } as const;
+  assert.equal(planProtected(-1, variant).get(files)?.state, "stopped");
+  assert.equal(planProtected(0, variant).get(files)?.state, "started");
 });

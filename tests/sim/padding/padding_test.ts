@@ -144,6 +144,29 @@ Deno.test("a protected service has ended in time, even if the watchdog takes no 
   }
 });
 
+Deno.test("a protected service whose node fails during its stop can start again after 20.2 s", () => {
+  for (const [id, waitMs] of [[WEB, UNPADDED_MS], [MANUAL, PADDED_MS]] as const) {
+    const site = new Site(1, THREE);
+    site.start({ padding: "auto" });
+    const manager = managerOf(site) ?? assert.fail();
+    const owner = site.moveTo(site.cluster.nodes.find((each) => each !== manager) ?? assert.fail());
+    site.addManual(owner);
+    const readState = () =>
+      manager.runtime?.node.ha.view().resources.find((each) => each.id === id)?.state;
+
+    site.cut(owner, "both");
+    site.freeze(owner);
+    site.want("stopped", id);
+    site.until("it is being stopped", () => readState() === "request_stop");
+    const heardAt = site.checks.lastHeard(owner);
+    site.until("it counts as stopped", () => readState() === "stopped");
+    assert.deepEqual(site.hosts(id), []);
+    site.want("started", id);
+    site.takeOver(owner, id);
+    assertAfter(site.cluster.world.now - heardAt, waitMs);
+  }
+});
+
 function rollBack(site: Site, node: SimNode): void {
   site.older.add(node.id);
   site.restart(node);
@@ -220,6 +243,10 @@ const SIDE_FAULTS: Readonly<Record<string, Fault>> = {
   "padding off": (site) => site.setPadding(false),
   protected: (site) => site.setProtected(true),
   unprotected: (site) => site.setProtected(false),
+  "stopped and started": (site, _, prng) => {
+    site.want("stopped");
+    site.cluster.world.after(prng.between(0, 14_000), () => site.want("started"));
+  },
   "restart announced": (site, owner) => site.restart(owner),
   "manager killed": (site) => managerOf(site)?.host.crashDaemon(),
   "version changed": (site, owner) => {

@@ -96,6 +96,11 @@ export class Site {
     return node;
   }
 
+  want(state: "started" | "stopped", id = WEB): void {
+    this.#admin.set(id, { state });
+    this.#admin.apply();
+  }
+
   setPadding(padding: boolean): void {
     this.#admin.write(PADDING_FILE, toPadding(padding));
   }
