@@ -4,3 +4,8 @@
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** Returns the error that came first, which a failed disposal has hidden. */
+export function findFirstError(error: unknown): unknown {
+  return error instanceof SuppressedError ? findFirstError(error.suppressed) : error;
+}

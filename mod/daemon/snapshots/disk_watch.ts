@@ -6,6 +6,7 @@
  */
 import { messageOf } from "../../base/problem/message_of.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { parseWorkerProblem } from "../../base/shell/worker_problem.ts";
 import type { DataRequest } from "../../base/shell/data_verbs.ts";
 import type { PoolUsage } from "../../base/snapshots/catalog.ts";
 import type { KeeperReport, KeeperVerbs, KeptDisk } from "../../base/snapshots/keeper_verbs.ts";
@@ -95,7 +96,9 @@ export class DiskWatch {
 
   async call(call: SnapshotCall): Promise<ListedSnapshot | null> {
     const { subject, refusal } = await this.#carryOut(call).catch((error) => {
-      throw new ProblemError("ha.task-failed", messageOf(error));
+      const why = messageOf(error);
+      const failure = parseWorkerProblem(why) ?? { code: "ha.task-failed", why };
+      throw new ProblemError(failure.code, failure.why);
     });
     await this.#publish();
     if (refusal !== null) throw new ProblemError(refusal.code, refusal.why);

@@ -13,6 +13,7 @@ import {
   type WorkerCall,
 } from "../../base/shell/data_verbs.ts";
 import { NOTE, TRY_AGAIN } from "../../base/shell/data_worker.ts";
+import { parseWorkerProblem } from "../../base/shell/worker_problem.ts";
 import { ask, type Asking } from "../calls.ts";
 import { type Cluster, type Stepping, type Wait, waitOrFail } from "../operation.ts";
 import type { HostCommand, HostJob, ScriptResult } from "./host_calls.ts";
@@ -70,7 +71,8 @@ export function* askDataWorker<Verb extends DataVerb>(
 function* readOutput(command: HostCommand): Asking<string> {
   const result = yield* ask("lookAtHost", command);
   if (result.code === 0) return result.out;
-  throw new ProblemError("ha.task-failed", `inspecting the host: ${errorOf(result)}`);
+  throw findOwnProblem(result) ??
+    new ProblemError("ha.task-failed", `inspecting the host: ${errorOf(result)}`);
 }
 
 /** Like {@link look}; returns the lines that are not empty. */
@@ -99,7 +101,13 @@ export function* runJob(
   }
   const why = `${job.name}: ${errorOf(state)}`;
   if (state.code === TRY_AGAIN) return waitOrFail(cluster, why);
-  throw new ProblemError("ha.task-failed", why);
+  throw findOwnProblem(state) ?? new ProblemError("ha.task-failed", why);
+}
+
+/** Returns the error of a worker that has failed with a code and a remedy of its own. */
+export function findOwnProblem({ err }: Pick<ScriptResult, "err">): ProblemError | null {
+  const problem = parseWorkerProblem(err);
+  return problem && new ProblemError(problem.code, problem.why.slice(0, ERROR_CHARACTERS_MAX));
 }
 
 interface HostWork {

@@ -66,6 +66,7 @@ const COMMON = {
     "backup.denied",
     "backup.no-such-backup",
     "backup.bad-backup",
+    "backup.damaged",
     "ha.no-such-resource",
     "ha.cannot-restore",
     "ha.task-failed",

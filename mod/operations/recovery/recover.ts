@@ -37,6 +37,7 @@ export const RECOVER = operation({
     "backup.denied",
     "backup.no-such-backup",
     "backup.bad-backup",
+    "backup.damaged",
     "backup.cannot-restore",
     "backup.original-may-run",
     "backup.untrusted-definition",

@@ -1,7 +1,8 @@
 /** `restore` and `restore paths`: a service, or some of its files, as a snapshot has them. Pure. @module */
 import * as z from "zod";
 import { encodeText } from "../../base/codec/bytes.ts";
-import { problem } from "../../base/problem/problem.ts";
+import { type Problem, problem } from "../../base/problem/problem.ts";
+import { formatWorkerProblem, isKeptCode } from "../../base/shell/worker_problem.ts";
 import type { Snapshot } from "../../base/snapshots/catalog.ts";
 import { describeSnapshot, isTimeZone } from "../../base/snapshots/choice.ts";
 import type { Asking } from "../calls.ts";
@@ -79,6 +80,7 @@ const COMMON = {
     "ha.bad-file",
     "storage.snapshots-unavailable",
     "storage.no-such-snapshot",
+    "storage.pool-full",
   ],
   timeoutS: 900,
   subject: ({ name }: RestoreRequest) => name,
@@ -237,11 +239,11 @@ function* goOn(before: Run, cluster: Cluster): Asking<Step<State, Restored>> {
     if (!isTaskFailure(error)) throw error;
     if (isCommitted(run)) {
       resumeService(plan, cluster);
-      return giveUp(run, error.problem.why);
+      return giveUp(run, describeFault(error.problem));
     }
     if (!isCommitting(run)) throw error;
 
-    outcome.fault = error.problem.why;
+    outcome.fault = error.problem;
     const tasks = listTasks(plan, outcome);
     return advance(
       run,
@@ -275,12 +277,14 @@ function advance(
 /** Says what is the case, and the way back. `later` is what has failed after the replacement. */
 function giveUp({ plan, outcome: { replaced, fault } }: Run, later?: string): GiveUp {
   const { name, paths, snapshot, zone } = plan;
-  const faults = [fault, later].filter(Boolean).join("; ");
   if (replaced === null) {
-    const why = `${faults}; ${name} has its files from before the command`;
-    return { problem: problem("ha.cannot-restore", why), isUndone: later === undefined };
+    const causes = [fault?.why, later, `${name} has its files from before the command`];
+    const code = fault !== undefined && isKeptCode(fault.code) ? fault.code : "ha.cannot-restore";
+    const why = causes.filter(Boolean).join("; ");
+    return { problem: problem(code, why), isUndone: later === undefined };
   }
 
+  const faults = [fault && describeFault(fault), later].filter(Boolean).join("; ");
   const chosen = describeSnapshot(snapshot, zone);
   const subject = paths.length === 0 ? name : listPaths(plan);
   const why = replaced === undefined
@@ -291,6 +295,11 @@ function giveUp({ plan, outcome: { replaced, fault } }: Run, later?: string): Gi
       formatUndo(plan, replaced)
     }`;
   return { problem: problem("ha.restore-incomplete", why), isUndone: false };
+}
+
+/** The error of an incomplete restore has another remedy, so the pool's goes into the cause. */
+function describeFault(fault: Problem): string {
+  return fault.code.startsWith("ha.") ? fault.why : formatWorkerProblem(fault);
 }
 
 function describeResult({ plan, lines, outcome: { replaced } }: Omit<Run, "position">): Restored {

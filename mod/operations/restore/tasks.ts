@@ -1,4 +1,5 @@
 /** The tasks of a restore. DESIGN.md says why each may be interrupted. Pure. @module */
+import type { Problem } from "../../base/problem/problem.ts";
 import type { WorkerCall } from "../../base/shell/data_verbs.ts";
 import { REPLACED_PREFIX, STAGING_FOLDER } from "../../base/snapshots/restore_verbs.ts";
 import { ask, type Asking } from "../calls.ts";
@@ -12,6 +13,7 @@ import {
   askDataWorker,
   DONE,
   errorOf,
+  findOwnProblem,
   type Task,
   type TaskStep,
   TRY_AGAIN,
@@ -26,7 +28,7 @@ export interface Outcome {
   /** The snapshot that holds what was replaced. Null if a look has shown that nothing was. */
   replaced?: number | null;
   /** Why that task has failed. It may have done its work nevertheless. */
-  fault?: string;
+  fault?: Problem;
 }
 
 /** A verb with the name of its task. With `outcome`, the verb reports a snapshot. */
@@ -153,7 +155,7 @@ function* runVerb(
   if (state.code === TRY_AGAIN || state.code > EXIT_MAX) {
     return waitOrFail(cluster, `${name}: ${errorOf(state)}`);
   }
-  if (state.code !== 0) throw cannotRestore(errorOf(state));
+  if (state.code !== 0) throw findOwnProblem(state) ?? cannotRestore(errorOf(state));
   if (outcome === undefined) return DONE;
 
   const report = state.err.split("\n").findLast((line) => line.startsWith(REPLACED_PREFIX));

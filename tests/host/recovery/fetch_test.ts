@@ -1,7 +1,8 @@
 /** Restores with the real restic, which is the first one in PATH, into real scratch file systems. */
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import type { Backup } from "../../../mod/base/backups/layout.ts";
-import { fetchBackup } from "../../../mod/host/linux/recovery/fetch.ts";
+import { fetchBackup, measureBackup } from "../../../mod/host/linux/recovery/fetch.ts";
 import { writeInventory } from "../../../mod/host/linux/recovery/inventory.ts";
 import { mustSpare } from "../../../mod/host/linux/recovery/scratch.ts";
 import { tryBackup } from "../../../mod/host/linux/recovery/trial.ts";
@@ -81,6 +82,18 @@ testRepository("local", "a missing file and a damaged pack each fail the restore
   const backup = await save(site);
   await site.run("printf damage | dd of=$(find nas -size +1M) bs=1 seek=5000 conv=notrunc");
   assert.equal((await catchProblem(restore(site, backup, [], "second"))).code, "backup.damaged");
+});
+
+testRepository("local", "a damaged pack in the list of files is reported as that", async (site) => {
+  await site.run("touch files/empty");
+  const pad = (line: string) =>
+    `${line.slice(0, -1)},"pad":"${randomBytes(3000).toString("hex")}"}`;
+  const backup = await save(site, ([line = ""]) => Array.from({ length: 1000 }, () => pad(line)));
+  await site.run(`pack=$(find nas -size +1M | head -n 1)
+    printf damage | dd of=$pack bs=1 seek=$(($(stat -c %s $pack) - 5000)) conv=notrunc`);
+
+  const { code } = await catchProblem(measureBackup({ access: site.access, backup }));
+  assert.equal(code, "backup.damaged");
 });
 
 Deno.test("a copy leaves its host a tenth of the file system", () => {

@@ -11,6 +11,7 @@ import {
   sumBytes,
   VOLUME_BYTES_MAX,
 } from "../../../mod/base/snapshots/layout.ts";
+import { activateDisk } from "../../../mod/host/linux/pool/activation.ts";
 import {
   type Catalog,
   completeHeader,
@@ -94,6 +95,18 @@ Deno.test("a superblock that e2fsck has put back does not make the disk plain", 
     superblock.set([0x53, 0xef], 0x38);
     await writeAt(device, 1024, superblock);
     await assert.rejects(readContents(device), /overwritten its label/);
+  }));
+
+Deno.test("a converted disk whose start is erased is refused, also after it has grown", () =>
+  withDevice(async (device) => {
+    await writeAt(device, 0, new Uint8Array(3 * MIB));
+    await Deno.truncate(device, 2 * sizeDeviceFor(20 * MIB));
+    const header = { catalogOffset: locateCatalog(20 * MIB), catalog: CATALOG };
+    await writeCatalog(device, { ...header, catalog: { ...CATALOG, isPrepared: true } });
+    assert.equal(await activateDisk(device), device);
+
+    await writeCatalog(device, header);
+    await assert.rejects(activateDisk(device), /its label has been erased/);
   }));
 
 Deno.test("the largest catalog fits its slot, and a larger one changes nothing", () =>

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { locateBackupConfig, parseBackupConfig } from "../../../mod/base/backups/config.ts";
 import { parseDefinition } from "../../../mod/base/recovery/definition.ts";
+import { formatWorkerProblem } from "../../../mod/base/shell/worker_problem.ts";
 import { CHECKS_FILE, RESOURCES_FILE } from "../../../mod/ha/mod.ts";
 import { Draft } from "../../../mod/operations/draft.ts";
 import { openOperations, readOperation } from "../../../mod/operations/journal.ts";
@@ -24,6 +25,8 @@ class NewPair extends ServerWorld {
   /** The backup whose files the disk has. */
   restored: string | null = null;
   hasServed = false;
+  /** What a verb that fails prints. */
+  complaints = "";
   readonly faults = new Set<string>();
 
   constructor() {
@@ -34,7 +37,8 @@ class NewPair extends ServerWorld {
     node.runOnHost = (job) => {
       if (!("verb" in job)) return Promise.resolve({ code: 0, err: "" });
       const id = job.verb === "restore-server" ? job.request.backup.id : null;
-      return Promise.resolve({ code: this.#run(job.verb, job.env?.HOSTNAME as Name, id), err: "" });
+      const code = this.#run(job.verb, job.env?.HOSTNAME as Name, id);
+      return Promise.resolve({ code, err: this.complaints });
     };
     pair.onCommitted = (by) => {
       // These hosts do not report that they could keep snapshots.
@@ -238,6 +242,17 @@ Deno.test("what cannot be restored is refused with its cause, and leaves nothing
     assert.match((await world.request(PATH, { ...AGREED, ...options })).why, why);
     expectNothing(world);
   }
+});
+
+Deno.test("a damaged pack ends the restore with its own code", async () => {
+  using world = new NewPair();
+  const damage = { code: "backup.damaged", why: "ciphertext verification failed" } as const;
+  world.failing = ["restore-server"];
+  world.complaints = `a warning\n${formatWorkerProblem(damage)}\n`;
+
+  const { code, why } = await world.request(PATH, AGREED);
+  assert.deepEqual({ code, why }, damage);
+  expectNothing(world);
 });
 
 Deno.test("a unit is refused with the steps that bring it back", async () => {

@@ -1,5 +1,6 @@
 /** A restore on played hosts: an accident at every moment, each state of the service, and the refusals. */
 import assert from "node:assert/strict";
+import { formatWorkerProblem } from "../../../mod/base/shell/worker_problem.ts";
 import { diskPath } from "../../../mod/base/cluster/replicated_disk.ts";
 import { RESULT_PREFIX } from "../../../mod/base/shell/data_verbs.ts";
 import { REPLACED_PREFIX } from "../../../mod/base/snapshots/restore_verbs.ts";
@@ -129,6 +130,17 @@ Deno.test("a return whose worker fails is reported as the disk has it", async ()
       isLate ? ["done", "good", true] : ["undone", "bad", true],
     );
   }
+});
+
+Deno.test("a full pool ends a return with its own code, and the service runs on", async () => {
+  using stage = new Stage();
+  stage.world.failure = { verb: "return-to-snapshot", isLate: false };
+  stage.world.complaints = formatWorkerProblem({ code: "storage.pool-full", why: "all is in use" });
+
+  const { status, code, why } = await stage.restore(WHOLE);
+  const cause = "all is in use; nginx has its files from before the command";
+  assert.deepEqual([status, code, why], ["undone", "storage.pool-full", cause]);
+  assert.ok(stage.world.isServing);
 });
 
 Deno.test("a service that does not start keeps the snapshot's files, and can go back", async () => {

@@ -42,6 +42,8 @@ export class RestoreWorld {
   holder = "nodeA";
   /** The state of the files with which nginx does not start. */
   fatalState: Volume["state"] | null = null;
+  /** What the verb that fails prints. */
+  complaints = "Input/output error";
   /** The verb that fails, and whether it has done its work by then. */
   failure: { readonly verb: string; readonly isLate: boolean } | null = null;
   hasStagedFiles = false;
@@ -171,7 +173,7 @@ export class RestoreWorld {
       this.manage();
       if (this.#mount !== mount) return { code: KILLED, err: "" };
       if (this.failure?.verb === call.verb && this.failure.isLate === isLate) {
-        return { code: 1, err: "Input/output error" };
+        return { code: 1, err: this.complaints };
       }
     }
     return { code: 0, err };

@@ -4,8 +4,8 @@
  *
  * @module
  */
-import { messageOf } from "../../../base/problem/message_of.ts";
-import { ProblemError, PROBLEMS } from "../../../base/problem/problem.ts";
+import { findFirstError, messageOf } from "../../../base/problem/message_of.ts";
+import { ProblemError } from "../../../base/problem/problem.ts";
 import {
   type DataVerb,
   REQUEST_VARIABLE,
@@ -14,6 +14,7 @@ import {
   type ServerVerb,
 } from "../../../base/shell/data_verbs.ts";
 import { NO_ROOM } from "../../../base/shell/data_worker.ts";
+import { formatWorkerProblem } from "../../../base/shell/worker_problem.ts";
 import { nullIfAbsent } from "../fs/off_thread.ts";
 import { openDirectory, openOwnedPath, UntrustedLinkError } from "../fs/resolver.ts";
 import { returnVolume, takeVolume } from "../in_place/handover.ts";
@@ -122,7 +123,8 @@ export async function runDataWorker([verb = "", ...args]: readonly string[]): Pr
     }
     await work(...args);
     return 0;
-  } catch (error) {
+  } catch (thrown) {
+    const error = findFirstError(thrown);
     console.error(describeFailure(error));
     if (error instanceof DataWorkerError) return error.exitCode;
     return error instanceof NoRoomError ? NO_ROOM : 1;
@@ -157,7 +159,5 @@ async function resolveDirectory(path: string): Promise<ResolvedDirectory> {
 }
 
 function describeFailure(error: unknown): string {
-  if (!(error instanceof ProblemError)) return messageOf(error);
-  const { why, code } = error.problem;
-  return `${why}; ${PROBLEMS[code].remedy} (${code})`;
+  return error instanceof ProblemError ? formatWorkerProblem(error.problem) : messageOf(error);
 }

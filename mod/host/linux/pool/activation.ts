@@ -7,7 +7,8 @@
  * @module
  */
 import { messageOf } from "../../../base/problem/message_of.ts";
-import { ProblemError, PROBLEMS } from "../../../base/problem/problem.ts";
+import { ProblemError } from "../../../base/problem/problem.ts";
+import { formatWorkerProblem } from "../../../base/shell/worker_problem.ts";
 import { CHUNK_BYTES } from "../../../base/snapshots/layout.ts";
 import { locateMapping } from "../../../base/snapshots/mappings.ts";
 import { findPressure } from "../../../base/snapshots/retention.ts";
@@ -30,6 +31,7 @@ import {
   completeHeader,
   damaged,
   type Header,
+  mustNotBeConverted,
   readAt,
   readContents,
   readHeader,
@@ -130,6 +132,7 @@ async function mapPool(device: string, catalog: Catalog): Promise<void> {
 
 /** Until the label is written, the plain file system is untouched, and a failure leaves it in use. */
 async function convertIfPrepared(device: string, bytes: number | null): Promise<string> {
+  if (bytes === null) await mustNotBeConverted(device);
   const header = bytes === null ? null : await readPreparation(device, bytes).catch(() => null);
   if (header === null) return device;
 
@@ -148,9 +151,7 @@ async function convertIfPrepared(device: string, bytes: number | null): Promise<
 }
 
 function describeFailure(device: string, error: unknown): string {
-  const { why, code } = error instanceof ProblemError ? error.problem : {
-    why: `the pool on ${device} cannot be activated: ${messageOf(error)}`,
-    code: "storage.pool-inactive" as const,
-  };
-  return `${why}; ${PROBLEMS[code].remedy} (${code})`;
+  if (error instanceof ProblemError) return formatWorkerProblem(error.problem);
+  const why = `the pool on ${device} cannot be activated: ${messageOf(error)}`;
+  return formatWorkerProblem({ code: "storage.pool-inactive", why });
 }

@@ -22,7 +22,12 @@ import {
   u64,
 } from "../../../base/codec/schema.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
-import { CATALOG_BYTES, CHUNK_BYTES, locateCatalog } from "../../../base/snapshots/layout.ts";
+import {
+  CATALOG_BYTES,
+  CHUNK_BYTES,
+  locateCatalog,
+  sizeVolumeIn,
+} from "../../../base/snapshots/layout.ts";
 import { offThread } from "../fs/off_thread.ts";
 
 export const SNAPSHOTS_MAX = 1000;
@@ -97,6 +102,19 @@ export async function readContents(device: string): Promise<Contents> {
   const label = labels[0] ?? labels[1];
   if (!label) throw damaged(device, "both copies of its label are damaged");
   return { kind: "pool", catalogOffset: label.catalogOffset, isWhole: !labels.includes(null) };
+}
+
+/**
+ * For a device that begins with neither a label nor a file system: throws if it has been converted.
+ * Only the label knew where that catalog is, so this tries each place, the most likely one first.
+ */
+export async function mustNotBeConverted(device: string): Promise<void> {
+  const step = locateCatalog();
+  for (let offset = sizeVolumeIn(await measureDevice(device)); offset > step; offset -= step) {
+    if (!hasMagic(await readAt(device, offset, MAGIC.length))) continue;
+    const header = await readCatalog(device, offset);
+    if (header?.catalog.isPrepared === false) throw damaged(device, "its label has been erased");
+  }
 }
 
 /** Returns the header of a pool; throws if the device has none that can be read. */

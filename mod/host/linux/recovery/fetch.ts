@@ -87,7 +87,12 @@ export async function measureBackup(
       size.files++;
     }
   };
-  await Promise.all([count(), dumpInventory({ access, backup }, output)]);
+  // A damaged pack cuts the list short, so restic's failure comes before the reader's.
+  const ends = await Promise.allSettled([dumpInventory({ access, backup }, output), count()]);
+  const failures = ends.flatMap((end) => end.status === "rejected" ? [end.reason] : []);
+  if (failures.length > 0) {
+    throw failures.find((each) => each instanceof ProblemError) ?? failures[0];
+  }
   return size;
 }
 

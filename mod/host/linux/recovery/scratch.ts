@@ -6,12 +6,15 @@
  *
  * @module
  */
+import { messageOf } from "../../../base/problem/message_of.ts";
+import { ProblemError } from "../../../base/problem/problem.ts";
 import { COPIES_FOLDER, type CopyParts, locateCopy } from "../../../base/recovery/copies.ts";
 import { formatBytes } from "../../../base/size.ts";
 import { type Capacity, capacitySync } from "../../ffi/statvfs.ts";
 import { run } from "../data/programs.ts";
 import { NoRoomError } from "../data/room.ts";
 import { isThere, linkAt } from "../fs/files.ts";
+import { readableText } from "../fs/readable.ts";
 import { outputOf } from "../system/command.ts";
 import type { TreeSize } from "./inventory.ts";
 
@@ -102,19 +105,31 @@ function findOpenFile(file: string): string {
 
 /** The unit makes the mount, so that the host's systemd sees it whatever namespace this process has. */
 async function hold({ root, holder, mark }: CopyParts, image: string): Promise<void> {
+  // systemd-run does not pass on what the unit says.
+  const complaints = `/run/${holder}.complaints`;
+  const mount = "mount --no-canonicalize -t ext4 -o loop,noinit_itable,X-mount.mkdir";
   const properties = [
     "RemainAfterExit=yes",
     `RuntimeDirectory=${holder}`,
-    `ExecStartPre=mount --no-canonicalize -t ext4 -o loop,noinit_itable,X-mount.mkdir ${image} ${root}`,
+    `ExecStartPre=sh -c "exec ${mount} ${image} ${root} 2> ${complaints}"`,
     // The copy's setuid programs belong to the host's root.
     `ExecStartPre=chmod 700 ${root}`,
     `ExecStopPost=-umount --lazy ${root}`,
     `ExecStopPost=-rmdir ${root}`,
   ];
   const awaitExit = `tail --follow --sleep-interval=0.2 --pid=${Deno.pid} /dev/null`;
-  await run(
-    ...["systemd-run", "--quiet", "--collect", `--unit=${holder}`],
-    ...properties.map((each) => `--property=${each}`),
-    ...["sh", "-c", `${awaitExit}; test -e ${mark}`],
-  );
+  try {
+    await run(
+      ...["systemd-run", "--quiet", "--collect", `--unit=${holder}`],
+      ...properties.map((each) => `--property=${each}`),
+      ...["sh", "-c", `${awaitExit}; test -e ${mark}`],
+    );
+  } catch (error) {
+    const cause = readableText(complaints)?.trim().split("\n")[0] || messageOf(error);
+    const why = `${Deno.hostname()} cannot mount a file in ${COPIES_FOLDER} as the room for a ` +
+      `copy, which needs a loop device (modprobe loop): ${cause}`;
+    throw new ProblemError("ha.cannot-restore", why);
+  } finally {
+    await run("rm", "-f", "--", complaints);
+  }
 }

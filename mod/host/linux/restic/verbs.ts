@@ -11,7 +11,7 @@ import type {
   TaskResult,
 } from "../../../base/backups/verbs.ts";
 import { toHex } from "../../../base/codec/bytes.ts";
-import { messageOf } from "../../../base/problem/message_of.ts";
+import { findFirstError, messageOf } from "../../../base/problem/message_of.ts";
 import { type ProblemCode, ProblemError } from "../../../base/problem/problem.ts";
 import type { DataRequest } from "../../../base/shell/data_verbs.ts";
 import { oneLine } from "../../../base/text/one_line.ts";
@@ -178,9 +178,7 @@ async function settle<Result>(work: Promise<Result>): Promise<Outcome<Result>> {
   try {
     return await work;
   } catch (thrown) {
-    // A failed disposal hides the first error, which is the cause.
-    let error = thrown;
-    while (error instanceof SuppressedError) error = error.suppressed;
+    const error = findFirstError(thrown);
     const { code, why } = error instanceof ProblemError
       ? error.problem
       : { code: "backup.failed" as const, why: messageOf(error) };

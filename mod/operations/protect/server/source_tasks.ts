@@ -8,6 +8,7 @@
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { UNPARK_COMMAND } from "../../../base/server/source/parking.ts";
 import type { WorkerCall } from "../../../base/shell/data_verbs.ts";
+import { isKeptCode } from "../../../base/shell/worker_problem.ts";
 import type { Asking } from "../../calls.ts";
 import { diskIn } from "../../disks/stored.ts";
 import { type Cluster, OverdueError } from "../../operation.ts";
@@ -23,8 +24,9 @@ const PATIENCE_MS = 30_000;
 
 /** Returns true if a task has failed. Other errors, such as a lost quorum, only repeat the step. */
 export function isTaskFailure(error: unknown): error is ProblemError {
-  return error instanceof OverdueError ||
-    (error instanceof ProblemError && error.problem.code.startsWith("ha."));
+  if (error instanceof OverdueError) return true;
+  return error instanceof ProblemError &&
+    (error.problem.code.startsWith("ha.") || isKeptCode(error.problem.code));
 }
 
 /** Returns what makes a task run on the host with the server's files. */

@@ -84,12 +84,12 @@ export async function planRecovery(scene: Scene, passwordFile = PASSWORD_FILE): 
   });
 }
 
-/** The command must fail with this code, and change nothing. A failed task has it in parentheses. */
+/** The command must fail with this code, and change nothing. */
 async function expectRefusal(scene: Scene, change: Change, code: string): Promise<void> {
   const { bed, observer, chosen: twin, active } = scene;
   const ending = await bed.inTurn(() => bed.run(active, change.command));
   await observer.report(
-    judgeFailure(twin.service, ending, new RegExp(`code ${code}|\\(${code}\\)`)),
+    judgeFailure(twin.service, ending, new RegExp(`code ${code}`)),
   );
   if (await change.isDone()) await twin.fail(`${change.command} has failed, but made its change`);
 }
