@@ -24,7 +24,7 @@ import type { ResourceId } from "../base/id.ts";
 import { type Problem, type ProblemCode, ProblemError } from "../base/problem/problem.ts";
 import type { VerifyReport } from "../base/cluster/verify_report.ts";
 import { toHex } from "../base/codec/bytes.ts";
-import { KEY_BYTES } from "../base/codec/seal.ts";
+import { deriveKey, KEY_BYTES } from "../base/codec/seal.ts";
 import type { Settings } from "../base/settings.ts";
 import { type ProfileName, timingOf, type TimingRow, timingTable } from "../base/timing.ts";
 import { EPOCH, type Instant } from "../base/time.ts";
@@ -665,6 +665,11 @@ export class Daemon implements RunningNode {
   }
 
   readonly renewKey: RunningNode["renewKey"] = (ask) => this.#member().renewal.step(ask);
+
+  concealDigest(digest: string): Promise<string> {
+    const { clusterKey } = this.#reader().runtime.node.join.keys;
+    return Promise.resolve(toHex(deriveKey(clusterKey, `pentad operation ${digest}`)));
+  }
 
   async confirmDead(node: string, author: string): Promise<void> {
     await this.#member().member.confirmDead(node, author);

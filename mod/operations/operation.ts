@@ -129,6 +129,8 @@ export interface OperationKind<Shape extends z.ZodRawShape, State, Result> {
   readonly problems: readonly ProblemCode[];
   /** The default for `timeout_s`, if a minute is too short. */
   readonly timeoutS?: number;
+  /** Set if the input may have a password, which its stored digest must not let anybody guess. */
+  readonly hasSecrets?: true;
   /** What the operation is about, such as the name of a disk; may be empty. */
   subject(input: InputOf<Shape>): string;
   /** Names such as "database shop". An operation is refused while an open one holds any of its own. */

@@ -316,6 +316,8 @@ export interface RunningNode {
    * call again.
    */
   renewKey(ask: RenewKeyRequest): Promise<RenewKeyAnswer>;
+  /** Turns a digest into one that only the members of this cluster can compute. */
+  concealDigest(digest: string): Promise<string>;
   /** The status document without the resources. */
   overview(): Overview;
   /**

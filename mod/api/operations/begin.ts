@@ -53,6 +53,7 @@ async function tryToBegin(
 ): Promise<OperationDocument | null> {
   const { kind, input, isDryRun } = request;
   const { node } = call;
+  const digests = await listDigests(call, request);
   // Two operations choose ports and minors from listings. The later one must notice the other.
   const indexVersion = node.entry(INDEX_FILE)?.version;
   const circumstances = { waitedMs: 0, isOverdue: false, isRepeat: false, isDryRun };
@@ -60,10 +61,10 @@ async function tryToBegin(
   const { files } = attempt.cluster;
   files.read(INDEX_FILE);
   if (node.entry(INDEX_FILE)?.version !== indexVersion) return null;
-  const fresh = newOperation(call, request, attempt);
+  const fresh = newOperation(call, { ...request, digest: digests[0] }, attempt);
   // Not read through the draft, or each step of another operation would disturb this one.
   const open = openOperations(node);
-  const earlier = isDryRun ? null : sameAs(fresh, readOperation(node, fresh.id), open);
+  const earlier = isDryRun ? null : sameAs(digests, readOperation(node, fresh.id), open);
   if (earlier !== null) return documentOf(earlier);
   mustBeFree(fresh, open);
   const step = await attempt.take(kind.begin(input, attempt.cluster), false);
@@ -93,16 +94,28 @@ async function tryToBegin(
   return { ...shown, id: stored.id };
 }
 
+/**
+ * Returns the digest that a request gets, and then any other by which it may be stored. Everybody can
+ * read it, so that of a secret input needs the cluster's key. Version 0.4.0 stores the plain one.
+ */
+async function listDigests(
+  { node }: AnyCall,
+  { kind, input }: OperationRequest,
+): Promise<readonly [string, ...string[]]> {
+  const plain = toHex(sha256(encodeText(JSON.stringify([kind.name, input])))).slice(0, 32);
+  return kind.hasSecrets ? [await node.concealDigest(plain), plain] : [plain];
+}
+
 function newOperation(
   { requestId, author }: AnyCall,
-  { kind, input, timeoutS }: OperationRequest,
+  { kind, input, timeoutS, digest }: OperationRequest & { readonly digest: string },
   { cluster: { status, now } }: Attempt,
 ): StoredOperation {
   return {
     id: requestId,
     kind: kind.name,
     subject: kind.subject(input),
-    digest: toHex(sha256(encodeText(JSON.stringify([kind.name, input])))).slice(0, 32),
+    digest,
     locks: [...kind.locks(input)],
     author,
     node: status.node?.name ?? "",
@@ -125,16 +138,16 @@ function newOperation(
  * input. So a user who lost the connection can run the same command again, and follows the first.
  */
 function sameAs(
-  fresh: StoredOperation,
+  digests: readonly string[],
   withId: StoredOperation | null,
   open: readonly StoredOperation[],
 ): StoredOperation | null {
   if (withId === null) {
-    return open.find(({ digest, status }) => digest === fresh.digest && status === "running") ??
+    return open.find(({ digest, status }) => digests.includes(digest) && status === "running") ??
       null;
   }
-  if (withId.digest === fresh.digest) return withId;
-  const why = `the request id ${fresh.id} belongs to "${titleOf(withId)}"`;
+  if (digests.includes(withId.digest)) return withId;
+  const why = `the request id ${withId.id} belongs to "${titleOf(withId)}"`;
   throw new ProblemError("config.reused-request", why);
 }
 

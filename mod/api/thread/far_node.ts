@@ -102,6 +102,7 @@ export class FarNode implements RunningNode {
   readonly noteAssessment = this.#now("node", "noteAssessment");
 
   readonly renewKey = this.#later("node", "renewKey");
+  readonly concealDigest = this.#later("node", "concealDigest");
   readonly resourceOutput = this.#later("node", "resourceOutput");
   readonly callMember = this.#later("node", "callMember");
   readonly prepareContainer = this.#later("node", "prepareContainer");

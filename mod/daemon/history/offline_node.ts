@@ -205,6 +205,7 @@ export class OfflineNode implements RunningNode {
   readonly describe = refuse;
   readonly leave = refused;
   readonly renewKey = refused;
+  readonly concealDigest = refused;
   readonly confirmDead = refused;
   readonly formatDisk = refused;
   readonly shutdown = refused;

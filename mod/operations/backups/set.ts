@@ -81,6 +81,7 @@ export const BACKUP_SET = operation<ReturnType<typeof describeInput>, State, Res
   path: "/v1/services/{name}/backup",
   summary: "Turns the backups of a service on, or changes the settings that are given",
   input: describeInput,
+  hasSecrets: true,
   result: () => z.strictObject({ service: z.string(), password_unseen: z.boolean() }),
   problems: [
     "backup.not-set",

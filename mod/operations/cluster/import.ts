@@ -49,6 +49,7 @@ export const IMPORT = operation({
   path: "/v1/imports",
   summary: "Disarms HA, and adds resources, rules and files in one transaction; HA stays disarmed",
   input: importShape,
+  hasSecrets: true,
   result: () =>
     z.strictObject({
       txn_id: z.string().nullable().meta({

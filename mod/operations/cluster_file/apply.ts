@@ -65,6 +65,7 @@ export const APPLY = operation({
   path: "/v1/cluster-file",
   summary: "Makes the cluster what a file says; a refusal has a JSON pointer for each mistake",
   input: inputShape,
+  hasSecrets: true,
   result: resultSchema,
   problems: ["apply.invalid", "apply.unsafe", "ha.bad-file"],
   subject: ({ name }) => name ?? "",

@@ -73,6 +73,7 @@ const COMMON = {
     "storage.snapshots-unavailable",
   ],
   timeoutS: 300,
+  hasSecrets: true,
   subject: ({ name }: { readonly name: string }) => name,
   locks: () => [PROTECT_LOCK],
   steps: { next, undo },

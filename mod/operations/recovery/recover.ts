@@ -48,6 +48,7 @@ export const RECOVER = operation({
     "storage.disk-exists",
   ],
   timeoutS: 600,
+  hasSecrets: true,
   subject: ({ name }) => name,
   locks: () => [PROTECT_LOCK],
   *begin(input, cluster) {

@@ -2,6 +2,7 @@
  * A node without its streams, for tests of the API and the command line: a tree in memory, and an
  * event log in an array.
  */
+import { createHmac } from "node:crypto";
 import type { ProfileName } from "../../../mod/base/timing.ts";
 import { type LatenessSample, type ProvenTiming, provenTiming } from "../../../mod/explain/mod.ts";
 import type { Account } from "../../../mod/base/account.ts";
@@ -477,6 +478,10 @@ export class FakeNode implements RunningNode, MembershipNode {
       return Promise.reject(new ProblemError("join.no-such-ticket", `none begins with "${id}"`));
     },
   };
+  clusterKey = "the key";
+  concealDigest(digest: string): Promise<string> {
+    return Promise.resolve(createHmac("sha256", this.clusterKey).update(digest).digest("hex"));
+  }
   /** The answers of {@link renewKey}, in order; the last one is repeated. */
   renewals: RenewKeyAnswer[] = [...RENEWALS];
   renewKey(ask: RenewKeyRequest): Promise<RenewKeyAnswer> {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { KEYS_FILE, parseBackupConfig } from "../../../mod/base/backups/config.ts";
 import { isWithheld } from "../../../mod/daemon/history/archive.ts";
+import { OPERATIONS } from "../../../mod/operations/all.ts";
 import { openOperations, readOperation } from "../../../mod/operations/journal.ts";
 import { setNode } from "../interrupted/manager.ts";
 import { Pair } from "../interrupted/pair.ts";
@@ -36,6 +37,28 @@ Deno.test("a new repository gets a password that is shown once, and the server's
   assert.equal((await ask()).result.password, passwords.get(SFTP));
   assert.equal((await ask()).code, "backup.password-shown");
   assert.equal(JSON.parse(pair.node.text(KEYS_FILE)).password, null);
+});
+
+Deno.test("the stored digest of a password cannot be computed without the cluster's key", async () => {
+  const findDigest = async (clusterKey: string, password: string) => {
+    using pair = new Pair();
+    withRepositories(pair.node);
+    pair.node.clusterKey = clusterKey;
+    const { id } = await (await pair.nodeA.request("PUT", PATH, { repository: SFTP, password }))
+      .json();
+    await pair.until(() => openOperations(pair.node).length === 0);
+    return readOperation(pair.node, id)?.digest ?? assert.fail();
+  };
+  const digest = await findDigest("key", "secret");
+  assert.equal(await findDigest("key", "secret"), digest);
+  assert.notEqual(await findDigest("key", "another"), digest);
+  assert.notEqual(await findDigest("a guess", "secret"), digest);
+});
+
+Deno.test("each operation that takes a password says so", () => {
+  const kinds = OPERATIONS.filter((kind) => kind.steps !== undefined && "password" in kind.input());
+  assert.notEqual(kinds.length, 0);
+  assert.deepEqual(kinds.filter((kind) => !kind.hasSecrets).map(({ name }) => name), []);
 });
 
 Deno.test("no repository counts unless both hosts find the same one", async () => {
