@@ -23,7 +23,7 @@ import type {
   TransactionDetail,
   TreeEntry,
 } from "./node/running_node.ts";
-import { describePoolObstacles, describeSnapshotFields } from "./snapshots/schemas.ts";
+import { describeSnapshotFields, describeUnfitKernels } from "./snapshots/schemas.ts";
 import { describeBackupFields } from "./document/backup_schemas.ts";
 import { describeJobFields } from "./document/job_schemas.ts";
 
@@ -415,9 +415,7 @@ function copyFields() {
       volume: z.string().optional(),
       wrong_sectors: z.array(z.strictObject({ node: z.string(), bytes: z.int(), wanted: z.int() }))
         .optional().meta({ description: "The copies whose sector size differs from the disk's" }),
-      unfit_kernels: z.array(z.strictObject({ node: z.string(), kernel: z.string() })).optional()
-        .meta({ description: "The kernels without DRBD 8.4 that its nodes would boot next" }),
-      pool_obstacles: describePoolObstacles(),
+      unfit_kernels: describeUnfitKernels(),
       public_addresses: z.array(z.string()).optional(),
       sole_owner: z.string().optional(),
       kept_copy: keptCopySchema(),

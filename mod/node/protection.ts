@@ -84,7 +84,7 @@ export function groundsOf(ha: HaView, overview: Overview): string | null {
     .map((id) => [lossOf(id, false), lossOf(id, true), leaseGap(id)]);
   const findings = [
     overview.services_unreadable,
-    overview.disks?.map((disk) => [disk.unfit_kernels, disk.pool_obstacles]),
+    overview.disks?.map((disk) => disk.unfit_kernels),
     overview.databases?.map((database) => database.findings),
     overview.services?.map((
       service,
@@ -134,7 +134,6 @@ export function surroundingsOf(overview: Overview, ha: HaView): Surroundings {
   const losses = new Map<NodeId, readonly [Millis | Gap, Millis | Gap]>();
   const leases = new Map<NodeId, Gap | null>();
   const endangered = overview.disks?.filter((disk) => disk.unfit_kernels !== undefined) ?? [];
-  const unmountable = overview.disks?.filter((disk) => disk.pool_obstacles !== undefined) ?? [];
   const lossOf = (host: NodeId, acceptsStorage: boolean): Millis | Gap => {
     const node = overview.nodes.find(({ id }) => id === host);
     if (node === undefined) return FORMER_MEMBER;
@@ -154,7 +153,6 @@ export function surroundingsOf(overview: Overview, ha: HaView): Surroundings {
     },
     copyGap: (id, node, outageMs) =>
       snapshotGap(overview, { id, node, outageMs }) ?? bootGap(overview, id, node) ??
-        findPoolGap(unmountable.find(({ name }) => ha.disksOf(id).includes(name)), node) ??
         findRequirementGap(overview, id, node) ?? findFootprintGap(overview, id, node, ha) ??
         findKernelGap(overview, endangered.find(({ name }) => ha.disksOf(id).includes(name))),
   };
@@ -284,16 +282,6 @@ function snapshotGap(
   };
 }
 
-function findPoolGap(disk: DiskStatus | undefined, node: string): Gap | null {
-  const obstacle = disk?.pool_obstacles?.find((each) => each.node === node);
-  if (obstacle === undefined) return null;
-  return {
-    cause: "thin-pool",
-    reason: `${node} could not mount a disk with snapshots, because ${obstacle.cause}`,
-    remedy: `on ${node}, install dmsetup, thin-provisioning-tools, and a kernel with dm-thin-pool`,
-  };
-}
-
 /** Either host counts: after a power cut, it may be the one with the only current copy. */
 function findKernelGap({ nodes }: Overview, disk: DiskStatus | undefined): Gap | null {
   // A node that has gone back to an older version would never withdraw its finding.
@@ -301,11 +289,12 @@ function findKernelGap({ nodes }: Overview, disk: DiskStatus | undefined): Gap |
     !predates(nodes.find(({ name }) => name === node)?.version, "0.4.0")
   );
   if (unfit === undefined) return null;
+  const { node, kernel, module } = unfit;
   return {
     cause: "next-boot",
-    reason: `${unfit.node} would next boot the kernel ${unfit.kernel}, which has no DRBD 8.4`,
-    remedy: `on ${unfit.node}, install that kernel's own module drbd and remove any DRBD 9, ` +
-      "or make another kernel the default",
+    reason: `${node} would next boot the kernel ${kernel}, which has no ${module ?? "DRBD 8.4"}`,
+    remedy: `on ${node}, install that kernel's own module ` +
+      `${module ?? "drbd and remove any DRBD 9"}, or make another kernel the default`,
     isSudden: true,
   };
 }

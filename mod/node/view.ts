@@ -252,13 +252,9 @@ export interface DiskStatus {
   readonly wrong_sectors?:
     | readonly { readonly node: string; readonly bytes: number; readonly wanted: number }[]
     | undefined;
-  /** The kernels without DRBD 8.4 that its nodes would boot next. */
+  /** The kernels that its nodes would boot next, and that lack DRBD 8.4, or else `module`. */
   readonly unfit_kernels?:
-    | readonly { readonly node: string; readonly kernel: string }[]
-    | undefined;
-  /** The nodes that could not mount its pool of snapshots. */
-  readonly pool_obstacles?:
-    | readonly { readonly node: string; readonly cause: string }[]
+    | readonly { readonly node: string; readonly kernel: string; readonly module?: string | undefined }[]
     | undefined;
   /** Those of the addresses between which it is replicated that the internet routes. */
   readonly public_addresses?: readonly string[] | undefined;

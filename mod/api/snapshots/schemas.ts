@@ -14,9 +14,10 @@ export function describeSnapshotFields() {
   };
 }
 
-export function describePoolObstacles() {
-  return z.array(z.strictObject({ node: z.string(), cause: z.string() })).optional()
-    .meta({ description: "The nodes that could not mount its pool of snapshots" });
+export function describeUnfitKernels() {
+  const module = z.string().optional().meta({ description: "What it lacks, if that is not DRBD 8.4" });
+  return z.array(z.strictObject({ node: z.string(), kernel: z.string(), module })).optional()
+    .meta({ description: "The kernels that its nodes would boot next, and that cannot serve it" });
 }
 
 export function buildStatusShape() {

@@ -26,6 +26,8 @@ export interface CopyIdentity {
   readonly isZeroed?: true | undefined;
   /** The kernel that its host would boot next, if that has no DRBD that pentad can drive. */
   readonly unfitKernel?: string | undefined;
+  /** The same kernel, if the disk has a pool, and that kernel has no dm-thin. */
+  readonly kernelWithoutPool?: string | undefined;
   /** Why its host could not mount the disk's pool. */
   readonly poolObstacle?: string | undefined;
   /** The sector size of its device. Version 0.4.0 keeps this field and the next, but sets neither. */

@@ -40,3 +40,10 @@ export const LACKS_DRBD = `{
   command -v modinfo > /dev/null &&
     { modinfo -k "$kernel" -F version drbd || echo none; } | grep -qvE '^(8\\.4\\.|$)'
 }`;
+
+export const POOL_MODULE = "dm-thin-pool";
+
+/** Succeeds if `$kernel` could not mount a disk with snapshots. */
+export const LACKS_POOL = `{
+  command -v modinfo > /dev/null && ! modinfo -k "$kernel" ${POOL_MODULE} > /dev/null
+}`;

@@ -1,6 +1,7 @@
 /** Describes replicated disks and scheduled copies for `pentad status`. @module */
 import { isKernelRelease } from "../../base/cluster/disk_facts.ts";
 import type { ReplicatedDisk } from "../../base/cluster/replicated_disk.ts";
+import { POOL_MODULE } from "../../base/platform/next_kernel.ts";
 import type { ScheduledCopy } from "../../base/cluster/scheduled_copy.ts";
 import { listMissing } from "../../base/volumes/snapshot.ts";
 import type { Volume } from "../../base/volumes/volume.ts";
@@ -30,12 +31,12 @@ export function diskStatus(
   const pools = Object.entries(identities).flatMap(([node, { pool }]) =>
     pool ? [{ node, name: pool.name, percent: pool.percent }] : []
   );
-  const kernels = Object.entries(identities).flatMap(([node, { unfitKernel: kernel }]) =>
-    isKernelRelease(kernel) ? [{ node, kernel }] : []
-  );
-  const obstacles = Object.entries(identities).flatMap(([node, { poolObstacle: cause }]) =>
-    cause === undefined ? [] : [{ node, cause }]
-  );
+  const kernels = Object.entries(identities).flatMap(([node, identity]) => {
+    const { unfitKernel: kernel, kernelWithoutPool } = identity;
+    if (isKernelRelease(kernel)) return [{ node, kernel }];
+    if (!disk.hasPool || !isKernelRelease(kernelWithoutPool)) return [];
+    return [{ node, kernel: kernelWithoutPool, module: POOL_MODULE }];
+  });
   const wrongSectors = listWrongSectors(disk);
   const missing = volume === null
     ? []
@@ -55,7 +56,6 @@ export function diskStatus(
     ...(pools.length > 0 && { pools }),
     ...(wrongSectors.length > 0 && { wrong_sectors: wrongSectors }),
     ...(kernels.length > 0 && { unfit_kernels: kernels }),
-    ...(obstacles.length > 0 && { pool_obstacles: obstacles }),
     ...(current.length === 0 && { last_current: lastCurrent }),
   };
 }

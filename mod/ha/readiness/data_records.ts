@@ -140,9 +140,16 @@ function ofMirror(name: string, disk: ReplicatedDisk, node: string): Obstacle | 
     const what = `the copy of disk ${name} is set aside`;
     return { cause: "copy-refused", what, remedy: `see the choices with ${show}` };
   }
-  if (disk.current.includes(node)) return null;
+  if (disk.current.includes(node)) return ofPool(name, disk, node);
   const what = `the copy of disk ${name} is not current`;
   return { cause: "copy-old", what, remedy: `wait for the resync, which ${show} shows` };
+}
+
+function ofPool(name: string, disk: ReplicatedDisk, node: string): Obstacle | null {
+  const lack = disk.hasPool && disk.identities[node]?.poolObstacle;
+  if (!lack) return null;
+  const remedy = "install dmsetup, thin-provisioning-tools, and a kernel with dm-thin-pool";
+  return { cause: "thin-pool", what: `disk ${name} has snapshots, but ${lack}`, remedy };
 }
 
 function ofScheduled(name: string, copy: ScheduledCopy, node: string): Obstacle | null {

@@ -55,8 +55,15 @@ export const READINESS_MUTANTS: readonly Mutant[] = [
   {
     name: "a node with an old copy of a disk counts as ready",
     file: "ha/readiness/data_records.ts",
-    find: "if (disk.current.includes(node)) return null;",
-    put: "if (disk.nodes.includes(node)) return null;",
+    find: "if (disk.current.includes(node)) return ofPool",
+    put: "if (disk.nodes.includes(node)) return ofPool",
+    ...EXCHANGE,
+  },
+  {
+    name: "a node that cannot mount a pool counts as ready",
+    file: "ha/readiness/data_records.ts",
+    find: "return ofPool(name, disk, node);",
+    put: "return null;",
     ...EXCHANGE,
   },
   {

@@ -6,6 +6,7 @@ import {
   parseDataResult,
   type WorkerCall,
 } from "../../../mod/base/shell/data_verbs.ts";
+import { PRINT_LACKS } from "../../../mod/daemon/copies/host/next_boot.ts";
 import { ask } from "../../../mod/operations/calls.ts";
 import { listInterrupted, parseChanges } from "../../../mod/operations/update/packages.ts";
 import {
@@ -222,6 +223,16 @@ Deno.test({ name: NAME, ignore: isSkipped(NAME, await systemdHostMissing()) }, a
     for (const [change, modinfo, expected] of cases) {
       const out = await host.sh(`${change}\nmodinfo() { ${modinfo}; }\n${INSPECT_HOST}`, "drbd");
       assert.equal(/(\S+) has no module drbd 8.4/.exec(out)?.[1], expected, change);
+    }
+  });
+
+  await test.step("dm-thin is judged in the next kernel of a host with a pool", async () => {
+    await host.sh(`mount -m -t tmpfs none /lib/modules; mkdir /lib/modules/99.1
+      touch /lib/modules/99.1/modules.dep.bin`);
+    const cases = [["true", "false", "pool 99.1"], ["false", "false", ""], ["true", "true", ""]];
+    for (const [needsPool = "", hasModule, expected] of cases) {
+      const modinfo = `modinfo() { [ "$3" != dm-thin-pool ] || ${hasModule}; }`;
+      assert.equal((await host.sh(`${modinfo}\n${PRINT_LACKS}`, needsPool)).trim(), expected);
     }
   });
 });

@@ -107,12 +107,16 @@ Deno.test("a disk, and a machine on it, need a copy that is current and usable",
   const desk = formed();
   desk.write("nodes/nodeA/qemu-server/100.conf", "scsi0: disk:data\n");
   desk.write("ha/resources.cfg", "disk: data\n\tstate stopped\n\nvm: 100\n\tstate stopped\n");
+  const poolObstacle = "the package dmsetup is not installed";
+  const identities = { nodeB: { uuid: "0123456789abcdef", path: null, poolObstacle } };
   const cases: readonly (readonly [Partial<ReplicatedDisk>, string])[] = [
     [{}, "unknown"],
     [{ current: ["nodeA"] }, "copy-old"],
     [{ current: ["nodeA"], rejected: ["nodeB"] }, "copy-refused"],
     [{ faults: { nodeB: "the module drbd is missing" } }, "copy-fault"],
     [{ faults: { nodeB: "its copy cannot grow: no room" } }, "unknown"],
+    [{ hasPool: true, identities }, "thin-pool"],
+    [{ identities }, "unknown"],
   ];
   for (const [parts, expected] of cases) {
     desk.write("ha/disks/data", decodeText(printDisk(replicatedDisk(["nodeA", "nodeB"], parts))));

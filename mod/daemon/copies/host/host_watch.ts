@@ -1,5 +1,5 @@
 /**
- * Only this host can see that its pool fills up, that its next kernel lacks DRBD, and what lies below
+ * Only this host can see that its pool fills up, that its next kernel lacks a module, and what lies below
  * its copies. Every node must know that, also while this host is down, so it is kept in the records of
  * its disks.
  *
@@ -71,9 +71,10 @@ export class HostWatch {
   }
 
   async #recordNextBoot(names: readonly string[]): Promise<void> {
-    const unfitKernel = await this.#nextBoot.findUnfitKernel();
+    const needsPool = names.some((name) => this.#records.read(name).disk?.hasPool);
+    const lacks = await this.#nextBoot.inspect(needsPool);
     const reason = `the next kernel of ${this.#records.self} was inspected`;
-    for (const name of names) await this.#amend(name, { unfitKernel }, reason);
+    for (const name of names) await this.#amend(name, lacks, reason);
   }
 
   /** Returns true if the record has these facts afterwards. */
