@@ -6,6 +6,7 @@ import type { ServerDefinition } from "../../base/recovery/definition.ts";
 import { type BackupParts, RESTORED_SERVER } from "../../base/recovery/verbs.ts";
 import type { StaticNetwork } from "../../base/server/boot.ts";
 import { formatBytes } from "../../base/size.ts";
+import { CHECKS_FILE, readChecks } from "../../ha/mod.ts";
 import { ask, type Asking } from "../calls.ts";
 import { editChecks } from "../checks/edit.ts";
 import type { Cluster } from "../operation.ts";
@@ -32,6 +33,8 @@ export interface RestoredServerDetails extends Pick<ServerDefinition, "gateway">
   readonly leasedNetwork?: StaticNetwork | undefined;
 }
 
+const CHECKS_GO = "the health checks that name only this server are removed";
+
 type RestoredServerPlan = Plan<RestoredServerDetails>;
 
 export const RESTORED_SERVER_RECIPE = recipe<RestoredServerDetails>({
@@ -42,10 +45,10 @@ export const RESTORED_SERVER_RECIPE = recipe<RestoredServerDetails>({
   },
   inspectHost: (plan) => askDataWorker("check-server-host", planHostCheck(plan)),
   describeAll: (plan, direction) =>
-    direction === "protect" ? describeRecovery(plan) : describeRemoval(plan),
+    direction === "protect" ? describeRecovery(plan) : [...describeRemoval(plan), CHECKS_GO],
   protect: listRecoveryTasks,
   keeperOf: (plan, { status }) => status.node?.name ?? plan.source,
-  unprotect: listRemovalTasks,
+  unprotect: (plan) => [...listRemovalTasks(plan), removeChecks(plan)],
   handover: NO_HANDOVER,
 });
 
@@ -77,6 +80,20 @@ function listRecoveryTasks(plan: RestoredServerPlan): Task[] {
   const resource = planRestoredResource(plan);
   const fill = [restoreFiles(plan), tryRepository(plan)];
   return listTasksWithoutSource(plan, { fill, probe, resource, defineMore });
+}
+
+/** The checks have come with the server, and their names must be free for its next restore. */
+function removeChecks({ service: { name } }: RestoredServerPlan): Task {
+  const remove = (cluster: Cluster) => {
+    const own = [...readChecks(cluster.files.text(CHECKS_FILE)).values.values()].filter((check) => {
+      const subjects = [...check.resources, ...check.groups];
+      return subjects.length > 0 &&
+        subjects.every((each) => [name, `server:${name}`].includes(each));
+    });
+    if (own.length > 0) editChecks(cluster, own.map(({ id }) => ({ edit: "remove", id })));
+    return DONE;
+  };
+  return { name: "removing its checks", check: remove, run: remove };
 }
 
 function restoreFiles(plan: RestoredServerPlan): Task {

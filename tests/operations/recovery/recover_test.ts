@@ -287,3 +287,22 @@ Deno.test("a nearly full disk comes back larger, and only --remove ends a restor
   const removed = await world.request("/v1/unprotect", { service: "office", remove: true });
   assert.equal(removed.status, "done", removed.why);
 });
+
+Deno.test("the checks of a restored server go with it, unless they have another subject too", async () => {
+  using world = new NewPair();
+  const { node } = world.pair;
+  const checks = [
+    { id: "router", kind: "ping", properties: { hosts: "192.0.2.1", resources: "server:office" } },
+    { id: "shop", kind: "tcp", properties: { address: "192.0.2.1:80", groups: "office" } },
+  ];
+  world.changeServer({}, { checks });
+  await world.request(PATH, AGREED);
+  const shared = "ping: shared\n\thosts 192.0.2.1\n\tresources server:office,ip:other\n";
+  node.put(CHECKS_FILE, `${node.text(CHECKS_FILE)}\n${shared}`);
+  const listChecks = () => node.text(CHECKS_FILE).match(/(?<=^\w+: )\w+/gm)?.toSorted();
+  assert.deepEqual(listChecks(), ["router", "shared", "shop"]);
+
+  const removed = await world.request("/v1/unprotect", { service: "office", remove: true });
+  assert.equal(removed.status, "done", removed.why);
+  assert.deepEqual(listChecks(), ["shared"]);
+});
