@@ -309,6 +309,7 @@ export class Daemon implements RunningNode {
       jobFindings: this.#running?.jobs.findings ?? [],
       snapshots: this.#running?.snapshots.status() ?? [],
       plainDisks: this.#running?.snapshots.plainDisks ?? [],
+      restoredCopies: this.#running?.snapshots.copies.status() ?? [],
       recordFaults: this.#running ? recordFaults(this.#running.runtime.node.config) : [],
       newAddresses: this.#running?.addresses.status() ?? [],
       failedBoots: this.#bootTests.failed,

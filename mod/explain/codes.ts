@@ -131,6 +131,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "ha.job-unready": "a host could not run a job as the other host does",
   "ha.service-finding": "the inspection of a protected service has found something worth knowing",
   "storage.kept-copy": "a disk keeps an unused copy of a machine",
+  "storage.restored-copy": "a host keeps a restored copy of a service to look at",
   "storage.plain-disk": "a protected service has no snapshots",
   "storage.snapshots-thinned": "snapshots were deleted before their time, for lack of room",
   "storage.snapshots-failing": "the snapshots of a service cannot be taken or deleted",

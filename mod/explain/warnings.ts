@@ -68,7 +68,11 @@ import { warnOfElectable } from "./services/removed_node.ts";
 import { awaitsProtect } from "./services/under_way.ts";
 import { describeTakeover, replaceCommand } from "./services/waiting.ts";
 import { noteServerDifferences } from "./services/server_differences.ts";
-import { notePlainDisks, warnOfSnapshots } from "./services/snapshot_warnings.ts";
+import {
+  notePlainDisks,
+  noteRestoredCopies,
+  warnOfSnapshots,
+} from "./services/snapshot_warnings.ts";
 import { noteLimitedFeatures } from "./states/limits.ts";
 import type { Warning } from "./warning.ts";
 import { FORMER, needsConfirmation, wordOf } from "./outlook.ts";
@@ -135,6 +139,7 @@ export function notesOf(status: StatusDocument): Note[] {
     ...notePublicLinks(status),
     ...noteKeptCopies(status),
     ...notePlainDisks(status),
+    ...noteRestoredCopies(status),
     ...noteGuestsOutsideHa(status),
     ...status.drive_notes ?? [],
     ...noteUngated(status),

@@ -90,6 +90,7 @@ export interface StatusHead {
   readonly serverDifferences?: Overview["server_differences"];
   readonly snapshots?: Overview["snapshots"];
   readonly plainDisks?: Overview["plain_disks"];
+  readonly restoredCopies?: Overview["restored_copies"];
   readonly jobs?: Overview["jobs"];
   readonly serviceBackups?: BackupOverview;
   readonly jobFindings?: Overview["job_findings"];
@@ -165,6 +166,7 @@ export function overviewOf(source: StatusSource | null, head: StatusHead): Overv
     ...(head.serverDifferences?.length && { server_differences: head.serverDifferences }),
     ...(head.snapshots?.length && { snapshots: head.snapshots }),
     ...(head.plainDisks?.length && { plain_disks: head.plainDisks }),
+    ...(head.restoredCopies?.length && { restored_copies: head.restoredCopies }),
     ...(jobs.length > 0 && { jobs }),
     ...(jobFindings.length > 0 && { job_findings: jobFindings }),
     ...head.serviceBackups,

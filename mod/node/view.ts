@@ -11,6 +11,7 @@ import type { DiskUsage } from "../base/requirements/inspector_calls.ts";
 import type { ServiceFinding } from "../base/requirements/record.ts";
 import type { Verdict } from "../ha/mod.ts";
 import type { StreamName } from "../streams.ts";
+import type { RestoredCopy } from "../base/recovery/copies.ts";
 import type { PlainDiskStatus, SnapshotsStatus } from "../base/snapshots/status.ts";
 import type { BackupOverview } from "../base/backups/status.ts";
 import type { JobFinding, JobStatus } from "../base/jobs/status.ts";
@@ -147,6 +148,8 @@ export interface StatusDocument extends BackupOverview {
   /** The services that have snapshots, and those that could; each is absent if there are none. */
   readonly snapshots?: readonly SnapshotsStatus[] | undefined;
   readonly plain_disks?: readonly PlainDiskStatus[] | undefined;
+  /** What `restore --as` has made; absent if there is nothing. */
+  readonly restored_copies?: readonly RestoredCopy[] | undefined;
   /** The timers and cron jobs that follow a service; absent if there are none. */
   readonly jobs?: readonly JobStatus[] | undefined;
   readonly job_findings?: readonly JobFinding[] | undefined;
@@ -254,7 +257,11 @@ export interface DiskStatus {
     | undefined;
   /** The kernels that its nodes would boot next, and that lack DRBD 8.4, or else `module`. */
   readonly unfit_kernels?:
-    | readonly { readonly node: string; readonly kernel: string; readonly module?: string | undefined }[]
+    | readonly {
+      readonly node: string;
+      readonly kernel: string;
+      readonly module?: string | undefined;
+    }[]
     | undefined;
   /** Those of the addresses between which it is replicated that the internet routes. */
   readonly public_addresses?: readonly string[] | undefined;

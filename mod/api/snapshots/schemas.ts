@@ -4,6 +4,7 @@ import { ORIGINS } from "../../base/snapshots/status.ts";
 
 export function describeSnapshotFields() {
   const plain = z.strictObject({ service: z.string(), cause: z.string() });
+  const copy = z.strictObject({ name: z.string(), node: z.string(), bytes: z.int() });
   return {
     snapshots: z.array(z.strictObject(buildStatusShape())).readonly().optional().meta({
       description: "The services that have snapshots",
@@ -11,11 +12,16 @@ export function describeSnapshotFields() {
     plain_disks: z.array(plain).readonly().optional().meta({
       description: "The services that could have them",
     }),
+    restored_copies: z.array(copy).readonly().optional().meta({
+      description: "The copies that restore --as has made, with the room that each takes",
+    }),
   };
 }
 
 export function describeUnfitKernels() {
-  const module = z.string().optional().meta({ description: "What it lacks, if that is not DRBD 8.4" });
+  const module = z.string().optional().meta({
+    description: "What it lacks, if that is not DRBD 8.4",
+  });
   return z.array(z.strictObject({ node: z.string(), kernel: z.string(), module })).optional()
     .meta({ description: "The kernels that its nodes would boot next, and that cannot serve it" });
 }

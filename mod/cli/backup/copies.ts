@@ -1,4 +1,4 @@
-/** Enters and removes the copies that `restore --as` has made on this host. The daemon knows none. @module */
+/** Enters and removes the copies that `restore --as` has made on this host. @module */
 import { ProblemError } from "../../base/problem/problem.ts";
 import { COPIES_FOLDER, type CopyParts, locateCopy } from "../../base/recovery/copies.ts";
 import { isThere } from "../../host/linux/fs/files.ts";

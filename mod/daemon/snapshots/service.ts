@@ -36,6 +36,7 @@ import type { Recorder } from "../recorder/event_log.ts";
 import { DiskWatch } from "./disk_watch.ts";
 import { listMountedDisks, listPoolDisks, type PoolDisk } from "./mounted_disks.ts";
 import { POOL_HOST } from "./pool_host.ts";
+import { RestoredCopies } from "./restored_copies.ts";
 
 /** A full pool holds writes back for 60 s, and then fails them. */
 const TICK_MS: Millis = 3000;
@@ -48,6 +49,7 @@ export interface SnapshotsParts extends TreeParts {
 export class Snapshots {
   /** The services that could have snapshots. */
   plainDisks: readonly PlainDiskStatus[] = [];
+  readonly copies: RestoredCopies;
   readonly #parts: SnapshotsParts;
   readonly #watches = new Map<string, DiskWatch>();
   #disks: readonly PoolDisk[] = [];
@@ -57,10 +59,12 @@ export class Snapshots {
 
   constructor(parts: SnapshotsParts) {
     this.#parts = parts;
+    this.copies = new RestoredCopies(parts);
   }
 
   onFact(fact: Fact): void {
     if (fact.fact !== "config.applied" || this.#isClosed) return;
+    this.copies.onFact(fact);
     if (![PROTECTED_FILE, DISKS_FOLDER, SNAPSHOTS_FOLDER].some((path) => touches(fact, path))) {
       return;
     }
@@ -128,6 +132,7 @@ export class Snapshots {
 
   close(): void {
     this.#isClosed = true;
+    this.copies.close();
     this.#disks = [];
     this.#followMounts();
   }

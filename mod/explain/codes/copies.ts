@@ -31,6 +31,11 @@ export const COPIES: Explanations = {
     "pentad protect server:NAME has failed or was cancelled",
     "repeat pentad protect, or free the room with pentad disk discard NAME",
   ],
+  "storage.restored-copy": [
+    "the copy takes room on its host, and that of a server also takes memory",
+    "somebody has run pentad restore with --as",
+    "run pentad restore NAME --discard on that host; a reboot removes the copy too",
+  ],
   "storage.plain-disk": [
     "the service cannot return to an earlier state, except from a backup",
     "its disk was made without enough room, without dm-thin, or by an earlier version",

@@ -67,6 +67,16 @@ export function notePlainDisks(
   });
 }
 
+export function noteRestoredCopies(
+  { restored_copies: copies = [] }: Pick<StatusDocument, "restored_copies">,
+): Omit<Warning, "grade">[] {
+  return copies.map(({ name, node, bytes }) => ({
+    code: "storage.restored-copy",
+    what: `the restored copy ${name} takes ${formatBytes(bytes)} on ${node}`,
+    fix: `once you no longer need it, run pentad restore ${name} --discard on ${node}`,
+  }));
+}
+
 /** Returns how many snapshots a service has, and how full their room is. */
 export function describeSnapshots(
   { count, newest_at: at, used_bytes: used, pool_bytes: size }: SnapshotsStatus,

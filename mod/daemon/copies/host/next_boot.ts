@@ -1,6 +1,11 @@
 /** Notices that this host would come up without a DRBD that pentad can drive, or without dm-thin. @module */
 import { type CopyIdentity, isKernelRelease } from "../../../base/cluster/disk_facts.ts";
-import { BOOT_PATHS, FIND_NEXT_KERNEL, LACKS_DRBD, LACKS_POOL } from "../../../base/platform/next_kernel.ts";
+import {
+  BOOT_PATHS,
+  FIND_NEXT_KERNEL,
+  LACKS_DRBD,
+  LACKS_POOL,
+} from "../../../base/platform/next_kernel.ts";
 import { listFolder, statPath } from "../../../host/linux/fs/off_thread.ts";
 import { must } from "../programs.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Makes a copy of a service in scratch room, and boots the copy of a server without a network. A copy
- * is no resource: the cluster knows nothing of it, so it has no jobs, no backups and no access to them.
+ * is no resource: the cluster only lists it, so it has no jobs, no backups and no access to them.
  *
  * @module
  */

@@ -56,7 +56,10 @@ export async function openScratch(name: string, tree: TreeSize): Promise<Scratch
 
   return {
     ...parts,
-    keep: (token) => Deno.writeTextFile(parts.mark, token),
+    async keep(token) {
+      await Deno.writeTextFile(parts.sizeFile, `${bytes}`);
+      await Deno.writeTextFile(parts.mark, token);
+    },
     async [Symbol.asyncDispose]() {
       if (!isThere(parts.mark)) await removeScratch(name);
     },

@@ -31,10 +31,12 @@ testOffice("a unit returns from its backup", {
 
   async "its copy is only files, and the other host gets one file back"(bed) {
     await bed.shell("nodeA", `echo defaced > ${PAGE}; ${RESTORE} --as old`);
+    await bed.expectTrue("nodeB", "pentad status | grep 'restored copy old takes .* on nodeA'");
     await bed.shell(
       "nodeA",
       `pentad shell old -- grep -x saved .${PAGE}; pentad restore old --discard`,
     );
+    await bed.expectTrue("nodeB", "! pentad status | grep 'restored copy'");
     assert.match(
       await command(bed, "nodeB", `${RESTORE} /var/www/none --yes`, 1),
       /has no \/var\/www\/none/,
