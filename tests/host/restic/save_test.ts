@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readRepository, runRestic } from "../../../mod/host/linux/restic/runner.ts";
 import { removeSnapshots } from "../../../mod/host/linux/restic/save.ts";
+import { BACKUP_HANDLERS } from "../../../mod/host/linux/restic/verbs.ts";
 import { poll } from "../../../mod/host/waiting.ts";
 import { catchProblem, SERIES, stopServer, testRepository } from "./repositories.ts";
 
@@ -50,6 +51,37 @@ testRepository("local", "a backup that lacks a file does not count", async (site
   const { backups, halves } = await readRepository(site.access);
   assert.deepEqual([backups.length, halves.length], [0, 1]);
 });
+
+testRepository(
+  "local",
+  "expired backups give their room back, and all others stay whole",
+  async (site) => {
+    const [now, dayMs] = [Date.UTC(2020, 5, 20), 86_400_000];
+    const save = async (daysAgo: number, service = SERIES.service) => {
+      await site.run("head -c 1M /dev/urandom > files/data");
+      return (await site.save({ service, takenAt: now - daysAgo * dayMs })).id;
+    };
+    const [other, tried] = [await save(200, "mail"), await save(100)];
+    await save(90);
+    await save(80);
+    const newest = await save(70);
+    const measure = async () => parseInt(await site.run("du -sk nas"));
+    const beforeKib = await measure();
+
+    const keep = { daily: 1, weekly: 0, monthly: 0 };
+    const terms = { series: SERIES, keep, triedId: tried, now, zoneMs: 0, isFull: false };
+    const outcome = await BACKUP_HANDLERS["clean-up-backups"]({ access: site.access, ...terms });
+    assert.deepEqual("problem" in outcome ? outcome : outcome.backups?.map(({ id }) => id), [
+      tried,
+      newest,
+    ]);
+
+    const { backups, halves } = await readRepository(site.access);
+    assert.deepEqual([backups.map(({ id }) => id), halves], [[other, tried, newest], []]);
+    assert.ok(await measure() <= beforeKib - 2048);
+    await runRestic(site.access, ["check", "--read-data"]);
+  },
+);
 
 testRepository("local", "the locks of a dead run go, and those of others stay", async (site) => {
   await site.run("echo a > files/a");

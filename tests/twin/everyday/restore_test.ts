@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { EXIT } from "../../../mod/base/problem/exit.ts";
 import { shellBlocks } from "../../support/manual.ts";
+import { LOOP_DEVICES, nameRepository, openBackupServer } from "../bed/backup_server.ts";
 import { type Bed, findPeer, type Node, NODES } from "../bed/bed.ts";
 import { command, testOffice } from "../servers/steps.ts";
 import { BUILD_PROJECT } from "./kinds.ts";
@@ -138,6 +139,23 @@ async function restoreProject(bed: Bed): Promise<void> {
   assert.equal(await inside(look), "order\nversion2");
 
   await restore(bed, "pentad restore shop --to first --yes", /images that it had then/);
+}
+
+async function restoreProjectFromBackup(bed: Bed): Promise<void> {
+  const login = `--repository ${nameRepository("shop")} --password-file /given/password`;
+  await openBackupServer(bed);
+  for (const node of NODES) await bed.shell(node, LOOP_DEVICES);
+  await command(
+    bed,
+    "nodeA",
+    `(set -e; echo secret > /given/password; pentad backup set shop ${login} --trial-every off
+    pentad backup run shop; pentad backup trial shop)`,
+  );
+
+  await onHost(bed, `rm ${VOLUME}/order; touch ${VOLUME}/stray`, "shop");
+  await restore(bed, `pentad restore shop ${login} --yes`, /images that it had then/);
+  const look = "docker exec $(docker ps -q) busybox ls /data";
+  assert.equal(await onHost(bed, look, "shop"), "order");
   await onHost(bed, "pentad unprotect shop --yes", "shop");
 }
 
@@ -150,4 +168,5 @@ testOffice("a unit and a compose project return to their snapshots", {
   "after it has gained a directory and room": restoreChanged,
   "while it fails": restoreFailed,
   "a compose project, after an update": restoreProject,
+  "that project, from a backup": restoreProjectFromBackup,
 }, async () => ({ ...await describeBed(), install: ":", diskMib: 128, disks: 2, hasMapper: true }));

@@ -47,6 +47,14 @@ testOffice("a unit returns from its backup", {
     await expectPage(bed, "saved");
   },
 
+  async "room that cannot be mounted is reported in mount's own words"(bed) {
+    await bed.shell("nodeA", "touch /var/lib/pentad-copies/blocked");
+    assert.match(
+      await command(bed, "nodeA", `${RESTORE} --as blocked`, 1),
+      /cannot mount a file .*mount: .*code +ha\.cannot-restore/s,
+    );
+  },
+
   async "a new pair says what to do, and those steps bring it back"(bed) {
     await bed.replaceCluster();
     const said = await command(bed, "nodeA", `${RESTORE} --yes`, 1);
