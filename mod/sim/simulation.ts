@@ -9,6 +9,7 @@ import { PROTECTED_FILE } from "../base/tree_paths.ts";
 import type { ClusterSpec } from "../base/cluster/cluster.ts";
 import { isResourceId, type NodeId, type ResourceId } from "../base/id.ts";
 import { type Reason, withReason } from "../base/reason.ts";
+import { MOUNTS_FOLDER } from "../base/requirements/places.ts";
 import type { Millis } from "../base/time.ts";
 import { timingOf } from "../base/timing.ts";
 import type { ShutdownHow } from "../base/cluster/shutdown.ts";
@@ -21,8 +22,10 @@ import { Admin } from "./admin.ts";
 import { Checks } from "./checks.ts";
 import { SHARED_DISK, SimCluster, type SimNode } from "./cluster.ts";
 import { recordOf } from "./copies/records.ts";
+import { MINOR } from "./copies/replicated_disk.ts";
 import type { DiskPath } from "./disks/disk.ts";
 import { CALM } from "./options.ts";
+import { driveServer, openGates } from "./host/gates.ts";
 import { setChecks } from "./host/probes.ts";
 import { switchSection } from "./host/power.ts";
 import { restartDaemon } from "./runs/restart.ts";
@@ -168,6 +171,7 @@ const LOOK_MS = 500;
  * know.
  */
 const MACHINE = "memory: 512\n";
+const SERVICE_MOUNT = new RegExp(`\\bdirectory=${MOUNTS_FOLDER}/[\\w.-]+(?!\\S)`);
 
 /**
  * Starts the described cluster, applies the given events in order, and returns the decisions of its
@@ -230,12 +234,14 @@ class Stage {
     });
     this.#checks = new Checks(this.#cluster);
     this.#admin = new Admin(this.#cluster);
+    this.#cluster.hostDrivers = () => (ports) => new Map([["server", driveServer(ports)]]);
     const uses = coresOf(resources);
     for (const [at, { load, memory, ioDelay, size, watchdog = true }] of nodes.entries()) {
       const { host } = this.#cluster.node(at);
       if (size !== undefined) host.load.size = { ...size, uses };
       host.load.set({ load, memory, ioDelay });
       host.watchdog.isThere = watchdog;
+      host.openGates = () => openGates(host.clock);
     }
     for (const { name, proxmox } of nodes) if (proxmox === true) this.#installProxmox(name);
     for (const id of ask.failedOn?.keys() ?? []) this.#setFailed(id, true);
@@ -605,13 +611,18 @@ function maintainedIn({ nodes }: SimulationOptions): readonly string[] {
 /**
  * The properties with which a resource is simulated. The simulator cannot know what a resource's
  * command does or which parameters its OCF agent accepts, so it substitutes a command that starts
- * and keeps running.
+ * and keeps running. The mount of a service's disk keeps its directory, because a server's gate
+ * counts only if its files are there.
  */
 function playable(
   id: string,
   properties: Readonly<Record<string, string>>,
 ): Record<string, string> {
-  const { params: _, adopt: __, ...rest } = properties;
+  const { params = "", adopt: _, ...rest } = properties;
+  const directory = SERVICE_MOUNT.exec(params)?.[0];
+  if (directory !== undefined) {
+    return { ...rest, params: `device=/dev/drbd${MINOR} ${directory} fstype=ext4` };
+  }
   return id.startsWith("exec:") ? { ...rest, command: "run" } : rest;
 }
 

@@ -89,6 +89,8 @@ export async function liveCluster(
       const failed = state === "error" ? { failed: reason } : {};
       // Omit the resource's `group` property, because the HA rules already cover its effect.
       const { group: _, ...own } = properties;
+      // The simulator cannot see why a gate does not count.
+      if (status.ungated?.some((each) => each.id === id)) delete own.network_gate;
       const data = { ...notReady(resource), ...copiesOf(status, id) };
       return isResourceId(id) ? [{ id, properties: own, ...at, ...back, ...failed, ...data }] : [];
     }),

@@ -42,6 +42,33 @@ Deno.test("simulate() starts from the current placement even if a node has no ma
   );
 });
 
+Deno.test("a simulation starts a whole server, and counts on its network gate and on a guest's", () => {
+  const members = "\tresources disk:office,ocf:office-files,server:office\n";
+  const params = "device=/dev/drbd207 directory=/var/lib/pentad-services/office fstype=ext4";
+  const play = (network_gate: string) => {
+    const resources = [
+      { id: "disk:office", copies: ["pve1", "pve2"] },
+      { id: "ocf:office-files", properties: { agent: "heartbeat:Filesystem", params } },
+      { id: "server:office", properties: { address: "192.0.2.4/24", network_gate } },
+      { id: "vm:100", properties: { network_gate } },
+    ].map((resource) => ({ ...resource, node: "pve1" }));
+    const rules = `resource-affinity: together\n${members}\taffinity positive\n\n` +
+      `ordering: disk-first\n${members}\tstrict 1\n`;
+    const played = simulate(simulationOf(readSimulation(fileOf({ resources, rules }))));
+
+    assert.deepEqual(played.resources.filter(({ state }) => state !== "started"), []);
+    return takeoverLines(played).flatMap((line) => /of (\S+) .*proof: gate/.exec(line)?.[1] ?? []);
+  };
+
+  assert.deepEqual(play("1").sort(), [
+    "disk:office",
+    "ocf:office-files",
+    "server:office",
+    "vm:100",
+  ]);
+  assert.deepEqual(play("0"), []);
+});
+
 Deno.test("a simulation tells that an address is taken over before its node is proven dead", () => {
   const file = fileOf({ rules: "", resources: [{ id: "ip:192.0.2.7", node: "pve1" }] });
   assert.match(

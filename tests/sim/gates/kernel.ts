@@ -1,13 +1,6 @@
-/** The gates in a simulated host's kernel, and a whole server whose only link gets one. @module */
+/** The gates in a simulated host's kernel, for a whole server with one link. @module */
 import type { ResourceId } from "../../../mod/base/id.ts";
 import { type Instant, NEVER } from "../../../mod/base/time.ts";
-import {
-  type DriverPorts,
-  holdFor,
-  type KindDriver,
-  once,
-  undoHeld,
-} from "../../../mod/ha/agents/agent_driver.ts";
 import type { GatePort, NetworkGate } from "../../../mod/host/ports.ts";
 import type { Incarnation } from "../../../mod/sim/host/incarnation.ts";
 import type { Proc } from "../../../mod/sim/host/proc.ts";
@@ -102,20 +95,4 @@ export class HostGates {
       release: () => void (incarnation.act() && this.#recorded.delete(id)),
     };
   }
-}
-
-/** Stands in for the driver that needs systemd-nspawn. */
-export function driveServer({ process: processes }: DriverPorts): KindDriver {
-  return {
-    gated: { listLinks: () => ({ names: /link/ }), findExit: () => null },
-    start(spec, done) {
-      holdFor(processes, { spec, undo: [] }, (refused) => {
-        const why = refused ?? spec.gate?.cover() ?? null;
-        if (why === null) processes.made(spec.id);
-        done(why === null ? null : once(why));
-      });
-    },
-    stop: ({ id }, _graceMs, done) => undoHeld(processes, id, done),
-    monitor: ({ id }, done) => processes.monitor({ id, command: null, timeoutMs: 1000 }, done),
-  };
 }

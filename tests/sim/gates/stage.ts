@@ -22,7 +22,8 @@ import type { Proc } from "../../../mod/sim/host/proc.ts";
 import { Checks, type ClusterShape, SimCluster, type SimNode } from "../../../mod/sim/mod.ts";
 import { CALM } from "../../../mod/sim/options.ts";
 import type { Fact } from "../../../mod/streams.ts";
-import { driveServer, HostGates } from "./kernel.ts";
+import { driveServer } from "../../../mod/sim/host/gates.ts";
+import { HostGates } from "./kernel.ts";
 
 export const SERVER = resourceId(`server:${DISK}`);
 const FILES = resourceId(`ocf:${DISK}-files`);
