@@ -28,6 +28,8 @@ export interface NetworkGate {
 export interface GatePort {
   /** Returns the gates that earlier daemons have left. */
   inherit(): ReadonlyMap<ResourceId, NetworkGate>;
+  /** Forgets their gates that have gone. Until then, no other program connects such a resource. */
+  forgetLost(): void;
   /** Returns a new gate that no link has yet, or why this host cannot have one. */
   create(id: ResourceId, links: GateLinks, deadline: Instant): NetworkGate | string;
   /** True if the resource has a gate, and its deadline has passed. */

@@ -49,6 +49,8 @@ export class GateDriver {
 
   /** Called with the end of each lease. */
   follow(until: Instant): void {
+    // Until this daemon has a lease, the manager may count on the reports of its predecessor.
+    if (this.#until === EPOCH) this.#ports.gate?.forgetLost();
     this.#until = until;
     // A node gets a new lease only once the killed resources are gone, and their records with them.
     for (const id of this.#mayHaveOrphans ? this.#kept.keys() : []) {

@@ -44,6 +44,12 @@ export const GATE_MUTANTS: readonly Mutant[] = [
       "if (false) kept.gate.deadline",
       inRun("the switch"),
     ],
+    [
+      "a lost one is forgotten before the first lease",
+      "    this.#onChange = onChange;",
+      "    this.#onChange = onChange;\n    ports.gate?.forgetLost();",
+      EVIDENCE,
+    ],
     ["a closed gate goes unnoticed", "if (this.#isClosed(id)) return CLOSED;", "", EVIDENCE],
     ["one without a deadline is reported", '(flaw === "" && !endsWithLease)', "false", EVIDENCE],
     [
@@ -170,6 +176,17 @@ export const GATE_MUTANTS: readonly Mutant[] = [
     "if (true || decide(TRIAL_MS)",
     KERNEL,
   ]),
+  ...mutate(
+    "host/linux/gate/port.ts",
+    [
+      "a container is connected without its lost one",
+      "      if (gate !== null) gates.set(id, this.#manage(id, gate));",
+      "      if (gate !== null) gates.set(id, this.#manage(id, gate));\n" +
+      "      else replaceRunFile(`${this.#folder}/${id}`, null);",
+      KERNEL,
+    ],
+    ["a switch in userspace is overlooked", "return isBypassed ?", "return false ?", KERNEL],
+  ),
   ...mutate("host/linux/server/run/network.ts", [
     "a server is connected without it",
     "gate === undefined ? null",

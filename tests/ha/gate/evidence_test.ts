@@ -59,15 +59,17 @@ class Bench {
   coverage: GateCoverage = "complete";
   exit: string | null = null;
   refuses = false;
+  sweeps = 0;
   note: string | null = "";
   gate: NetworkGate | null = null;
   told: readonly GateState[] = [];
   readonly driver: GateDriver;
   readonly #kind = { listLinks: () => ({ names: /x/ }), findExit: () => this.exit };
 
-  constructor() {
+  constructor({ hasLease = true } = {}) {
     const gate: GatePort = {
       inherit: () => new Map(),
+      forgetLost: () => this.sweeps++,
       create: (_id, _links, deadline) =>
         this.refuses
           ? "no"
@@ -77,7 +79,7 @@ class Bench {
     };
     const ports = { gate, process: { note: () => this.note } } as unknown as DriverPorts;
     this.driver = new GateDriver(ports, (gates) => this.told = gates);
-    this.renew();
+    if (hasLease) this.renew();
   }
 
   get flaws(): string[] {
@@ -116,6 +118,14 @@ Deno.test("a gate is reported only while it has a deadline, covers all links, an
   bench.coverage = "complete";
   bench.review();
   assert.match(bench.flaws.join(), /without the gate/);
+});
+
+Deno.test("the gates that a predecessor has lost are forgotten with the first lease", () => {
+  const bench = new Bench({ hasLease: false });
+  assert.equal(bench.sweeps, 0);
+  bench.renew();
+  bench.renew();
+  assert.equal(bench.sweeps, 1);
 });
 
 Deno.test("a start fails without its gate only if that has been reported before", () => {

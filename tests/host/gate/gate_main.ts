@@ -17,6 +17,7 @@ const RUN = "/run/test";
 const SERVER = resourceId("server:office");
 const LINKS = { names: new RegExp(`^${serverLinks("office").downlink}$`) };
 const HOUR_MS = 3_600_000;
+const PVE_MODULES = `${import.meta.dirname}/../../proxmox/stand_ins/perl`;
 
 const LAN = `mount -t tmpfs tmpfs /run; mount -t sysfs sysfs /sys; mkdir ${RUN}; ip netns add lan
 ip link add lan0 type bridge; ip link add card type veth peer name port netns lan
@@ -93,19 +94,15 @@ async function tryServer(init: number): Promise<void> {
   await expect("closed");
 }
 
-/** Proxmox VE's function connects the link, and removes its filters. */
+/** Connects a link as Proxmox VE does. `pct` and pvedaemon run in taint mode. */
+function plug(link: string) {
+  const program = `use strict; use POSIX (); use PVE::Tools;
+    ${renderGateGuard(runPaths(RUN).gates)}
+    PVE::Network::tap_plug('${link}', 'lan0')`;
+  return ran(["perl", "-T", "-I", PVE_MODULES, "-e", program]);
+}
+
 async function tryPlugin(): Promise<void> {
-  const plug = (link: string) =>
-    ran([
-      "perl",
-      "-MPOSIX",
-      "-e",
-      `use strict; $INC{'PVE/Network.pm'} = 1;
-      sub PVE::Tools::file_read_firstline { open(my $file, '<', shift); scalar <$file> }
-      sub PVE::Network::tap_plug { system("ip link set $_[0] master lan0; tc qdisc del dev $_[0] ingress") }
-      ${renderGateGuard(runPaths(RUN).gates)}
-      PVE::Network::tap_plug('${link}')`,
-    ]);
   const links = { names: /^tap100i\d+$/, areForeign: true } as const;
   const gate = new LinuxGatePort(RUN).create(resourceId("vm:100"), links, NEVER);
   assert.ok(typeof gate !== "string", `${gate}`);
@@ -119,9 +116,27 @@ async function tryPlugin(): Promise<void> {
   await shell("ip link set unused name tap100i1 master lan0");
   await until("a link without the gate is noticed", 30, () => gate.cover(links) === "mended");
 
+  await shell("ip tuntap add ovs-netdev mode tap");
+  await until("a switch in userspace is noticed", 30, () => typeof gate.cover(links) !== "string");
+  await shell("ip link delete ovs-netdev");
+
   Deno.writeTextFileSync(`${runPaths(RUN).gates}/vm:100`, "2147483647 1\n");
   assert.match((await plug("tap100i2")).err, /Cannot connect tap100i2/);
   assert.equal(findLink("tap100i2").master, undefined);
+}
+
+/** A container has no link during its reboot, so its gate goes with a daemon that crashes then. */
+async function tryLostGate(): Promise<void> {
+  Deno.writeTextFileSync(`${runPaths(RUN).gates}/ct:102`, "2147483647 2147483647\n");
+  const next = new LinuxGatePort(RUN);
+  assert.ok(!next.inherit().has(resourceId("ct:102")));
+  await shell("ip link add veth102i0 type veth");
+  assert.match((await plug("veth102i0")).err, /Cannot connect veth102i0/);
+
+  const kept = next.create(resourceId("ct:103"), { names: /^$/ }, NEVER);
+  next.forgetLost();
+  assert.equal((await plug("veth102i0")).code, 0);
+  assert.ok(typeof kept !== "string" && new LinuxGatePort(RUN).inherit().has(resourceId("ct:103")));
 }
 
 await shell(LAN);
@@ -136,6 +151,7 @@ try {
   );
   await tryServer(init.pid);
   await tryPlugin();
+  await tryLostGate();
 } finally {
   init.kill("SIGKILL");
 }

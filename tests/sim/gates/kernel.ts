@@ -58,6 +58,7 @@ export class HostGates {
     const manage = (id: ResourceId, gate: SimGate) => this.#manage(id, gate, incarnation);
     return {
       inherit: () => new Map([...this.#recorded].map(([id, gate]) => [id, manage(id, gate)])),
+      forgetLost() {},
       create: (id, _links, deadline) => {
         if (this.refuses || !incarnation.act()) return "the kernel refuses";
         const gate = { deadline };

@@ -20,6 +20,8 @@ import { KernelGate } from "./kernel_gate.ts";
 
 /** The checks of many guests come at once, and share one list of the links for this long. */
 const LIST_MS: Millis = 100;
+/** Open vSwitch has this link while it reads its ports through packet sockets, which precede a gate. */
+const USERSPACE_SWITCH = "ovs-netdev";
 
 export class LinuxGatePort implements GatePort {
   readonly #folder: string;
@@ -35,8 +37,16 @@ export class LinuxGatePort implements GatePort {
 
   inherit(): ReadonlyMap<ResourceId, NetworkGate> {
     const gates = new Map<ResourceId, NetworkGate>();
-    for (const [id, gate] of openGates(this.#folder)) gates.set(id, this.#manage(id, gate));
+    for (const [id, gate] of openGates(this.#folder)) {
+      if (gate !== null) gates.set(id, this.#manage(id, gate));
+    }
     return gates;
+  }
+
+  forgetLost(): void {
+    for (const id of readableNames(this.#folder).filter(isResourceId)) {
+      if (!this.#gates.has(id)) replaceRunFile(`${this.#folder}/${id}`, null);
+    }
   }
 
   create(id: ResourceId, { areForeign }: GateLinks, deadline: Instant): NetworkGate | string {
@@ -100,7 +110,8 @@ export class LinuxGatePort implements GatePort {
       if (result === "added" && isConnected) coverage = "mended";
       covered.add(index);
     }
-    return coverage;
+    const isBypassed = areForeign && links.some(({ name }) => name === USERSPACE_SWITCH);
+    return isBypassed ? { failure: "Open vSwitch has a bridge of the type netdev" } : coverage;
   }
 
   #listLinks(): readonly LinkInfo[] | number {
@@ -129,20 +140,18 @@ export class LinuxGatePort implements GatePort {
 export function abolishGates(runDirectory: string, which: "open" | "all"): void {
   const folder = runPaths(runDirectory).gates;
   for (const [id, gate] of openGates(folder)) {
-    if (which === "all" || boottime() < gate.deadline) {
-      gate.deadline = NEVER;
+    if (gate === null || which === "all" || boottime() < gate.deadline) {
+      if (gate !== null) gate.deadline = NEVER;
       replaceRunFile(`${folder}/${id}`, null);
     }
-    gate.close();
+    gate?.close();
   }
 }
 
-/** Removes the files of the gates that have gone with their last link. */
-function* openGates(folder: string): Generator<readonly [ResourceId, KernelGate]> {
+/** Yields null for a gate that has gone with its last link. */
+function* openGates(folder: string): Generator<readonly [ResourceId, KernelGate | null]> {
   for (const id of readableNames(folder).filter(isResourceId)) {
     const [program = 0, map = 0] = (readableText(`${folder}/${id}`) ?? "").split(" ").map(Number);
-    const gate = KernelGate.open({ program, map });
-    if (gate === null) replaceRunFile(`${folder}/${id}`, null);
-    else yield [id, gate];
+    yield [id, KernelGate.open({ program, map })];
   }
 }

@@ -16,6 +16,12 @@ sub upid_read_status {
     return $last =~ /^TASK (?:ERROR: )?(.+)$/ ? $1 : 'unexpected status';
 }
 
+sub file_read_firstline {
+    open(my $file, '<', $_[0]) or return;
+    chomp(my $line = <$file>);
+    return $line;
+}
+
 sub run_command {
     my ($command, %options) = @_;
     open(my $output, '-|', @$command) or die "cannot run $command->[0]: $!\n";
