@@ -89,7 +89,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   "node.stalled": "something on this host delayed heartbeats and lease renewal",
   "node.stopped": "the daemon was stopped cleanly",
   "proxmox.host-changed": "this Proxmox VE host is no longer as its adoption left it",
-  "ha.no-gate": "a whole server waits for the watchdog, because it has no network gate",
+  "ha.no-gate": "a server or a guest waits for the watchdog, because it has no network gate",
   "ha.gate-unused": "a server or a guest waits for the watchdog in spite of its network gate",
   "proxmox.not-under-ha": "guests of Proxmox VE are running without HA",
   "storage.copies-current": "both copies of a replicated disk contain all the data",

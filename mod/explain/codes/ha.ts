@@ -274,7 +274,7 @@ export const HA: Explanations = {
     RETURN,
   ],
   "ha.no-gate": [
-    "a whole server on a replicated disk waits for its host's watchdog before it is taken over",
+    "a server or a guest on replicated disks waits for its host's watchdog before it is taken over",
     "it has no network gate, which would silence it as soon as its host's lease has ended",
     "run pentad ha set ID --network-gate 1; --network-gate 0 keeps the wait, and ends this note",
   ],

@@ -32,15 +32,13 @@ export function listUngated(
     const exit = findDefinedExit(situation, resource);
     const why = hasGate ? exit ?? findObstacle(situation, node, id) : null;
     if (why !== null) ungated.push({ id, why });
-    else if (!hasGate && exit === null && isAdvised(situation, resource)) ungated.push({ id });
+    else if (!hasGate && exit === null && hasDisks(situation, resource)) ungated.push({ id });
   }
   return ungated;
 }
 
-/** A guest may be one of Proxmox VE, where a gate does not count yet. */
-function isAdvised(situation: Situation, resource: Resource): boolean {
-  return resource.action.kind === "server" &&
-    findStorage(situation, resource)?.disks[0] !== undefined;
+function hasDisks(situation: Situation, resource: Resource): boolean {
+  return findStorage(situation, resource)?.disks[0] !== undefined;
 }
 
 function findObstacle(situation: Situation, node: NodeId, id: ResourceId): string | null {

@@ -27,9 +27,6 @@ import { GuestPresence } from "./presence.ts";
 import { GuestStart } from "./start.ts";
 import { bringDown } from "./stop.ts";
 
-/** Guests keep the slower proof until their gates have been tested on Proxmox VE itself. */
-const UNPROVEN = "gates do not count on Proxmox VE yet";
-
 export class GuestDriver implements KindDriver<GuestAction> {
   readonly host: HostGuests;
   readonly transfers: GuestMigration;
@@ -55,6 +52,8 @@ export class GuestDriver implements KindDriver<GuestAction> {
         this.host.definitionOf(spec) !== null && this.host.lockOf(spec) === null,
       unhalt: (spec, done) => void this.host.askQemu(spec, "cont").then(done),
     });
+    // A guest that is adopted is examined at once, and the answer would come too late for it.
+    this.#lookForGateGuard();
   }
 
   readonly standingStep = (guests: readonly ResourceId[]) =>
@@ -66,7 +65,7 @@ export class GuestDriver implements KindDriver<GuestAction> {
       const names = new RegExp(`^${kind === "vm" ? "tap" : "veth"}${vmid}i\\d+$`);
       return { names, areForeign: true };
     },
-    findExit: () => this.#hasGateGuard ? UNPROVEN : "pentad's storage plugin is not installed yet",
+    findExit: () => this.#hasGateGuard ? null : "pentad's storage plugin is not installed yet",
   };
 
   start(spec: Starting<GuestAction>, done: Done): void {

@@ -127,6 +127,16 @@ Deno.test("the status says why a takeover waits for the watchdog", () => {
   }
 });
 
+Deno.test("the status suggests a gate for a guest only if it would count", () => {
+  const services = { [GUEST]: { state: "started", node: nodeId(2) } } as const;
+  const table = [[MACHINE, true], [`${MACHINE}hostpci0: 01:00\n`, false], ["", false]] as const;
+  for (const [machine, isSuggested] of table) {
+    const situation = situationOf({ properties: "", machine, nodes: {}, health: {}, services });
+    const found = listUngated(situation.definitions.resources.values(), () => situation);
+    assert.deepEqual(found, isSuggested ? [{ id: GUEST }] : [], machine);
+  }
+});
+
 Deno.test("a guest's definition may have only what is known to be harmless", () => {
   const harmless = [
     "# hostpci0: 01:00\nmemory: 512\nserial0: socket\nusb0: spice\nunused0: local:vm-100-disk-1",

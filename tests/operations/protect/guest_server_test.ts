@@ -1,6 +1,7 @@
 /** A server that becomes a container of Proxmox VE. `server_test.ts` interrupts each of its tasks. */
 import assert from "node:assert/strict";
 import { locateWayBack } from "../../../mod/base/server/guest.ts";
+import { findGuestExit } from "../../../mod/ha/gate/guest_exits.ts";
 import { RESOURCES_FILE } from "../../../mod/ha/mod.ts";
 import { Draft } from "../../../mod/operations/draft.ts";
 import type { Ground } from "../../../mod/operations/operation.ts";
@@ -48,12 +49,15 @@ Deno.test("the result is an ordinary guest, and a repeated command changes nothi
 
   assert.equal(
     world.pair.node.text(RESOURCES_FILE).trim(),
-    "ct: 100\n\tstate started\n\tstop_timeout 1800",
+    "ct: 100\n\tstate started\n\tstop_timeout 1800\n\tnetwork_gate 1",
   );
   assert.match(world.proxmox.definition, /^net0: name=ens18,bridge=vmbr0,mtu=1500,hwaddr=02:70:/m);
   assert.match(world.proxmox.definition, /^rootfs: pentad:vm-100-disk-0,size=4G$/m);
   assert.doesNotMatch(world.proxmox.definition, /^(#|lock|lxc(?!\.prlimit\.))/m);
   assert.match(world.proxmox.definition, /^lxc\.prlimit\.nofile: 1024:1048576$/m);
+  const volumes = { "pentad:vm-100-disk-0": "vm-100-disk-0" };
+  const file = { node: "nodeA", text: world.proxmox.definition, volumes };
+  assert.equal(findGuestExit({ kind: "ct", vmid: 100, file }), null);
   assert.match((await world.protect({ size: "9G" })).why, /change it in Proxmox VE/);
 });
 

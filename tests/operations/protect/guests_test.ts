@@ -199,6 +199,21 @@ Deno.test("protect refuses a guest before anything changes", async () => {
   }
 });
 
+Deno.test("a guest that enters HA gets a network gate, unless it is a privileged container", async () => {
+  const cases = [
+    [DISK, false, true],
+    [`${ROOT}unprivileged: 1\n`, false, true],
+    [ROOT, false, false],
+    [DISK, true, false],
+  ] as const;
+  for (const [definition, isInHa, hasGate] of cases) {
+    using world = new World(definition);
+    if (isInHa) world.addToHa();
+    assert.equal((await world.call("protect")).status, "done");
+    assert.equal(world.node.text(RESOURCES_FILE).includes("network_gate 1"), hasGate, definition);
+  }
+});
+
 Deno.test("a guest on an encrypted pool gets no plain copy or link, unless that is waived", async () => {
   using world = new World(DISK);
   const { node, path } = world;

@@ -2,6 +2,7 @@
 import { parseLabel } from "../../../base/volumes/labels.ts";
 import { resourceId } from "../../../base/id.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
+import { findSetting } from "../../../base/proxmox/drives.ts";
 import { buildAddCommand } from "../../../base/proxmox/storages.ts";
 import { parseStatus, STATUS_FILE } from "../../../ha/mod.ts";
 import { isThere } from "../../../node/votes.ts";
@@ -17,7 +18,7 @@ import { listVolumes } from "../../volumes/stored.ts";
 import { stopAll, untilGone, untilStarted } from "../group/members.ts";
 import type { Job } from "../host_calls.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
-import { type Guest, readStorages } from "./guest.ts";
+import { type Guest, readDefinition, readStorages } from "./guest.ts";
 import { isRunningHere } from "./inspection.ts";
 import { type GuestPlan, isManaged, readHaState, type VolumeMove } from "./plan.ts";
 import { buildJob, encodeMoves } from "./pve_jobs.ts";
@@ -119,8 +120,10 @@ function stopAround({ guest, haState }: GuestPlan, tasks: readonly Task[]): read
 function enterHa({ guest, isRunning, isTemplate }: GuestPlan): readonly Task[] {
   if (isTemplate) return [];
   const { id, node } = guest;
-  const enter = (cluster: Cluster, state: string) =>
-    (readHaState(guest, cluster) === null ? defineResource : setResource)(cluster, id, { state });
+  const enter = (cluster: Cluster, state: string) => {
+    if (readHaState(guest, cluster) !== null) return setResource(cluster, id, { state });
+    return defineResource(cluster, id, { state, ...chooseGate(guest, cluster) });
+  };
   return [{
     name: `adding ${id} to HA`,
     runsOn: node,
@@ -140,6 +143,12 @@ function enterHa({ guest, isRunning, isTemplate }: GuestPlan): readonly Task[] {
       return isKnown ? DONE : waitOrFail(cluster, "waiting for the manager");
     },
   }];
+}
+
+/** A privileged container has ways out that no network gate closes. */
+function chooseGate(guest: Guest, cluster: Cluster): { network_gate?: 1 } {
+  const isUnprivileged = findSetting(readDefinition(guest, cluster), "unprivileged") === "1";
+  return guest.kind === "vm" || isUnprivileged ? { network_gate: 1 } : {};
 }
 
 function leaveHa(guest: Guest): Task {

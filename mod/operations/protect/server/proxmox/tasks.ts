@@ -137,8 +137,9 @@ export function enterHa(plan: ServerPlan): Task {
     run(cluster) {
       mustBeUntouched(plan, cluster);
       if (resourceIn(cluster, resource) === null) {
+        const gate = plan.request.privileged ? {} : { network_gate: 1 };
         // The container's systemd ends a shutdown after 30 minutes, and the default is only one.
-        defineResource(cluster, resource, { state: "stopped", stop_timeout: 1800 });
+        defineResource(cluster, resource, { state: "stopped", stop_timeout: 1800, ...gate });
         return { wait: "adding" };
       }
       const decisions = parseStatus(cluster.files.read(STATUS_FILE) ?? new Uint8Array());
