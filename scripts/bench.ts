@@ -38,7 +38,7 @@
  *   rows: address-cut, address-move, postgresql-cut, postgresql-kill, postgresql-move, service-cut
  *   rows of protected services: year (all of them), nginx, database, and each of these two with
  *     -move, -reboot, -standby-reboot, -cut or -standby-cut; commits: only the commits per second
- *   rows of a whole server: server (both), server-move, server-cut
+ *   rows of a whole server: server (both), server-move, server-cut; of a guest: guest-cut
  *   degraded: a pair that loses a part, beside one plain server and the last release
  *   topologies: three, pair
  *   contenders: pentad (standard, fast, unpadded, storage, release, 0.4.0), peers (keepalived,

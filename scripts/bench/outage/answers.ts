@@ -13,6 +13,8 @@ export interface Answer {
   readonly at: number;
   /** The number that the service has confirmed. */
   readonly written?: number;
+  /** The number that a guest found on its disk when it booted. */
+  readonly found?: number;
 }
 
 /** The answers that a user would get: through the address if there is one, or from any host. */

@@ -17,31 +17,31 @@ import { refuseArguments } from "../../usage.ts";
 import { measureCommits } from "./commits.ts";
 import { type Commands, missingPackages, SETUPS } from "./contenders.ts";
 import { reportDegradedPair } from "./degraded.ts";
+import { MACHINE_WORDS, reportMachines } from "./machines/report.ts";
 import { cgroupMount, Rig } from "./rig.ts";
 import { type Cell, type Contender, SCENE_WORDS, selectCells, WORDS } from "./rows.ts";
 import { Run, type RunOptions } from "./run.ts";
 import { markdown, type Result, TITLES } from "./table.ts";
-import { reportWholeServer, SERVER_WORDS } from "./whole_server.ts";
 
 const ROUNDS = 10;
 const COMMITS_CELLS = ["database-move", "standard", "patroni"];
 const COUNT = /^[1-9]\d*$/;
 
 /**
- * `words` may select cells, a whole `server`, the `commits` or the `degraded` pair, give the number of
- * rounds, and ask for the `log`.
+ * `words` may select cells, a whole `server`, a `guest`, the `commits` or the `degraded` pair, give
+ * the number of rounds, and ask for the `log`.
  */
 export async function benchOutage(words: readonly string[]): Promise<void> {
-  const known = [...WORDS, ...SERVER_WORDS, "commits", "degraded", "log"];
+  const known = [...WORDS, ...MACHINE_WORDS, "commits", "degraded", "log"];
   const unknown = words.find((word) => !known.includes(word) && !COUNT.test(word));
   if (unknown !== undefined) {
     refuseArguments(`"${unknown}" is not a number of rounds, nor one of: ${known.join(", ")}`);
   }
 
   const rounds = Number(words.find((word) => COUNT.test(word)) ?? ROUNDS);
-  const { cells, hasServer, hasDegraded } = selectParts(words);
+  const { cells, hasMachine, hasDegraded } = selectParts(words);
   const missing = await whatIsMissing(cells) ?? (hasDegraded ? labMissing() : null) ??
-    (hasServer ? await findMissing() ?? releaseMissing(FIFTH_RELEASE) : null);
+    (hasMachine ? await findMissing() ?? releaseMissing(FIFTH_RELEASE) : null);
   if (missing !== null) {
     console.error(`error: the outage cannot be measured: ${missing}`);
     Deno.exit(EXIT.failed);
@@ -55,7 +55,7 @@ export async function benchOutage(words: readonly string[]): Promise<void> {
   const options = { rig, commands, rounds, showsLogs: words.includes("log") };
   const hasOutages = cells.length > 0 && !words.includes("commits");
   const results = hasOutages ? await reportOutages(cells, options) : [];
-  if (hasServer) await reportWholeServer(words, options, results);
+  if (hasMachine) await reportMachines(words, options, results);
 
   const databases = selectCells(COMMITS_CELLS);
   if (databases.every((cell) => cells.includes(cell))) {
@@ -66,16 +66,16 @@ export async function benchOutage(words: readonly string[]): Promise<void> {
 /** Without a word that selects something, everything is measured. */
 function selectParts(words: readonly string[]) {
   const names = (some: readonly string[]) => words.some((word) => some.includes(word));
-  const [namesServer, namesDegraded] = [names(SERVER_WORDS), names(["degraded"])];
-  // Beside a whole server, the name of a contender alone selects no cells.
-  const namesCells = names(["commits", ...namesServer ? SCENE_WORDS : WORDS]);
-  const isAll = !namesCells && !namesServer && !namesDegraded;
+  const [namesMachine, namesDegraded] = [names(MACHINE_WORDS), names(["degraded"])];
+  // Beside a whole server or a guest, the name of a contender alone selects no cells.
+  const namesCells = names(["commits", ...namesMachine ? SCENE_WORDS : WORDS]);
+  const isAll = !namesCells && !namesMachine && !namesDegraded;
 
   const cells = namesCells || isAll ? selectCells(names(["commits"]) ? COMMITS_CELLS : words) : [];
   if (namesCells && cells.length === 0) {
     refuseArguments("none of these contenders is in one of these rows");
   }
-  return { cells, hasServer: namesServer || isAll, hasDegraded: namesDegraded || isAll };
+  return { cells, hasMachine: namesMachine || isAll, hasDegraded: namesDegraded || isAll };
 }
 
 async function reportOutages(

@@ -7,6 +7,7 @@
 import { type Answer, THROUGH_ADDRESS } from "../answers.ts";
 import type { Service } from "../rows.ts";
 import { addressProbe } from "./address_probe.ts";
+import { listenToGuest } from "./guest_probe.ts";
 import { httpProbe } from "./http_probe.ts";
 import { PostgresqlProbe } from "./postgresql_probe.ts";
 import type { Target } from "./probe.ts";
@@ -16,7 +17,7 @@ const BESIDE_ADDRESS_MS = 100;
 
 /** What the client asks, and how often. */
 export interface Order {
-  readonly service: Service;
+  readonly service: Service | "guest";
   readonly hosts: readonly Target[];
   /** Null if the service has no address of its own. */
   readonly floating: string | null;
@@ -37,6 +38,7 @@ function ask({ service, patienceMs }: Order, target: Target, everyMs: number): v
 
 function start(order: Order): void {
   const { service, hosts, floating, everyMs } = order;
+  if (service === "guest") return listenToGuest(report);
   if (service === "address") return void setInterval(addressProbe(hosts, report), everyMs);
   if (floating) ask(order, { name: THROUGH_ADDRESS, address: floating }, everyMs);
   for (const host of hosts) {
