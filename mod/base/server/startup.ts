@@ -87,6 +87,8 @@ const OWN_SETTINGS = [
   "fs/mqueue",
 ];
 
+const UNLOCKED = "/run/pentad-own-settings";
+
 /**
  * This argument switches off cloud-init's generator too, which would have started its target. Other
  * units may be wanted by that target, so it still starts if it did on the source.
@@ -115,9 +117,9 @@ export function renderPreInit(
   const steps = [`cp -R ${SHARED}/systemd /run/ || exit`, REPLACE_SHARED_MEMORY, CHOOSE_OPEN_FILES];
   for (const remark of remarks) steps.push(`echo ${shellWord(remark)}`);
 
-  steps.push(unlockSettings(OWN_SETTINGS));
-  // Without a user namespace, these settings are the host's.
-  if (!isPrivileged) steps.push(unlockSettings(["user"]), ...writeUserLimits(userLimits));
+  // Without a user namespace, the settings in `user` are the host's.
+  steps.push(unlockSettings(isPrivileged ? OWN_SETTINGS : [...OWN_SETTINGS, "user"]));
+  if (!isPrivileged) steps.push(...writeUserLimits(userLimits));
   if (traits.defaultTasksMax !== null) {
     steps.push(setUnitDefault("TasksMax", traits.defaultTasksMax));
   }
@@ -128,10 +130,15 @@ export function renderPreInit(
   return `${steps.join("\n")}\n${renderPreparation(traits)}${BOOT}\n`;
 }
 
+/** A bind mount is writable if its source is, so one program can make all of them. */
 function unlockSettings(patterns: readonly string[]): string {
   return `for path in ${patterns.map((pattern) => `/proc/sys/${pattern}`).join(" ")}; do
-  mount -n --bind $path $path && mount -n -o remount,bind,rw $path
-done`;
+  echo $path $path none bind
+done > ${UNLOCKED}
+if mount -n -o remount,bind,rw /proc/sys; then
+  mount -n --all --fstab ${UNLOCKED}
+  mount -n -o remount,bind,ro /proc/sys || exit
+fi`;
 }
 
 function writeUserLimits(limits: Allowance["userLimits"]): string[] {
