@@ -129,6 +129,8 @@ const COMMON = {
   SO_SNDBUFFORCE: 32,
   SOL_PACKET: 263,
   PACKET_ADD_MEMBERSHIP: 1,
+  // asm/sockios.h
+  SIOCGSTAMP_OLD: 0x8906,
   // netinet/in.h, bits/in.h, netinet/tcp.h
   IPPROTO_ICMP: 1,
   IPPROTO_TCP: 6,

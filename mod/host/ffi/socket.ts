@@ -34,6 +34,8 @@ const SYMBOLS = {
   },
   // ssize_t recv(int sockfd, void *buf, size_t len, int flags);
   recv: { parameters: ["i32", "buffer", "usize", "i32"], result: "isize" },
+  // int ioctl(int fd, unsigned long request, ...);
+  ioctl: { parameters: ["i32", "u64", "buffer"], result: "i32" },
   // int close(int fd);
   close: { parameters: ["i32"], result: "i32" },
   closeInBackground: { name: "close", parameters: ["i32"], result: "i32", nonblocking: true },
@@ -140,6 +142,18 @@ export class RawSocket {
     const size = BigInt(this.#buffer.length);
     const got = Number(this.#libc.recv(this.#fd, this.#buffer, size, MSG_DONTWAIT));
     return got <= 0 ? null : this.#buffer.slice(0, got);
+  }
+
+  /**
+   * Returns how many milliseconds ago the packet that was received last arrived; 0 if that is not
+   * known. The kernel notes the arrivals only after the first call.
+   */
+  readPacketAge(): number {
+    // struct __kernel_old_timeval { long seconds, microseconds; }
+    const time = new BigInt64Array(2);
+    const now = Date.now();
+    if (this.#libc.ioctl(this.#fd, BigInt(HERE.SIOCGSTAMP_OLD), time) < 0) return 0;
+    return Math.max(0, now - Number(time[0]) * 1000 - Number(time[1]) / 1000);
   }
 
   /** True if an ICMP error was waiting: IP_RECVERR in ip(7). */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Millis } from "../../../base/time.ts";
+import { after, type Millis } from "../../../base/time.ts";
 import type { ProbeResult } from "../../address_port.ts";
 import { ProbeHistory, PROBES } from "../../../base/probe_history.ts";
 import { boottime } from "../../ffi/pidfd.ts";
@@ -60,6 +60,12 @@ export class AddressProbe {
    * give up.
    */
   prepare(sender: () => Uint8Array | null): void {
+    // This makes the kernel note when each answer arrives, which it begins to do a moment later.
+    this.#socket.readPacketAge();
+    this.#timer = setTimeout(() => this.#keepAsking(sender), 1);
+  }
+
+  #keepAsking(sender: () => Uint8Array | null): void {
     const ip = sender();
     const askedAt = boottime();
     const frame = ip === null ? null : requestFrame(this.#address, { mac: this.#link.mac, ip });
@@ -67,7 +73,7 @@ export class AddressProbe {
     else this.#history = new ProbeHistory();
     this.#listen(this.#history.requestPauseMs, (isOver) => {
       this.#recordAnswers();
-      if (isOver) this.prepare(sender);
+      if (isOver) this.#keepAsking(sender);
     });
   }
 
@@ -75,7 +81,7 @@ export class AddressProbe {
   ask(ip: Uint8Array, ms: Millis, done: (isAnswered: boolean) => void): void {
     this.#send(requestFrame(this.#address, { mac: this.#link.mac, ip }));
     this.#listen(ms, (isOver) => {
-      const isAnswered = this.#claimants().length > 0;
+      const isAnswered = [...this.#claimants()].length > 0;
       if (!isAnswered && !isOver) return;
       this.close();
       done(isAnswered);
@@ -126,20 +132,22 @@ export class AddressProbe {
     look();
   }
 
+  /** An answer that has waited for this process, as during a fork, was not slow. */
   #recordAnswers(): void {
-    for (const mac of this.#claimants()) this.#history.onAnswer(mac, boottime());
+    for (const mac of this.#claimants()) {
+      const ageMs = this.#socket.readPacketAge();
+      this.#history.onAnswer(mac, after(boottime(), -ageMs));
+    }
   }
 
-  /** Reads the frames that have arrived, and returns the sender of each that claims the address. */
-  #claimants(): string[] {
-    const claimants: string[] = [];
+  /** Reads the frames that have arrived, and yields the sender of each that claims the address. */
+  *#claimants(): Generator<string> {
     for (let count = 0; count < FRAMES_MAX; count++) {
       const frame = this.#socket.receive();
       if (frame === null) break;
       const mac = claimantIn(frame, { address: this.#address, own: this.#link.mac });
-      if (mac !== null) claimants.push(mac);
+      if (mac !== null) yield mac;
     }
-    return claimants;
   }
 
   #send(frame: Uint8Array<ArrayBuffer>): number {
