@@ -141,8 +141,10 @@ export class Snapshots {
     return this.#parts.runtime.node.config.view().quorate;
   }
 
+  /** The first look starts a worker. So it waits one tick, in which the service can start. */
   #tick(): void {
-    for (const watch of this.#followMounts().values()) watch.look();
+    const known = new Set(this.#watches.values());
+    for (const watch of this.#followMounts().values()) if (known.has(watch)) watch.look();
   }
 
   /** Returns a watch for each disk that is mounted here, and ends the others. */
