@@ -46,6 +46,15 @@ export interface Operation {
   readonly role: "start" | "look" | "undo" | "hook";
   /** Which output to capture. `stdout` omits stderr, for output that will be parsed. */
   readonly output: "all" | "stdout";
+  /** The line that the {@link Preload.waiter} of this operation reads; by default an empty one. */
+  readonly request?: string;
+}
+
+/** An operation that may come soon, with all of its output. */
+export interface Preload extends Pick<Operation, "id" | "command" | "environment"> {
+  readonly role: "start" | "undo";
+  /** Does the same as `command` once it has read a line, and changes nothing before that. */
+  readonly waiter?: readonly string[];
 }
 
 /** The result of an operation. */
@@ -268,6 +277,11 @@ export interface ProcessPort {
    * until its exit or until {@link free}.
    */
   watch?(id: ResourceId, main: MainProcess, onExit: () => void): void;
+  /**
+   * Starts the process of an operation ahead of time, and returns the function that dismisses it. The
+   * next {@link operate} with the same resource, role and command uses it, if it is still there.
+   */
+  preload?(preload: Preload): () => void;
   /** True if the resource has no main process, and its control group is empty; false without groups. */
   isIdle?(id: ResourceId): boolean;
   /**

@@ -12,6 +12,11 @@ export type CopyPass = "live" | "last";
 /** Defines `data_worker VERB ARGUMENT…`, for a script with the variables of {@link workerVariables}. */
 export const DATA_WORKER = `data_worker() { eval "$PENTAD_DATA_WORKER" '"$@"'; }`;
 
+/** Returns the command that becomes a worker, which loads a verb, and then reads its request. */
+export function awaitCall(verb: string): readonly string[] {
+  return ["/bin/sh", "-c", `eval "exec $PENTAD_DATA_WORKER" await-call ${verb}`];
+}
+
 /** `pentad` is the command that runs this program. */
 export function workerVariables(pentad: readonly string[]): Readonly<Record<string, string>> {
   return { PENTAD_DATA_WORKER: [...pentad, "data-worker"].map(shellWord).join(" ") };

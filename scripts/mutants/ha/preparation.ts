@@ -5,6 +5,7 @@ const HISTORY = { file: "base/probe_history.ts", shape: "tests/host/net/probe_hi
 const STORY = { shape: "tests/sim/scenario_test.ts", only: "the-target-prepares" };
 
 const MOVE_TEST = "tests/ha/agents/move_test.ts";
+const PRELOAD_TEST = "tests/host/keeper/preloaded_test.ts";
 
 export const PREPARATION_MUTANTS: readonly Mutant[] = [
   {
@@ -67,6 +68,30 @@ export const PREPARATION_MUTANTS: readonly Mutant[] = [
     find: "result === null ? void (isAwaited = true) : done(...result)",
     put: "done(null)",
     shape: MOVE_TEST,
+    seeds: 1,
+  },
+  {
+    name: "a preloaded process begins outside its control group",
+    file: "host/linux/process/preloaded.ts",
+    find: "Deno.writeTextFile(path, `${child.pid}`)",
+    put: "Deno.stat(path)",
+    shape: PRELOAD_TEST,
+    seeds: 1,
+  },
+  {
+    name: "a preloaded process begins after the lease has ended",
+    file: "host/linux/process/preloaded.ts",
+    find: "if (refusal?.())",
+    put: "if (false)",
+    shape: PRELOAD_TEST,
+    seeds: 1,
+  },
+  {
+    name: "a disk changes its role as soon as a move is prepared",
+    file: "ha/agents/disk/drbd.ts",
+    find: "read -r _ || exit; ",
+    put: "read -r _; ",
+    shape: "tests/ha/agents/drbd_test.ts",
     seeds: 1,
   },
 ];

@@ -1,6 +1,8 @@
 /** DRBD refuses some commands temporarily, and others permanently. */
 import assert from "node:assert/strict";
-import { changeOf, failureOf } from "../../../mod/ha/agents/disk/drbd.ts";
+import { resourceId } from "../../../mod/base/id.ts";
+import { changeOf, Drbd, failureOf } from "../../../mod/ha/agents/disk/drbd.ts";
+import type { ProcessPort } from "../../../mod/host/process_port.ts";
 
 /** Runs the command with a drbdadm that exits with these statuses, one after the other. */
 async function change(
@@ -44,4 +46,26 @@ Deno.test("a failure includes DRBD's message, not just the program's name", () =
     why: `drbdadm primary: it exited with 17: ${cause}`,
     scope: "once",
   });
+});
+
+/** Gives the preloaded process of a change this input, and returns the changes that it makes. */
+async function changeLater(verb: "primary" | "secondary", input: string): Promise<string[]> {
+  let waiter: readonly string[] = [];
+  const processes: Partial<ProcessPort> = {
+    places: { ocf: "", path: "" },
+    preload: (preload) => (waiter = preload.waiter ?? [], () => {}),
+  };
+  new Drbd(processes as ProcessPort).preload(resourceId("disk:data"), verb, "data");
+
+  const script = `drbdadm() { echo "$1"; }; ${waiter[2]}`;
+  const args = ["-c", 'printf "$0" | "$@"', input, ...waiter.with(2, script)];
+  const { stdout } = await new Deno.Command("sh", { args }).output();
+  return new TextDecoder().decode(stdout).split("\n").slice(0, -1);
+}
+
+Deno.test("a preloaded change of role waits for its line, and ends with the daemon", async () => {
+  for (const verb of ["primary", "secondary"] as const) {
+    assert.deepEqual(await changeLater(verb, "\n"), [verb]);
+    assert.deepEqual(await changeLater(verb, ""), []);
+  }
 });

@@ -42,6 +42,15 @@ export class DiskDriver implements KindDriver<DiskAction> {
     this.#drbd = new Drbd(processes);
   }
 
+  prepare({ id, action }: StartSpec<DiskAction>): () => void {
+    return this.#drbd.preload(id, "primary", action.disk);
+  }
+
+  prepareStop({ id, action }: StartSpec<DiskAction>, done: () => void): void {
+    this.#drbd.preload(id, "secondary", action.disk);
+    done();
+  }
+
   start(spec: Starting<DiskAction>, done: Done): void {
     const { id, action: { disk } } = spec;
     this.#drbd.ask(spec, disk, (failure, isAlreadyWriter) => {

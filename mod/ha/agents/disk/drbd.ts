@@ -49,7 +49,7 @@ const DRBD = 'drbd() { drbdadm "$1" "$2" && return; failure=$?; ' +
   'if [ "$1" = sh-dev ]; then echo "/dev/drbd$minor"; else drbdsetup "$1" "$minor"; fi; }; ';
 
 /** Removes the mappings of the disk's pool, if it has one. Whether that was enough, DRBD then says. */
-const LEAVE_POOL = `[ -d ${POOLS_FOLDER} ] && device=$(drbd sh-dev "$2") && ` +
+const LEAVE_POOL = `[ -d ${POOLS_FOLDER} ] && device=\${found:-$(drbd sh-dev "$2")} && ` +
   `[ -e "${POOLS_FOLDER}/\${device#/dev/}.main.lock" ] && release_pool "$device"; `;
 
 /** Returns the command that prints a disk's role on this node. */
@@ -125,6 +125,16 @@ export class Drbd {
     this.run({ id, command: changeOf("primary", disk), timeoutMs, role: "start" }, (result) => {
       done(result.status === 0 ? null : failureOf("primary", result));
     });
+  }
+
+  /** Starts the process for a change of role ahead of time, and returns what dismisses it. */
+  preload(id: Command["id"], verb: "primary" | "secondary", disk: string): () => void {
+    const command = changeOf(verb, disk);
+    const first = verb === "primary" ? "" : `${DRBD}found=$(drbd sh-dev "$2"); `;
+    const waiter = command.with(2, `${first}read -r _ || exit; ${command[2]}`);
+    const role = verb === "primary" ? "start" : "undo";
+    const environment = this.#environment;
+    return this.#processes.preload?.({ id, role, command, environment, waiter }) ?? (() => {});
   }
 
   /** Returns the cleanup step that demotes a disk, so that this node is no longer its writer. */

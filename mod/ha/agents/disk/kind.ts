@@ -18,5 +18,7 @@ export const diskKind: ResourceKind<DiskAction> = {
   disks: ({ disk }) => [disk],
   freezeTarget: () => ({ by: "nothing" }),
   driver: (ports) => new DiskDriver(ports.process),
+  preparesMove: true,
+  preparesStop: () => true,
   hasOwnCommand: true,
 };

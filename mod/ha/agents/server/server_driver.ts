@@ -13,7 +13,7 @@ import {
   TRANSIENT_UNITS,
 } from "../../../base/server/boot.ts";
 import { parseDataResult, REQUEST_VARIABLE } from "../../../base/shell/data_verbs.ts";
-import { DATA_WORKER } from "../../../base/shell/data_worker.ts";
+import { awaitCall, DATA_WORKER } from "../../../base/shell/data_worker.ts";
 import type { Millis } from "../../../base/time.ts";
 import type {
   AddressSpec,
@@ -57,6 +57,10 @@ for link; do
   path=/sys/class/net/$link
   [ ! -e "$path" ] || ip link delete "$link" 2> /dev/null || [ ! -e "$path" ] || exit
 done`;
+const START = {
+  role: "start",
+  command: ["/bin/sh", "-c", `${DATA_WORKER}; data_worker call start-server`],
+} as const;
 
 type OperationListener = (result: OperationResult) => void;
 
@@ -103,11 +107,16 @@ export class ServerDriver implements KindDriver<ServerAction> {
   }
 
   prepare(spec: StartSpec<ServerAction>): () => void {
+    const { process: processes } = this.#ports;
     const place = this.#findPlace(spec.action);
     if (place === null) return () => {};
     const ends = [place.address, ...listFurtherAddresses(spec)]
       .map((address) => this.#ports.address.prepareProbe({ ...place, address }));
-    return () => ends.forEach((end) => end());
+
+    const environment = { ...this.#environment, ...processes.places.worker };
+    const waiter = awaitCall("start-server");
+    const dismiss = processes.preload?.({ ...START, id: spec.id, environment, waiter });
+    return () => [...ends, dismiss].forEach((end) => end?.());
   }
 
   /**
@@ -249,13 +258,14 @@ export class ServerDriver implements KindDriver<ServerAction> {
 
     holdFor(processes, { spec, undo: this.#listUndoSteps(action) }, (refused) => {
       if (refused !== null) return done(once(refused));
-      const request: ServerStart = { ...action, parent, gate: starting.gate };
+      const server: ServerStart = { ...action, parent, gate: starting.gate };
+      const request = JSON.stringify(server);
       this.#run({
+        ...START,
         id,
-        command: ["/bin/sh", "-c", `${DATA_WORKER}; data_worker call start-server`],
-        environment: { ...processes.places.worker, [REQUEST_VARIABLE]: JSON.stringify(request) },
+        environment: { ...processes.places.worker, [REQUEST_VARIABLE]: request },
+        request,
         timeoutMs: spec.timeoutMs ?? SERVER_TIMEOUTS.start,
-        role: "start",
       }, ({ status, failure, output }) => {
         const words = output.trim().split("\n").at(-1)?.slice(0, WORDS_MAX);
         if (status !== 0) return done(once(failure?.why ?? (words || `it exited with ${status}`)));

@@ -55,6 +55,8 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
   readonly #protected = new Map<ResourceId, ProtectedUnit>();
   /** The units that are on their way here, and that {@link #check} has found in order. */
   readonly #checked = new Map<ResourceId, string>();
+  /** The units that pentad has told to stop since their last check. Their exit is no news. */
+  readonly #stopped = new Set<ResourceId>();
   #onSuspected: (id: ResourceId) => void = () => {};
   #onProgress: (id: ResourceId, text: string) => void = () => {};
 
@@ -76,23 +78,24 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
     this.#check(spec, (fault) => {
       if (fault === null && !isOver) this.#checked.set(spec.id, JSON.stringify(spec.action));
     });
+    const command = startCommand(spec);
+    const environment = this.#environment;
+    const dismiss = this.#processes.preload?.({ id: spec.id, role: "start", command, environment });
     return () => {
       isOver = true;
+      dismiss?.();
       this.#checked.delete(spec.id);
     };
   }
 
   start(spec: Starting<SystemdAction>, done: Done): void {
-    const { unit } = spec.action;
     const timeoutMs = spec.timeoutMs ?? SYSTEMD_TIMEOUTS.start;
     this.#protected.delete(spec.id);
     const launch: Done = (fault) => {
       if (fault !== null) return done(fault);
       holdFor(this.#processes, { spec, undo: this.#undoOf(spec) }, (refused) => {
         if (refused !== null) return done(once(refused));
-        const command = spec.service?.children
-          ? SYSTEMCTL.startWrapper(unit)
-          : SYSTEMCTL.start(unit);
+        const command = startCommand(spec);
         this.#run({ spec, command, timeoutMs, role: "start" }, (result) => {
           if (failureOf("start", result) === null) done(null);
           else this.#explainStart(spec, result, done);
@@ -139,6 +142,7 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
 
   stop(spec: StartSpec<SystemdAction>, graceMs: Millis | null, done: Done): void {
     const command = SYSTEMCTL.stop(spec.action.unit, spec.service !== undefined);
+    this.#stopped.add(spec.id);
     const conclude = (result: OperationResult) => {
       const { status } = result;
       if (status !== 0 && status !== NOT_LOADED) return done(once(wordsOf("stop", result)));
@@ -172,6 +176,7 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
 
   monitor(spec: MonitorSpec<SystemdAction>, done: (health: ProcessHealth) => void): void {
     const timeoutMs = spec.timeoutMs ?? LOOK_MS;
+    this.#stopped.delete(spec.id);
     const { service, action: { unit } } = spec;
     const watched = service && (this.#protected.get(spec.id) ?? new ProtectedUnit());
     if (watched) this.#protected.set(spec.id, watched);
@@ -219,6 +224,7 @@ export class SystemdDriver implements KindDriver<SystemdAction> {
   #watch({ id, action }: StartSpec<SystemdAction>, pid: number): void {
     if (!(pid > 0)) return;
     this.#processes.watch?.(id, { pid }, () => {
+      if (this.#stopped.has(id)) return;
       showUnits(this.#processes, id)([action.unit], (units) => {
         if (!("why" in units) && units[0]?.get("ActiveState") === "failed") this.#onSuspected(id);
       });
@@ -288,6 +294,10 @@ export function showUnits(processes: ProcessPort, id: ResourceId): ShowUnits {
     const command = SYSTEMCTL.show(...units);
     processes.operate({ ...ask, command }, (seen) => done(readUnits(seen)));
   };
+}
+
+function startCommand({ action: { unit }, service }: StartSpec<SystemdAction>): readonly string[] {
+  return service?.children ? SYSTEMCTL.startWrapper(unit) : SYSTEMCTL.start(unit);
 }
 
 function environmentOf({ places }: ProcessPort): Record<string, string> {

@@ -99,7 +99,8 @@ const HANDLERS: Omit<VerbHandlers, ServerVerb> = {
 
 /** The verbs that take words, for scripts. */
 const VERBS: Readonly<Record<string, (...args: string[]) => Promise<void> | void>> = {
-  "call": handleCall,
+  "call": (verb) => handleCall(verb, takeRequest),
+  "await-call": (verb) => handleCall(verb, () => new Response(Deno.stdin.readable).text()),
   "clear-data": clearData,
   "restore-data": restoreData,
   "assign-directory": assignDirectory,
@@ -131,21 +132,27 @@ export async function runDataWorker([verb = "", ...args]: readonly string[]): Pr
   }
 }
 
-async function handleCall(verb: string): Promise<void> {
-  const request = Deno.env.get(REQUEST_VARIABLE);
+async function handleCall(
+  verb: string,
+  readRequest: () => string | undefined | Promise<string>,
+): Promise<void> {
   // Only the verbs of whole servers need a library, which the other calls should not wait for.
   const handlers: Partial<VerbHandlers> = Object.hasOwn(HANDLERS, verb)
     ? HANDLERS
     : (await import("../server/handlers.ts")).SERVER_HANDLERS;
   const handler = Object.hasOwn(handlers, verb) ? handlers[verb as DataVerb] : undefined;
-  if (request === undefined || handler === undefined) {
-    throw new Error(`invalid call of "${verb}"`);
-  }
-  // The request may hold a secret, which the programs of a service's user must not inherit.
-  Deno.env.delete(REQUEST_VARIABLE);
+  const request = await readRequest();
+  if (!request || handler === undefined) throw new Error(`invalid call of "${verb}"`);
 
   const result: unknown = await handler(JSON.parse(request));
   if (result !== undefined) console.log(RESULT_PREFIX + JSON.stringify(result));
+}
+
+/** The request may hold a secret, which the programs of a service's user must not inherit. */
+function takeRequest(): string | undefined {
+  const request = Deno.env.get(REQUEST_VARIABLE);
+  Deno.env.delete(REQUEST_VARIABLE);
+  return request;
 }
 
 async function resolveDirectory(path: string): Promise<ResolvedDirectory> {

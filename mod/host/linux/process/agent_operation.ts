@@ -9,6 +9,7 @@ import type { Millis } from "../../../base/time.ts";
 import { SIGTERM } from "../../ffi/pidfd.ts";
 import { type Operation, OPERATION_OUTPUT_MAX, type OperationResult } from "../../process_port.ts";
 import type { GroupKind } from "./cgroup.ts";
+import type { PreloadedProcesses } from "./preloaded.ts";
 import { type ProcessName, readStat } from "./proc.ts";
 import { describeLeft, type ProcessHunt, signalAll } from "./process_tracker.ts";
 import { boundLog } from "./log_limit.ts";
@@ -54,6 +55,7 @@ export interface OperationOwner {
   readonly refusal?: () => string | null;
   readonly forked?: (main: ProcessName) => void;
   readonly create?: MountCreator;
+  readonly preloaded?: PreloadedProcesses;
 }
 
 /** Runs one operation. Never throws. */
@@ -90,7 +92,7 @@ export async function runOperation(
     // (`owner.refusal`) and forking.
     child = role === "look"
       ? await startLook(spec, session, operation.timeoutMs)
-      : startSession(spec, session);
+      : owner.preloaded?.release(operation, owner) ?? startSession(spec, session);
   } catch (error) {
     return failed(false, messageOf(error));
   }

@@ -14,6 +14,7 @@ import type {
   MainProcess,
   Operation,
   OperationResult,
+  Preload,
 } from "../../process_port.ts";
 import type { ProcessHealth, ProcessPort, ProcessSpec, Stage } from "../../process_port.ts";
 import { agentPlaces } from "./ocf_environment.ts";
@@ -21,7 +22,7 @@ import { UNDO_LIMIT_MS } from "./cleanup_records.ts";
 import { Holdings } from "./cleanup.ts";
 import type { Keeper } from "../keeper/client.ts";
 import type { KeeperRequest } from "../keeper/protocol.ts";
-import { KIND_OF, runOperation } from "./agent_operation.ts";
+import { KIND_OF, type OperationOwner, runOperation } from "./agent_operation.ts";
 import { MainWatches } from "./exit_events.ts";
 import { ExitWatch } from "./exit_watch.ts";
 import { hasMemory, isAlive, lookAt, type ProcessName, readStat } from "./proc.ts";
@@ -32,6 +33,7 @@ import { LINUX_EXT4 } from "../disk/ext4.ts";
 import { LINUX_POOLS } from "../pool/activation.ts";
 import { LinuxPause } from "../pause/port.ts";
 import { LinuxMounts } from "./mounts.ts";
+import { PreloadedProcesses } from "./preloaded.ts";
 import { lastLine } from "./output.ts";
 import { runPaths } from "./run_directory.ts";
 import { boundLog, readRecords, rotateLog, runMonitor } from "./session.ts";
@@ -80,6 +82,7 @@ export class LinuxProcessPort implements ProcessPort {
   /** Trackers for the processes that monitor resources or clean up after them. */
   readonly #asides: Readonly<Record<"monitor" | "undo" | "hook", ProcessHunt>>;
   readonly #holdings: Holdings;
+  readonly #preloaded = new PreloadedProcesses();
   readonly #entries = new Map<ResourceId, Entry>();
   readonly #children = new Set<Deno.ChildProcess>();
   /** The main processes that an earlier run of the daemon started. */
@@ -177,6 +180,10 @@ export class LinuxProcessPort implements ProcessPort {
 
   watch(id: ResourceId, main: MainProcess, onExit: () => void): void {
     if (!this.#closed) void this.#watches.add(id, main, onExit);
+  }
+
+  preload(preload: Preload): () => void {
+    return this.#preloaded.add(preload, this.#ownerOf(preload));
   }
 
   isIdle(id: ResourceId): boolean {
@@ -282,6 +289,7 @@ export class LinuxProcessPort implements ProcessPort {
     clearInterval(this.#timer);
     this.#exits.close();
     this.#watches.close();
+    this.#preloaded.close();
     for (const entry of this.#entries.values()) entry.quiet = true;
     for (const child of this.#children) child.unref();
   }
@@ -358,7 +366,10 @@ export class LinuxProcessPort implements ProcessPort {
   }
 
   async #operate(operation: Operation): Promise<OperationResult> {
-    const { id, role } = operation;
+    return await runOperation(operation, this.#ownerOf(operation));
+  }
+
+  #ownerOf({ id, role }: Pick<Operation, "id" | "role">): OperationOwner {
     const kind = KIND_OF[role];
     const start = {
       refusal: () => this.refusal(id),
@@ -368,12 +379,13 @@ export class LinuxProcessPort implements ProcessPort {
         this.#keeper.tell({ verb: "main", id, main });
       },
     };
-    return await runOperation(operation, {
+    return {
       token: this.#keeper.token,
       logs: this.#paths.logs,
       hunt: kind === "resource" ? this.#hunt : this.#asides[kind],
+      preloaded: this.#preloaded,
       ...(role === "start" ? start : {}),
-    });
+    };
   }
 
   async #start(spec: ProcessSpec): Promise<string | null> {

@@ -121,6 +121,22 @@ export function startSession(spec: ProcessSpec, owner: SessionOwner): Deno.Child
 }
 
 /**
+ * Starts a command that waits for its input. It has a session of its own, but nothing marks it as a
+ * resource's yet. Throws an Error that says why it cannot be started.
+ */
+export function startWaiting(spec: ProcessSpec, log: string): Deno.ChildProcess {
+  return new Deno.Command("/bin/sh", {
+    args: ["-c", INTO_LOG, log, "", "/", "", ...spec.command],
+    env: spec.environment,
+    cwd: "/",
+    stdin: "piped",
+    stdout: "null",
+    stderr: "null",
+    detached: true,
+  }).spawn();
+}
+
+/**
  * To create a session, the runtime forks, which stops this thread and write-protects the whole heap.
  * setsid(1) avoids that, but leaves the command in the daemon's session for a moment. The keeper would
  * take that session for a resource's, so only checks, which it never looks for, may start that way.
