@@ -15,6 +15,7 @@ export function openGates(clock: Pick<ClockPort, "now">): GatePort {
   const gates = new Map<ResourceId, NetworkGate>();
   return {
     inherit: () => new Map(),
+    forgetLost() {},
     create(id, _links, deadline) {
       const release = () => void gates.delete(id);
       const gate: NetworkGate = { program: 1, deadline, cover: () => "complete", release };
