@@ -1,9 +1,11 @@
 /** `pentad restore` for a unit and for a compose project, in each state that they can be in. */
 import assert from "node:assert/strict";
 import { EXIT } from "../../../mod/base/problem/exit.ts";
+import { until } from "../../../scripts/lab/shell.ts";
 import { shellBlocks } from "../../support/manual.ts";
+import { isSkipped } from "../../support/skip.ts";
 import { LOOP_DEVICES, nameRepository, openBackupServer } from "../bed/backup_server.ts";
-import { type Bed, findPeer, type Node, NODES } from "../bed/bed.ts";
+import { type Bed, COMMAND_LIMIT_S, findPeer, type Node, NODES } from "../bed/bed.ts";
 import { command, testOffice } from "../servers/steps.ts";
 import { BUILD_PROJECT } from "./kinds.ts";
 import { describeBed } from "./root.ts";
@@ -11,6 +13,7 @@ import { describeBed } from "./root.ts";
 const PAGE = "/var/www/html/index.html";
 const VOLUME = "/var/lib/pentad-services/shop/.compose/volumes/shop_data";
 const RETURN = "pentad restore nginx --to before-upgrade --yes";
+const CAP_SYS_RESOURCE = 1n << 24n;
 
 async function findHost(bed: Bed, name: string): Promise<Node> {
   const { resources = [] } = await bed.readStatus("nodeA") ?? {};
@@ -79,7 +82,10 @@ async function restoreStopped(bed: Bed): Promise<void> {
 
 async function restoreFailed(bed: Bed): Promise<void> {
   await onHost(bed, "echo nonsense > /etc/nginx/nginx.conf; kill -KILL $(pidof nginx)");
-  await bed.expectTrue("nodeA", "pentad ha show systemd:nginx | grep -qw error");
+  await until("nginx is given up", COMMAND_LIMIT_S, async () => {
+    const { resources = [] } = await bed.readStatus("nodeA") ?? {};
+    return resources.some(({ id, state }) => id === "systemd:nginx" && state === "error");
+  });
   const undo = await restore(bed, RETURN, /has failed, and is started again/);
   assert.equal(await readPage(bed), "old");
 
@@ -97,11 +103,18 @@ async function restoreUnmanaged(bed: Bed): Promise<void> {
   assert.equal(await readPage(bed), "old");
 }
 
+/** The kernel lets a mounted ext4 grow only with this capability, which a container may lack. */
+function findGrowthMissing(): string | null {
+  const [, mask = "0"] = /^CapBnd:\s+(\w+)/m.exec(Deno.readTextFileSync("/proc/self/status")) ?? [];
+  return (BigInt(`0x${mask}`) & CAP_SYS_RESOURCE) === 0n ? "no CAP_SYS_RESOURCE" : null;
+}
+
 async function restoreChanged(bed: Bed): Promise<void> {
+  const size = isSkipped("a restore after a growth", findGrowthMissing()) ? "" : "--size 256M";
   await onHost(
     bed,
     `mkdir /srv/uploads; echo kept > /srv/uploads/file; echo new > ${PAGE}
-    pentad protect nginx --data /srv/uploads --size 256M --yes`,
+    pentad protect nginx --data /srv/uploads ${size} --yes`,
   );
   const measure = "cat /srv/uploads/file; df --output=size /var/www";
   const before = await onHost(bed, measure);
