@@ -159,7 +159,7 @@ async function handOver(office: Office): Promise<void> {
 async function loseDeviceMapper(office: Office): Promise<void> {
   const { site } = office;
   await site.run("nodeB", "mv /usr/sbin/dmsetup /root");
-  await office.awaitTrue("nodeA", "pentad status | grep 'nodeB could not mount.*dmsetup'");
+  await office.awaitTrue("nodeA", "pentad status | grep 'has snapshots, but.*dmsetup.*nodeB'");
   await site.run("nodeB", "mv /root/dmsetup /usr/sbin");
   await site.heal();
 }
