@@ -5,7 +5,12 @@
  * @module
  */
 import { predates } from "../base/build/build.ts";
-import { ownProofTimes, type ProofTime, proofTimes } from "../base/cluster/death_outlook.ts";
+import {
+  gateProofTime,
+  ownProofTimes,
+  type ProofTime,
+  proofTimes,
+} from "../base/cluster/death_outlook.ts";
 import { profileNamed, type Timing, timingOf } from "../base/timing.ts";
 import type { NodeStatus, Overview } from "./view.ts";
 
@@ -40,7 +45,10 @@ function ownTimesOf(
 ): readonly ProofTime[] {
   const isRecent = version !== undefined && !predates(version, "0.2.0");
   const isArmed = proofs.some(({ proof }) => proof === "wait");
-  return isArmed && isRecent ? ownProofTimes(timing, padding === false) : [];
+  if (!isArmed || !isRecent) return [];
+
+  const times = ownProofTimes(timing, padding === false);
+  return predates(version, "0.5.0") ? times : [...times, gateProofTime(timing)];
 }
 
 function timesOf(

@@ -66,6 +66,12 @@ export function ownProofTimes(timing: Timing, hasUnpaddedServices = false): read
   return times.filter((each) => each !== null);
 }
 
+/** The proof that frees a whole server or a guest behind a network gate. */
+export function gateProofTime({ leaseMs, slackMs }: Timing): ProofTime {
+  const formula = "leaseMs + slackMs; for servers and guests with a network gate only";
+  return { proof: "gate", value: leaseMs + slackMs, formula };
+}
+
 /**
  * Returns the proofs of death that are possible for a node with these properties, fastest first.
  */

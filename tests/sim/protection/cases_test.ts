@@ -414,6 +414,14 @@ Deno.test("users are told that an address does not wait for the watchdog, unless
   assert.match(silent ? whenTaken(silent) : "", /^within 3 s \(ip:10.9.0.1 within 2 s\)$/);
 });
 
+Deno.test("the table of takeover times has the network gate for each node that knows gates", () => {
+  const { cluster, nodes } = new Stage(1, { nodes: 3, resources: { [WEB]: {} } }).status("nodeA");
+  const mixed = nodes.map((node) => node.name === "nodeC" ? { ...node, version: "0.4.0" } : node);
+
+  const row = takeoverTimes({ cluster, nodes: mixed }).find(({ proof }) => proof === "gate");
+  assert.deepEqual([row?.value, row?.nodes], [2155, ["nodeA", "nodeB"]]);
+});
+
 Deno.test("a node that keeps being cut off does not blame the others", () => {
   const stage = new Stage(1, { nodes: 3, resources: { [WEB]: {} }, rules: PREFERENCE });
   const { network } = stage.cluster.site;
