@@ -89,7 +89,9 @@ export class OcfDriver implements KindDriver<OcfAction> {
     const { action } = spec;
     const [disk, { pools }] = [findServiceDisk(action), this.#processes];
     if (disk === null || pools === undefined) return done(action);
-    pools.activate(disk.source, spec.timeoutMs ?? ACTIVATION_MS, (outcome) => {
+
+    // A short timeout is meant for the mount, and must not cut off the check of a pool.
+    pools.activate(disk.source, Math.max(spec.timeoutMs ?? 0, ACTIVATION_MS), (outcome) => {
       if ("why" in outcome) return done({ why: outcome.why, scope: "node" });
       done({ ...action, parameters: { ...action.parameters, device: outcome.source } });
     });
