@@ -74,6 +74,7 @@ function usesOf(status: StatusDocument, api: OpenApi): Record<string, readonly U
     growServerTask: [filled(TASKS.growServerTask("office"), api, {})],
     changeServiceTask: [filled(TASKS.changeServiceTask("nginx"), api, {})],
     unprotectTask: [[TASKS.unprotectTask("nginx")]],
+    snapshotTask: [{}, { name: "before" }].map((texts) => [TASKS.snapshotTask("office"), texts]),
     startTask: both.map((each) => [TASKS.startTask(each)]),
     stopTask: both.map((each) => [TASKS.stopTask(each)]),
     restartTask: both.map((each) => [TASKS.restartTask(each)]),
