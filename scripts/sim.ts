@@ -18,7 +18,7 @@
  *
  * @module
  */
-import { type ClusterShape, TAIL_MODES, type TailMode } from "../mod/sim/mod.ts";
+import { type ClusterShape, TAIL_MODES, type TailMode } from "../tests/sim/harness/mod.ts";
 import { describe, flagsOf, planOf, playSeed, tellSeed } from "./sim/seed.ts";
 import type { SeedAsk, SeedResult, SeedSums } from "./sim/seed.ts";
 import { parseArguments, profileArgument, refuseArguments } from "./usage.ts";

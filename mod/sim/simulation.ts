@@ -21,14 +21,13 @@ import { parseSections } from "../ha/files/section_config.ts";
 import { Admin } from "./admin.ts";
 import { Checks } from "./checks.ts";
 import { SHARED_DISK, SimCluster, type SimNode } from "./cluster.ts";
-import { recordOf } from "./copies/records.ts";
-import { MINOR } from "./copies/replicated_disk.ts";
+import { MINOR, recordOf } from "./copies/records.ts";
 import type { DiskPath } from "./disks/disk.ts";
 import { CALM } from "./options.ts";
 import { driveServer, openGates } from "./host/gates.ts";
 import { setChecks } from "./host/probes.ts";
 import { switchSection } from "./host/power.ts";
-import { restartDaemon } from "./runs/restart.ts";
+import { restartDaemon } from "./restart.ts";
 import { wavesOf } from "./start_order.ts";
 import { vmidOf } from "../ha/files/vm_definitions.ts";
 

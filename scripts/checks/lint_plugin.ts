@@ -30,6 +30,9 @@ export const PURE_INSIDE: readonly string[] = [
 /** The two files through which pure code reaches the runtime's hashes and ciphers. */
 export const DOORS: readonly string[] = ["base/codec/checksum.ts", "base/codec/seal.ts"];
 
+/** The runs of the simulator. A seed must always give the same history, so they are pure too. */
+const HARNESS = "/tests/sim/harness/";
+
 const FORBIDDEN_NAMES: ReadonlySet<string> = new Set([
   "Deno",
   "console",
@@ -50,11 +53,16 @@ const FORBIDDEN_NAMES: ReadonlySet<string> = new Set([
 
 /** True if the code in this file must be pure, which means free of I/O, clocks and randomness. */
 export function mustBePure(filename: string): boolean {
+  if (isHarness(filename)) return true;
   const at = filename.replaceAll("\\", "/").lastIndexOf("/mod/");
   if (at < 0) return false;
   const inside = filename.slice(at + "/mod/".length);
   return !OUTSIDE.includes(inside.split("/")[0] ?? "") ||
     PURE_INSIDE.some((place) => inside.startsWith(place));
+}
+
+function isHarness(filename: string): boolean {
+  return filename.replaceAll("\\", "/").includes(HARNESS);
 }
 
 function isDoor(filename: string): boolean {
@@ -138,7 +146,8 @@ const plugin: Deno.lint.Plugin = {
     "short-function": {
       create(context) {
         // A test may be long, because it runs one scenario from beginning to end.
-        if (context.filename.replaceAll("\\", "/").includes("/tests/")) return {};
+        const isTest = context.filename.replaceAll("\\", "/").includes("/tests/");
+        if (isTest && !isHarness(context.filename)) return {};
         const look = (node: Deno.lint.Node) => {
           const [from, to] = node.range;
           const lines = context.sourceCode.text.slice(from, to).split("\n").length;

@@ -4,7 +4,7 @@ import type { CibElement } from "../../mod/cli/import/pacemaker/xml.ts";
 import type { Part, Plan } from "../../mod/cli/import/plan.ts";
 import { simulationFile } from "../../mod/cli/import/simulation.ts";
 import { readSimulation, simulationOf } from "../../mod/cli/simulate/file.ts";
-import { simulate } from "../../mod/sim/mod.ts";
+import { simulate } from "../../tests/sim/harness/mod.ts";
 import { askPacemaker, type Outcomes, type Running } from "./pacemaker.ts";
 import { probesIn, settingOf, within } from "./selection.ts";
 

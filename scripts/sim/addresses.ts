@@ -8,7 +8,7 @@
  *
  * @module
  */
-import { type AddressPlan, drawAddresses, playAddresses } from "../../mod/sim/mod.ts";
+import { type AddressPlan, drawAddresses, playAddresses } from "../../tests/sim/harness/mod.ts";
 import { playSeries, withoutEach } from "./series.ts";
 import { parseArguments } from "../usage.ts";
 

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { drawHealth, type HealthPlan, playHealth } from "../../mod/sim/mod.ts";
+import { drawHealth, type HealthPlan, playHealth } from "../../tests/sim/harness/mod.ts";
 import { playSeries, withoutEach } from "./series.ts";
 import { parseArguments } from "../usage.ts";
 

@@ -24,7 +24,7 @@ import {
   printFault,
   printLingering,
   printReboot,
-} from "../../mod/sim/mod.ts";
+} from "../../tests/sim/harness/mod.ts";
 import { playSeries, withoutEach } from "./series.ts";
 import { parseArguments } from "../usage.ts";
 

@@ -13,7 +13,7 @@ import {
   playDatabase,
   printFault,
   printLingering,
-} from "../../mod/sim/mod.ts";
+} from "../../tests/sim/harness/mod.ts";
 import { parseArguments } from "../usage.ts";
 import { playSeries, withoutEach } from "./series.ts";
 

@@ -21,7 +21,7 @@ import {
   printMove,
   type TieBreakPlan,
   type TieBreakShape,
-} from "../../mod/sim/mod.ts";
+} from "../../tests/sim/harness/mod.ts";
 import { playSeries, withoutEach } from "./series.ts";
 import { parseArguments, profileArgument } from "../usage.ts";
 

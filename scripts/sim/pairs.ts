@@ -7,17 +7,22 @@
  * By default, each seed draws its events. --orders plays every order of up to four losses and
  * returns instead, or --count of them, beginning with the one that --seed selects. --order plays
  * one order, such as "standby witness:3000 link+witness", in the layout of each seed; see
- * mod/sim/pairs/DESIGN.md. Each failure is printed with the flags that repeat it; with --quiet the
- * first one ends the run.
+ * tests/sim/harness/pairs/DESIGN.md. Each failure is printed with the flags that repeat it;
+ * with --quiet the first one ends the run.
  *
  * @module
  */
 import { Prng } from "../../mod/base/prng.ts";
-import type { DaemonBuild } from "../../mod/sim/build.ts";
-import { coverOrders, listOrders } from "../../mod/sim/pairs/orders.ts";
-import { drawLayout, type PairPlan, parseOrder, printOrder } from "../../mod/sim/pairs/plan.ts";
-import { playPair } from "../../mod/sim/pairs/run.ts";
-import { drawPair } from "../../mod/sim/pairs/seeds.ts";
+import type { DaemonBuild } from "../../tests/sim/harness/build.ts";
+import { coverOrders, listOrders } from "../../tests/sim/harness/pairs/orders.ts";
+import {
+  drawLayout,
+  type PairPlan,
+  parseOrder,
+  printOrder,
+} from "../../tests/sim/harness/pairs/plan.ts";
+import { playPair } from "../../tests/sim/harness/pairs/run.ts";
+import { drawPair } from "../../tests/sim/harness/pairs/seeds.ts";
 import { parseArguments } from "../usage.ts";
 import { loadRelease } from "./release.ts";
 

@@ -1,7 +1,7 @@
 /** Loads the daemon of the last release from the repository's history, for simulated hosts. @module */
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { FOURTH_RELEASE, type Release } from "../../mod/base/build/build.ts";
-import type { DaemonBuild } from "../../mod/sim/build.ts";
+import type { DaemonBuild } from "../../tests/sim/harness/build.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const ENCRYPTION = "mod/base/codec/seal.ts";
@@ -28,6 +28,7 @@ export async function loadRelease({ build }: Release = FOURTH_RELEASE): Promise<
   const load = (path: string): Promise<DaemonBuild> =>
     import(pathToFileURL(`${tree}/mod/${path}`).href);
   const { NodeRuntime } = await load("runtime/mod.ts");
+  // These releases have their models of a daemon in `mod/`, not in `tests/sim/harness/`.
   const { CopyDaemon } = await load("sim/copies/copy_daemon.ts");
   const { DatabaseDaemon } = await load("sim/databases/database_daemon.ts");
   return { NodeRuntime, CopyDaemon, DatabaseDaemon };

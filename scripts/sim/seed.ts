@@ -16,7 +16,7 @@ import {
   type TailCounts,
   type TailMode,
   withTail,
-} from "../../mod/sim/mod.ts";
+} from "../../tests/sim/harness/mod.ts";
 import * as sealing from "../../mod/base/codec/seal.ts";
 import { checkRecorded } from "../../tests/linear/recorded.ts";
 

@@ -1,5 +1,5 @@
 /** Runs the seeds of one kind of simulated run, and prints which of them fail, and why. @module */
-import type { Violation } from "../../mod/sim/mod.ts";
+import type { Violation } from "../../tests/sim/harness/mod.ts";
 
 /** One seed in this many runs twice, because the same seed must give the same history. */
 const TWICE = 10;

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { drawVolumes, playVolumes } from "../../mod/sim/mod.ts";
+import { drawVolumes, playVolumes } from "../../tests/sim/harness/mod.ts";
 import { parseArguments } from "../usage.ts";
 import { playSeries, withoutEach } from "./series.ts";
 

@@ -1,6 +1,6 @@
 /** The API without a server. */
 import assert from "node:assert/strict";
-import { allRoutes, createApp } from "../../mod/api/mod.ts";
+import { allRoutes, createApp } from "../../mod/api/app.ts";
 import { BODY_BYTES_MAX } from "../../mod/api/http/body.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 import { refused } from "./fakes/refused.ts";

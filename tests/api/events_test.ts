@@ -1,6 +1,6 @@
 /** Server-sent events: resume, gap, filter, end. */
 import assert from "node:assert/strict";
-import { createApp } from "../../mod/api/mod.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { STREAMS_MAX } from "../../mod/api/routes/events.ts";
 import { readEvents, type SseEvent } from "../../mod/cli/client/sse.ts";
 import { FakeNode } from "./fakes/fake_node.ts";

@@ -1,6 +1,6 @@
 /** HA resources and commands through the API. */
 import assert from "node:assert/strict";
-import { createApp } from "../../mod/api/mod.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { UPDATE_TRIES_MAX } from "../../mod/api/transact.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 

@@ -3,7 +3,7 @@
  * restore.
  */
 import assert from "node:assert/strict";
-import { createApp } from "../../mod/api/mod.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { FakeNode, TEXT_DIFF } from "./fakes/fake_node.ts";
 import { refused } from "./fakes/refused.ts";
 

@@ -1,6 +1,6 @@
 /** Hooks and the failback delay through the API. */
 import assert from "node:assert/strict";
-import { createApp } from "../../mod/api/mod.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 
 /** Changes a resource; returns the code of the refusal, or else the status. */

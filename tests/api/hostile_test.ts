@@ -1,7 +1,7 @@
 /** The routes of the tree with invalid bodies, paths, queries and headers. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { createApp } from "../../mod/api/mod.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { PROBLEMS } from "../../mod/base/problem/problem.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 

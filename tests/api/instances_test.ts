@@ -1,6 +1,6 @@
 /** Instances and followers through the API. */
 import assert from "node:assert/strict";
-import { createApp } from "../../mod/api/mod.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { warningsOf } from "../../mod/explain/mod.ts";
 import type { ResourceStatus } from "../../mod/node/view.ts";
 import { FakeNode } from "./fakes/fake_node.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { decodeText } from "../../mod/base/codec/bytes.ts";
 import { EventPieces } from "../../mod/api/http/event_pieces.ts";
 import { readEntries, streamItems } from "../../mod/api/http/listing.ts";
-import type { TreeEntry } from "../../mod/api/mod.ts";
+import type { TreeEntry } from "../../mod/api/node/running_node.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 
 function entryOf(path: string): TreeEntry {

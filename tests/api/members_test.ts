@@ -1,6 +1,6 @@
 /** Members, leadership transfer, and forcing a single node to continue, through the API. */
 import assert from "node:assert/strict";
-import { createApp } from "../../mod/api/mod.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { type ProblemCode, ProblemError } from "../../mod/base/problem/problem.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 import { refused } from "./fakes/refused.ts";

@@ -1,7 +1,7 @@
 /** Read-only access: with a separate token, or through a socket for a group. */
 import assert from "node:assert/strict";
 import { allRoutes, createApp } from "../../mod/api/app.ts";
-import { serveApi } from "../../mod/api/mod.ts";
+import { serveApi } from "../../mod/api/serve.ts";
 import { readersSocket } from "../../mod/host/linux/process/run_directory.ts";
 import { groupId } from "../../mod/host/linux/fuse/group.ts";
 import { FakeNode } from "./fakes/fake_node.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { accepts } from "../../mod/api/http/accept.ts";
 import { CHANGES_MAX } from "../../mod/api/app.ts";
-import { allRoutes, createApp } from "../../mod/api/mod.ts";
+import { allRoutes, createApp } from "../../mod/api/app.ts";
 import { type ProblemCode, ProblemError, PROBLEMS } from "../../mod/base/problem/problem.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 import { refused } from "./fakes/refused.ts";

@@ -1,7 +1,7 @@
 /** Rules through the API. */
 import assert from "node:assert/strict";
 import { NOTHING_DEFINED } from "../../mod/base/text/nothing_defined.ts";
-import { createApp } from "../../mod/api/mod.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 
 function setUp() {

@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { ownerFault } from "../../mod/api/http/socket_place.ts";
-import { serveApi, type ServeOptions } from "../../mod/api/mod.ts";
+import { serveApi, type ServeOptions } from "../../mod/api/serve.ts";
 import { type ProblemCode, ProblemError } from "../../mod/base/problem/problem.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 

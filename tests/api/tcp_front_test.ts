@@ -2,7 +2,7 @@
  * Access over the network: clients without a token cannot use up the connections or block the API.
  */
 import assert from "node:assert/strict";
-import { serveApi } from "../../mod/api/mod.ts";
+import { serveApi } from "../../mod/api/serve.ts";
 import { problem } from "../../mod/base/problem/problem.ts";
 import { STRANGERS_MAX, TcpFront } from "../../mod/api/http/tcp_front.ts";
 import { FakeNode } from "./fakes/fake_node.ts";

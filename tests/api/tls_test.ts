@@ -1,6 +1,6 @@
 /** Access over the network with TLS, while its certificate is renewed. */
 import assert from "node:assert/strict";
-import { serveApi } from "../../mod/api/mod.ts";
+import { serveApi } from "../../mod/api/serve.ts";
 import { makeCertificate } from "../support/certificate.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 

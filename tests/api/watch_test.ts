@@ -1,6 +1,7 @@
 /** Changes as server-sent events: in order, each once, resumable, and limited. */
 import assert from "node:assert/strict";
-import { type ChangePage, createApp, type PathEvent } from "../../mod/api/mod.ts";
+import type { ChangePage, PathEvent } from "../../mod/api/node/running_node.ts";
+import { createApp } from "../../mod/api/app.ts";
 import { CONTENT_BYTES_MAX, PATHS_MAX, WATCHERS_MAX } from "../../mod/api/routes/watch.ts";
 import { ProblemError } from "../../mod/base/problem/problem.ts";
 import { readEvents, type SseEvent } from "../../mod/cli/client/sse.ts";

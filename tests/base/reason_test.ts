@@ -1,7 +1,7 @@
 /** The registry of reasons, compared with the logs of scenarios and with tests. */
 import assert from "node:assert/strict";
 import { formatReason, type ReasonCode, REASONS } from "../../mod/base/reason.ts";
-import { readScenario } from "../../mod/sim/mod.ts";
+import { readScenario } from "../sim/harness/mod.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 

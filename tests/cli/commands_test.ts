@@ -1,7 +1,7 @@
 /** Runs every command against a daemon, with normal output and with --json. */
 import assert from "node:assert/strict";
 import { NOTHING_DEFINED } from "../../mod/base/text/nothing_defined.ts";
-import { serveApi } from "../../mod/api/mod.ts";
+import { serveApi } from "../../mod/api/serve.ts";
 import { FakeNode } from "../api/fakes/fake_node.ts";
 import { cli, done, json, withDaemon } from "./world.ts";
 

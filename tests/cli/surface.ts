@@ -6,7 +6,7 @@
  * @module
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { allRoutes } from "../../mod/api/mod.ts";
+import { allRoutes } from "../../mod/api/app.ts";
 import { openapi } from "../../mod/api/openapi.ts";
 import { EXIT, PROBLEMS } from "../../mod/base/problem/problem.ts";
 import { REASONS } from "../../mod/base/reason.ts";

@@ -1,7 +1,7 @@
 /** A fake node behind the API on a real socket, and two ways to run the command line. */
 import assert from "node:assert/strict";
 import type { DiskPort } from "../../mod/host/ports.ts";
-import { serveApi } from "../../mod/api/mod.ts";
+import { serveApi } from "../../mod/api/serve.ts";
 import { type Io, run } from "../../mod/cli/mod.ts";
 import type { Settings } from "../../mod/base/settings.ts";
 import { openOffline } from "../../mod/daemon/history/offline_node.ts";

@@ -8,7 +8,7 @@ import { type ResourceId, resourceId } from "../../mod/base/id.ts";
 import { timingOf } from "../../mod/base/timing.ts";
 import { overviewOf, resourcesOf, resourcesStamp } from "../../mod/node/mod.ts";
 import { Admin, RULES_FILE } from "../../mod/sim/admin.ts";
-import { SimCluster } from "../../mod/sim/mod.ts";
+import { SimCluster } from "../sim/harness/mod.ts";
 import { CALM } from "../sim/fixture.ts";
 
 const FEW = 50;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Prng } from "../../mod/base/prng.ts";
 import { overviewOf } from "../../mod/node/mod.ts";
-import { SimCluster } from "../../mod/sim/mod.ts";
+import { SimCluster } from "../sim/harness/mod.ts";
 import { CALM } from "../../mod/sim/options.ts";
 import { LOSS_WINDOW, LossWindow } from "../../mod/heartbeat/loss.ts";
 import { SEED, settled, TIMING, type World } from "./world.ts";

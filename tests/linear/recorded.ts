@@ -1,5 +1,5 @@
 /** Checks histories that the simulator's clients recorded, object by object. @module */
-import { NAMES_KEY, type Recorded } from "../../mod/sim/runs/registers.ts";
+import { NAMES_KEY, type Recorded } from "../sim/harness/runs/registers.ts";
 import { checkHistory, type Operation } from "./checker.ts";
 import { DIRECTORY, type DirectoryInput, type DirectoryOutput } from "./files.ts";
 import { checkFiles, type FileOperation } from "./files.ts";

@@ -1,6 +1,6 @@
 /** Histories of simulated runs: they are checked, and are not empty. */
 import assert from "node:assert/strict";
-import { drawPlan, NAMES_KEY, play, type Recorded } from "../../mod/sim/mod.ts";
+import { drawPlan, NAMES_KEY, play, type Recorded } from "../sim/harness/mod.ts";
 import { checkRecorded } from "./recorded.ts";
 
 function recorded(

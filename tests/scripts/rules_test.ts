@@ -44,6 +44,8 @@ Deno.test("the lint plugin lets only two exempt pure files import from the runti
   assert.deepEqual(lint("mod/base/codec/checksum.ts", source), []);
   assert.deepEqual(lint("mod/base/codec/bytes.ts", source), ["pentad/pure"]);
   assert.ok(mustBePure("/repo/mod/sim/world.ts"));
+  assert.ok(mustBePure("/repo/tests/sim/harness/runs/run.ts"));
+  assert.ok(!mustBePure("/repo/tests/sim/seeds_test.ts"));
   assert.ok(!mustBePure("/repo/scripts/ok.ts"));
 });
 

@@ -1,6 +1,6 @@
 /** The simulated world satisfies the contracts of `host/ports.ts`, like the Linux ports. @module */
 import type { DatabasePort, DiskPort, Ports, ProcessPort } from "../../mod/host/ports.ts";
-import { type SimHost, SimSite, World, type WorldOptions } from "../../mod/sim/mod.ts";
+import { type SimHost, SimSite, World, type WorldOptions } from "./harness/mod.ts";
 import { databaseSuite, type DatabaseWorld } from "../contract/database_suite.ts";
 import { diskSuite, type DiskWorld } from "../contract/disk_suite.ts";
 import { processSuite, type ProcessWorld } from "../contract/process_suite.ts";

@@ -8,10 +8,10 @@ import type { ServiceEntry } from "../../mod/ha/mod.ts";
 import { Admin, drawnResource } from "../../mod/sim/admin.ts";
 import { Checks } from "../../mod/sim/checks.ts";
 import { SimCluster } from "../../mod/sim/cluster.ts";
-import { Crowd } from "../../mod/sim/runs/crowd.ts";
-import { type CrowdRule, forbidden } from "../../mod/sim/runs/crowd_decisions.ts";
-import { drawCrowd } from "../../mod/sim/runs/crowd_plan.ts";
-import { play } from "../../mod/sim/runs/run.ts";
+import { Crowd } from "./harness/runs/crowd.ts";
+import { type CrowdRule, forbidden } from "./harness/runs/crowd_decisions.ts";
+import { drawCrowd } from "./harness/runs/crowd_plan.ts";
+import { play } from "./harness/runs/run.ts";
 
 const THREE = { nodes: 3, witness: false, profile: "fast" } as const;
 

@@ -9,7 +9,7 @@ import { NodeCable } from "../../mod/daemon/drill/cable.ts";
 import { ArmedWatchdog, endServices } from "../../mod/daemon/drill/play_dead.ts";
 import type { Ports } from "../../mod/host/ports.ts";
 import { Admin } from "../../mod/sim/admin.ts";
-import { Checks, SimCluster, type SimNode } from "../../mod/sim/mod.ts";
+import { Checks, SimCluster, type SimNode } from "./harness/mod.ts";
 import { CALM } from "../../mod/sim/options.ts";
 
 const WEB = resourceId("exec:web");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { resourceId } from "../../mod/base/id.ts";
 import type { Disk, DiskFailure, Ports, ProcessSpec, TcpEvents } from "../../mod/host/ports.ts";
-import { type SimHost, SimSite, World, type WorldOptions } from "../../mod/sim/mod.ts";
+import { type SimHost, SimSite, World, type WorldOptions } from "./harness/mod.ts";
 
 export const BLOCK = 4096;
 export const WEB = resourceId("exec:web");

@@ -1,6 +1,6 @@
 /** The simulated kernel satisfies the contract of `FusePort`, like the Linux port. @module */
 import assert from "node:assert/strict";
-import { type Done, HostFuse, SimFuse, SimProgram } from "../../mod/sim/mod.ts";
+import { type Done, HostFuse, SimFuse, SimProgram } from "./harness/mod.ts";
 import { type Files, fuseSuite, type FuseWorld, mount } from "../contract/fuse_suite.ts";
 import { MemoryFiles } from "../contract/memory_files.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { resourceId } from "../../mod/base/id.ts";
 import { after, type Instant, NEVER } from "../../mod/base/time.ts";
 import type { Ports } from "../../mod/host/ports.ts";
-import type { SimSite, WorldOptions } from "../../mod/sim/mod.ts";
+import type { SimSite, WorldOptions } from "./harness/mod.ts";
 import { ask, host, makeSite, SPEC, WEB } from "./fixture.ts";
 
 const GUARD_MS = 1000;

@@ -7,8 +7,8 @@ import { decodeText, encodeText } from "../../mod/base/codec/bytes.ts";
 import type { FuseFailure } from "../../mod/host/ports.ts";
 import { SimCluster, type SimNode } from "../../mod/sim/cluster.ts";
 import { HostFuse, SimFuse } from "../../mod/sim/fuse/fuse.ts";
-import { SimProgram } from "../../mod/sim/fuse/program.ts";
-import { type Done, type Outcome, type Place, Walk } from "../../mod/sim/fuse/walk.ts";
+import { SimProgram } from "./harness/fuse/program.ts";
+import { type Done, type Outcome, type Place, Walk } from "./harness/fuse/walk.ts";
 
 const TARGET = "/etc/pve";
 

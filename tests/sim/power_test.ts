@@ -1,7 +1,7 @@
 /** Hosts lose and regain power, through their fence devices and otherwise. @module */
 import assert from "node:assert/strict";
 import type { OperationResult } from "../../mod/host/ports.ts";
-import type { SimSite } from "../../mod/sim/mod.ts";
+import type { SimSite } from "./harness/mod.ts";
 import { ask, host, makeSite } from "./fixture.ts";
 
 /** Lets the fence agent carry out one action; returns its exit code. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { resourceId } from "../../mod/base/id.ts";
 import { type ProfileName, profileSteps, timingOf } from "../../mod/base/timing.ts";
 import { Admin } from "../../mod/sim/admin.ts";
-import { Checks, SimCluster, type SimNode } from "../../mod/sim/mod.ts";
+import { Checks, SimCluster, type SimNode } from "./harness/mod.ts";
 import { CALM } from "../../mod/sim/options.ts";
 import type { Outcome } from "../../mod/streams.ts";
 

@@ -4,7 +4,7 @@
  * meanwhile.
  */
 import assert from "node:assert/strict";
-import { drawRemote, playTieBreak, type TieBreakPlan } from "../../mod/sim/mod.ts";
+import { drawRemote, playTieBreak, type TieBreakPlan } from "./harness/mod.ts";
 
 const COPIED_MS = 7000;
 const CUT_MS = 12_000;

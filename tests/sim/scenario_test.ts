@@ -1,6 +1,6 @@
 /** Half of the scenarios (see `stories.ts`), and scenarios that are invalid. */
 import assert from "node:assert/strict";
-import { playScenario } from "../../mod/sim/mod.ts";
+import { playScenario } from "./harness/mod.ts";
 import { tellStories } from "./stories.ts";
 
 tellStories(0);

@@ -10,7 +10,7 @@ import {
   playCopies,
   playTieBreak,
   withTail,
-} from "../../mod/sim/mod.ts";
+} from "./harness/mod.ts";
 
 const THREE = { nodes: 3, witness: false, profile: "fast" } as const;
 const PAIR = { nodes: 2, witness: true, profile: "fast" } as const;

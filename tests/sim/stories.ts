@@ -4,7 +4,7 @@
  * never commit a difference that you cannot explain.
  */
 import assert from "node:assert/strict";
-import { playScenario, printScenario, readScenario } from "../../mod/sim/mod.ts";
+import { playScenario, printScenario, readScenario } from "./harness/mod.ts";
 import { FEWER_RUNS } from "../support/runs.ts";
 import { standIn } from "../../scripts/sim/fast_crypto.ts";
 

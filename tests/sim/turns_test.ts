@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { nodeId, resourceId } from "../../mod/base/id.ts";
 import type { ServiceEntry } from "../../mod/ha/mod.ts";
-import { readScenario } from "../../mod/sim/mod.ts";
-import { leap, NODE_TURNS, TURNS } from "../../mod/sim/runs/turns.ts";
+import { readScenario } from "./harness/mod.ts";
+import { leap, NODE_TURNS, TURNS } from "./harness/runs/turns.ts";
 
 const FOLDER = new URL("../scenarios/", import.meta.url);
 const LOGS = [...Deno.readDirSync(FOLDER)].filter(({ name }) => name.endsWith(".txt"))

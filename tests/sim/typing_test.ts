@@ -4,7 +4,7 @@
  * before must run in the end.
  */
 import { Prng } from "../../mod/base/prng.ts";
-import { playScenario } from "../../mod/sim/mod.ts";
+import { playScenario } from "./harness/mod.ts";
 
 const SEEDS = 16;
 const NODES = ["nodeA", "nodeB", "nodeC"] as const;

@@ -3,7 +3,7 @@
  * reaches only one of the disks: whenever that happens, at most one node may continue.
  */
 import assert from "node:assert/strict";
-import { drawTieBreak, playTieBreak, type TieBreakPlan } from "../../mod/sim/mod.ts";
+import { drawTieBreak, playTieBreak, type TieBreakPlan } from "./harness/mod.ts";
 
 const MOVED_MS = 8000;
 const CUT_MS = 7000;

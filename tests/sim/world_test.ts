@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, instant, NEVER } from "../../mod/base/time.ts";
 import { Prng } from "../../mod/base/prng.ts";
 import type { Ports } from "../../mod/host/ports.ts";
-import { type SimSite, World } from "../../mod/sim/mod.ts";
+import { type SimSite, World } from "./harness/mod.ts";
 import { block, host, makeSite, SPEC, WEB } from "./fixture.ts";
 
 Deno.test("World runs events by time, and simultaneous events in order of creation", () => {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { WitnessState } from "../../mod/api/mod.ts";
+import type { WitnessState } from "../../mod/api/node/storage_node.ts";
 import type { ProfileName } from "../../mod/base/timing.ts";
 import { LocalCluster as Cluster } from "../../mod/demo/local_cluster.ts";
 import {

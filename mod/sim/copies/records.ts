@@ -7,7 +7,9 @@ import {
 } from "../../base/cluster/replicated_database.ts";
 import { diskPath, FIRST_PORT, printDisk, UNEVENTFUL } from "../../base/cluster/replicated_disk.ts";
 import { decodeText } from "../../base/codec/bytes.ts";
-import { MINOR } from "./replicated_disk.ts";
+
+/** The minor number of the simulated DRBD device. */
+export const MINOR = 200;
 
 /** Returns the path and the text of the record of a disk or a database whose copies are current. */
 export function recordOf(

@@ -26,7 +26,7 @@ import type {
   StoredRow,
   StoredSpec,
 } from "../../host/ports.ts";
-import { BadPlaces, type Lie } from "../runs/bad_places.ts";
+import { BadPlaces, type Lie } from "./bad_places.ts";
 import type { World } from "../world.ts";
 import { HostTail } from "../tail/host_tail.ts";
 

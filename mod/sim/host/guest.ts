@@ -8,7 +8,7 @@ import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import type { ResourceId } from "../../base/id.ts";
 import type { GuestPort, TcpConnection, TcpEvents } from "../../host/ports.ts";
 import type { Incarnation } from "./incarnation.ts";
-import { migrate } from "../runs/migration.ts";
+import { migrate } from "./migration.ts";
 import type { HostProcesses, SimPlant } from "../plant.ts";
 import type { Proc } from "./proc.ts";
 import type { World } from "../world.ts";

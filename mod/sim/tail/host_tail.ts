@@ -12,7 +12,7 @@ import type { StoredEntry } from "../../host/ports.ts";
 import type { TailWrite } from "../../host/tail/log_tail.ts";
 import { BLOCK_BYTES, EPOCH_MAX } from "../../host/tail/tail_format.ts";
 import { recoverTail } from "../../host/tail/tail_recovery.ts";
-import type { Lie } from "../runs/bad_places.ts";
+import type { Lie } from "../host/bad_places.ts";
 import type { World } from "../world.ts";
 
 const SECTOR_BYTES = 512;

@@ -1,7 +1,7 @@
 /** Who may do what through the console, for every route of the API. */
 // deno-lint-ignore-file no-await-in-loop -- one request at a time
 import assert from "node:assert/strict";
-import { allRoutes, createApp } from "../../../mod/api/mod.ts";
+import { allRoutes, createApp } from "../../../mod/api/app.ts";
 import { ACCESS_RULES, accessTo } from "../../../mod/console/server/access.ts";
 import { OPEN_MAX } from "../../../mod/console/server/forwarder.ts";
 import { ORIGIN, outcomeOf, PASSWORD, setUp } from "./world.ts";

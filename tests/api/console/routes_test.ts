@@ -2,7 +2,7 @@
 // deno-lint-ignore-file no-await-in-loop -- one request at a time
 import assert from "node:assert/strict";
 import { PREVIEWED } from "../../../mod/api/control/preview.ts";
-import { allRoutes } from "../../../mod/api/mod.ts";
+import { allRoutes } from "../../../mod/api/app.ts";
 import { CONSOLE_FILE } from "../../../mod/base/tree_paths.ts";
 import { factsOf, makeCertificate } from "../../../mod/console/state/certificate.ts";
 import { makeCertificate as opensslPair } from "../../support/certificate.ts";

@@ -1,6 +1,6 @@
 /** The console's server in front of a fake node's API, without sockets and with a clock of its own. */
 import assert from "node:assert/strict";
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { CONSOLE_LOGINS_FILE } from "../../../mod/base/tree_paths.ts";
 import { createConsole } from "../../../mod/console/server/app.ts";

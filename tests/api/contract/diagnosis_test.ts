@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import manifest from "../../../deno.json" with { type: "json" };
 import { HostCheck } from "../../../mod/api/diagnosis/host_check.ts";
-import { createApp, serveApi } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
+import { serveApi } from "../../../mod/api/serve.ts";
 import type { PastEvent } from "../../../mod/node/view.ts";
 import { cli, json } from "../../cli/world.ts";
 import { FakeNode } from "../fakes/fake_node.ts";

@@ -1,6 +1,6 @@
 /** The OpenAPI document: a standard linter accepts it, and it says what the API does. */
 import assert from "node:assert/strict";
-import { allRoutes, createApp } from "../../../mod/api/mod.ts";
+import { allRoutes, createApp } from "../../../mod/api/app.ts";
 import { OpenApiTools } from "../../support/openapi_tools.ts";
 import { FakeNode } from "../fakes/fake_node.ts";
 

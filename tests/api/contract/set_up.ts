@@ -1,5 +1,5 @@
 /** The API of a fake node that has one definition of each kind. */
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import { FakeNode } from "../fakes/fake_node.ts";
 
 /** The files as an administrator might have typed them. */

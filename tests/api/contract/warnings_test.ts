@@ -1,6 +1,6 @@
 /** A released route that lacks a command's safety check goes ahead, and returns the risk. */
 import assert from "node:assert/strict";
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { withFenceDevices, withoutSimulator } from "../../operations/interrupted/cluster.ts";
 import { FakeNode } from "../fakes/fake_node.ts";

@@ -1,6 +1,6 @@
 /** What a client reads can be written back, and its preconditions are never ignored. */
 import assert from "node:assert/strict";
-import { allRoutes } from "../../../mod/api/mod.ts";
+import { allRoutes } from "../../../mod/api/app.ts";
 import { refused } from "../fakes/refused.ts";
 import { setUp } from "./set_up.ts";
 

@@ -1,6 +1,6 @@
 /** `ha restart`, `ha reload` and `ha logs` with nodes that are old, silent, slow or hostile. */
 import assert from "node:assert/strict";
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import {
   databasePath,
   DURABLE,

@@ -12,41 +12,42 @@ import { nodeId } from "../../../mod/base/id.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import type {
   AddressChange,
+  ForceAnswer,
+  ForceRequest,
+  HostNeed,
+  MembershipNode,
+  ReaddressRequest,
+  ReplaceRequest,
+} from "../../../mod/api/node/membership_node.ts";
+import type {
   BackupReport,
   ChangeEvent,
   ChangePage,
   ChangeRequest,
   ContentRequest,
-  ForceAnswer,
-  ForceRequest,
   HistoryEntry,
   HistoryList,
   HistoryPageRequest,
-  HostNeed,
   InitOptions,
   JoinRequest,
-  MembershipNode,
   PastEvents,
   PastEventsRequest,
   PathEvent,
-  ReaddressRequest,
-  RenewKeyAnswer,
-  RenewKeyRequest,
-  ReplaceRequest,
   ResourceLog,
   ResourceLogRequest,
   RestoreReport,
   RestoreRequest,
   RunningNode,
   Stamp,
-  TicketNode,
   TransactionDetail,
   TreeContent,
   TreeDiff,
   TreeEntry,
   UndoAnswer,
   UndoRequest,
-} from "../../../mod/api/mod.ts";
+} from "../../../mod/api/node/running_node.ts";
+import type { RenewKeyAnswer, RenewKeyRequest } from "../../../mod/api/node/key_node.ts";
+import type { TicketNode } from "../../../mod/api/node/ticket_node.ts";
 import { contentsIn, streamItems } from "../../../mod/api/http/listing.ts";
 import type { FileDiffs, Point } from "../../../mod/config/mod.ts";
 import type { DeviceAnswer, FenceAction, FenceDevice, StoryLine } from "../../../mod/ha/mod.ts";

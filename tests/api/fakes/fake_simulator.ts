@@ -1,5 +1,6 @@
 /** Does what a daemon's child process does for a simulation, without a process or a socket. */
-import { createApp, type RunningNode } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
+import type { RunningNode } from "../../../mod/api/node/running_node.ts";
 import { Client } from "../../../mod/cli/client/client.ts";
 import { answerSimulation } from "../../../mod/cli/simulate/simulator.ts";
 

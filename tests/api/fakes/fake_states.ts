@@ -1,6 +1,6 @@
 /** Initial data of a fake node: tickets in every state, and all stages of a key renewal. */
 import type { FileDiff } from "../../../mod/config/mod.ts";
-import type { RenewKeyAnswer } from "../../../mod/api/mod.ts";
+import type { RenewKeyAnswer } from "../../../mod/api/node/key_node.ts";
 import type { TicketState } from "../../../mod/base/cluster/ticket_state.ts";
 
 export const TICKETS: readonly TicketState[] = [

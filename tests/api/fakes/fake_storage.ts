@@ -6,7 +6,7 @@ import type {
   WitnessChange,
   WitnessRequest,
   WitnessState,
-} from "../../../mod/api/mod.ts";
+} from "../../../mod/api/node/storage_node.ts";
 import type { VolumeRequest } from "../../../mod/api/node/storage_node.ts";
 
 const WITNESS = "ab".repeat(16);

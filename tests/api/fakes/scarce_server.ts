@@ -1,7 +1,7 @@
 /**
  * Serves the API until its input ends, in a process with few file descriptors. Prints its address.
  */
-import { serveApi } from "../../../mod/api/mod.ts";
+import { serveApi } from "../../../mod/api/serve.ts";
 import { FakeNode } from "./fake_node.ts";
 
 // A daemon does this before it serves: for the first signal handler, the runtime opens a pipe, and

@@ -1,6 +1,6 @@
 /** `pentad node drain`, with and without a reboot. */
 import assert from "node:assert/strict";
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import { outageOf, whyNotBack } from "../../../mod/explain/stopping.ts";
 import { openOperations } from "../../../mod/operations/journal.ts";
 import { FakeNode } from "../../api/fakes/fake_node.ts";

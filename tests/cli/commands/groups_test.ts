@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { groupStatus } from "../../../mod/explain/mod.ts";
 import type { ResourceStatus } from "../../../mod/node/view.ts";
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import { FakeNode } from "../../api/fakes/fake_node.ts";
 import { cli, done, json, type Ran, withDaemon, type World } from "../world.ts";
 

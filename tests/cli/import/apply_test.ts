@@ -1,6 +1,6 @@
 /** `pentad import --apply`: all or nothing, into a cluster whose HA stays disarmed. */
 import assert from "node:assert/strict";
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import { isOperationPath } from "../../../mod/base/tree_paths.ts";
 import { FakeNode } from "../../api/fakes/fake_node.ts";
 import { withManager } from "../../operations/interrupted/manager.ts";

@@ -2,7 +2,7 @@
 import { simulationFile } from "../../../mod/cli/import/simulation.ts";
 import type { Plan } from "../../../mod/cli/import/plan.ts";
 import { readSimulation, simulationOf } from "../../../mod/cli/simulate/file.ts";
-import { simulate } from "../../../mod/sim/mod.ts";
+import { simulate } from "../../sim/harness/mod.ts";
 
 /** Where each resource runs in the end, as `n1,n2` for instances; null if it does not run. */
 export type Placement = Readonly<Record<string, string | null>>;

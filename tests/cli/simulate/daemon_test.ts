@@ -1,6 +1,6 @@
 /** The simulations that a daemon runs for its clients, in child processes. */
 import assert from "node:assert/strict";
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import { RUNNING_MAX, Simulations, WAITING_MAX } from "../../../mod/daemon/drill/simulations.ts";
 import { SIMULATION_DOCUMENT } from "../../../mod/explain/simulation.ts";

@@ -4,7 +4,7 @@ import { EXIT } from "../../../mod/base/problem/problem.ts";
 import { COMMANDS_FILE } from "../../../mod/base/tree_paths.ts";
 import { readSimulation, simulationOf } from "../../../mod/cli/simulate/file.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
-import { simulate } from "../../../mod/sim/mod.ts";
+import { simulate } from "../../sim/harness/mod.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
 import { group, rule } from "../../sim/protection/stage.ts";
 import { done, withDaemon } from "../world.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { timingOf } from "../../../mod/base/timing.ts";
 import { takeoverLines } from "../../../mod/cli/output/takeover_lines.ts";
 import { readSimulation, simulationOf } from "../../../mod/cli/simulate/file.ts";
-import { simulate } from "../../../mod/sim/mod.ts";
+import { simulate } from "../../sim/harness/mod.ts";
 import { cli, done, withDaemon } from "../world.ts";
 
 const THREE = [{ name: "pve1", load: 0.2 }, { name: "pve2" }, { name: "pve3", memory: 0.5 }];

@@ -9,8 +9,8 @@ import { instant } from "../../../mod/base/time.ts";
 import { timingOf } from "../../../mod/base/timing.ts";
 import { CONFIG_LIMITS, type ConfigLimits } from "../../../mod/config/raft/compaction.ts";
 import { LockTable } from "../../../mod/config/state/lock_table.ts";
-import { type OpenFile, SimProgram } from "../../../mod/sim/fuse/program.ts";
-import type { Outcome } from "../../../mod/sim/fuse/walk.ts";
+import { type OpenFile, SimProgram } from "../../sim/harness/fuse/program.ts";
+import type { Outcome } from "../../sim/harness/fuse/walk.ts";
 import type { Node } from "../cluster.ts";
 import { CALLER, World } from "./world.ts";
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import type { Operation } from "../../../mod/streams.ts";
-import { SimProgram } from "../../../mod/sim/fuse/program.ts";
-import type { OpenFile } from "../../../mod/sim/fuse/program.ts";
+import { SimProgram } from "../../sim/harness/fuse/program.ts";
+import type { OpenFile } from "../../sim/harness/fuse/program.ts";
 import { decodeEntry } from "../../../mod/config/wire/messages.ts";
 import { World } from "./world.ts";
 

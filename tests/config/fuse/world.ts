@@ -9,8 +9,8 @@ import { decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import { reason } from "../../../mod/base/reason.ts";
 import { SimKernel } from "../../../mod/sim/fuse/kernel.ts";
-import { type OpenHow, SimProgram } from "../../../mod/sim/fuse/program.ts";
-import type { Done, Outcome } from "../../../mod/sim/fuse/walk.ts";
+import { type OpenHow, SimProgram } from "../../sim/harness/fuse/program.ts";
+import type { Done, Outcome } from "../../sim/harness/fuse/walk.ts";
 import type { ConfigLimits } from "../../../mod/config/raft/compaction.ts";
 import { Desk, specOf } from "../cluster.ts";
 

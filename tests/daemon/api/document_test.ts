@@ -1,6 +1,6 @@
 /** Real daemons answer as their OpenAPI document and the manual say. */
 import assert from "node:assert/strict";
-import { allRoutes } from "../../../mod/api/mod.ts";
+import { allRoutes } from "../../../mod/api/app.ts";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
 
 const PAGE = Deno.readTextFileSync(new URL("../../../docs/reference/api.md", import.meta.url));

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
+import { restartDaemon } from "../../../mod/sim/restart.ts";
 import { CT, PveCluster, VM } from "../../proxmox/moves/pve_cluster.ts";
 import type { PveHost } from "../../proxmox/moves/pve_host.ts";
 import { LIVE_STEPS, OFFLINE_STEPS } from "../../proxmox/moves/pve_task.ts";

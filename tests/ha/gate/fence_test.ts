@@ -12,7 +12,7 @@ import { listUngated } from "../../../mod/ha/gate/view.ts";
 import { plan } from "../../../mod/ha/manager/plan.ts";
 import type { Situation } from "../../../mod/ha/manager/plan_input.ts";
 import { recordOf } from "../../../mod/sim/copies/records.ts";
-import { MINOR } from "../../../mod/sim/copies/replicated_disk.ts";
+import { MINOR } from "../../../mod/sim/copies/records.ts";
 import { specOf, TIMING } from "../desk.ts";
 import { type Scene, sceneOf, section } from "../scene.ts";
 import { vitalsOf } from "../vitals.ts";

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import type { ReasonCode } from "../../../mod/base/reason.ts";
 import { findNodeWait, protectionSummary, warningsOf } from "../../../mod/explain/mod.ts";
-import { statusOf } from "../../../mod/sim/status.ts";
-import { drawLayout, type PairPlan } from "../../../mod/sim/pairs/plan.ts";
-import { PairStage, SERVICE_IDS } from "../../../mod/sim/pairs/stage.ts";
-import { type PairToggle, ROLES } from "../../../mod/sim/pairs/topology.ts";
+import { statusOf } from "../../sim/harness/status.ts";
+import { drawLayout, type PairPlan } from "../../sim/harness/pairs/plan.ts";
+import { PairStage, SERVICE_IDS } from "../../sim/harness/pairs/stage.ts";
+import { type PairToggle, ROLES } from "../../sim/harness/pairs/topology.ts";
 
 const PATIENCE_MS = 120_000;
 

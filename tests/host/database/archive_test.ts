@@ -1,7 +1,7 @@
 /** History queries, with real database files. */
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
-import type { HistoryPageRequest } from "../../../mod/api/mod.ts";
+import type { HistoryPageRequest } from "../../../mod/api/node/running_node.ts";
 import { type ProblemCode, ProblemError } from "../../../mod/base/problem/problem.ts";
 import {
   historyList,

@@ -3,7 +3,7 @@
  * The manager and the nodes' workers are played by callbacks; `tests/daemon/operations` has the
  * real ones.
  */
-import { createApp } from "../../../mod/api/mod.ts";
+import { createApp } from "../../../mod/api/app.ts";
 import { OperationRunner } from "../../../mod/api/operations/runner.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import type { HostCommand } from "../../../mod/operations/protect/host_calls.ts";

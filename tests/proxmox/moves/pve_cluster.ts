@@ -10,7 +10,7 @@ import { type ResourceId, resourceId } from "../../../mod/base/id.ts";
 import { type ReasonCode, withReason } from "../../../mod/base/reason.ts";
 import { parseStatus, type ServiceEntry } from "../../../mod/ha/files/manager_status.ts";
 import { Admin } from "../../../mod/sim/admin.ts";
-import { Checks, draw, SimCluster, type SimNode, type World } from "../../../mod/sim/mod.ts";
+import { Checks, draw, SimCluster, type SimNode, type World } from "../../sim/harness/mod.ts";
 import { CALM, type Range } from "../../../mod/sim/options.ts";
 import type { Fact } from "../../../mod/streams.ts";
 import { type Exit, PveHost } from "./pve_host.ts";

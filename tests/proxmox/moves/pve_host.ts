@@ -23,7 +23,7 @@ import { definitionPath, ownershipFailure } from "../../../mod/ha/agents/vm/vm.t
 import { vmidOf } from "../../../mod/ha/files/vm_definitions.ts";
 import type { Held, ProcessPort, Undo } from "../../../mod/host/ports.ts";
 import { GuestMigration } from "../../../mod/proxmox/guests/migration.ts";
-import type { SimNode, World } from "../../../mod/sim/mod.ts";
+import type { SimNode, World } from "../../sim/harness/mod.ts";
 import type { Operation } from "../../../mod/streams.ts";
 
 /** A guest's process. `incoming`: it waits for memory. `sent`: it has sent all of its own. */

@@ -7,7 +7,7 @@
  */
 import { resourceId } from "../../../mod/base/id.ts";
 import { Prng } from "../../../mod/base/prng.ts";
-import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
+import { restartDaemon } from "../../../mod/sim/restart.ts";
 import { CT, PveCluster, VM } from "./pve_cluster.ts";
 import { rollBack } from "./pve_rollback.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { decodeText } from "../../../mod/base/codec/bytes.ts";
 import { resourceId } from "../../../mod/base/id.ts";
 import { parseStatus, printStatus, STATUS_FILE } from "../../../mod/ha/files/manager_status.ts";
-import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
+import { restartDaemon } from "../../../mod/sim/restart.ts";
 import { CT, PveCluster, VM } from "./pve_cluster.ts";
 import type { PveHost } from "./pve_host.ts";
 import { rollBack } from "./pve_rollback.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { decodeText } from "../../../mod/base/codec/bytes.ts";
 import type { ResourceId } from "../../../mod/base/id.ts";
 import { CLEAN_UP_MS } from "../../../mod/proxmox/guests/migration.ts";
-import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
+import { restartDaemon } from "../../../mod/sim/restart.ts";
 import { CT, PveCluster, VM } from "./pve_cluster.ts";
 
 function pair(...ids: ResourceId[]) {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readSimulation, simulationOf } from "../../../mod/cli/simulate/file.ts";
 import { protectionSummary, protectionText } from "../../../mod/explain/mod.ts";
-import { simulate } from "../../../mod/sim/mod.ts";
+import { simulate } from "../../sim/harness/mod.ts";
 import { PROTECTED, withVerdict } from "../../api/fakes/verdicts.ts";
 
 Deno.test("the verdict and the summary say what a takeover from a replica would lose", () => {

@@ -1,6 +1,6 @@
 /** The failures of an address's holder that come closest to breaking the proof `expiry`. */
 import assert from "node:assert/strict";
-import { type AddressPlan, playAddresses } from "../../../mod/sim/mod.ts";
+import { type AddressPlan, playAddresses } from "../harness/mod.ts";
 
 type Storm = AddressPlan["storms"][number];
 

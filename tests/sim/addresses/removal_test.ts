@@ -1,7 +1,7 @@
 /** A network manager removes the address of a running service. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
-import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
+import { restartDaemon } from "../../../mod/sim/restart.ts";
 import { group, Stage } from "../protection/stage.ts";
 
 const ADDRESS = "10.9.0.1";

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
 import { ROUTE_UNKNOWN, UNROUTED } from "../../../mod/base/problem/running_faults.ts";
 import { warningsOf } from "../../../mod/explain/warnings.ts";
-import type { SimNode } from "../../../mod/sim/mod.ts";
-import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
+import type { SimNode } from "../harness/mod.ts";
+import { restartDaemon } from "../../../mod/sim/restart.ts";
 import { group, SETTLE_MS, Stage } from "../protection/stage.ts";
 
 const [IP, WEB] = [resourceId("ip:10.9.0.1"), resourceId("exec:web")];

@@ -4,7 +4,7 @@ import { type Instant, NEVER } from "../../../mod/base/time.ts";
 import type { GatePort, NetworkGate } from "../../../mod/host/ports.ts";
 import type { Incarnation } from "../../../mod/sim/host/incarnation.ts";
 import type { Proc } from "../../../mod/sim/host/proc.ts";
-import type { SimHost } from "../../../mod/sim/mod.ts";
+import type { SimHost } from "../harness/mod.ts";
 
 interface SimGate {
   deadline: Instant;

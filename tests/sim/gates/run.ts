@@ -2,8 +2,8 @@
 import { Prng } from "../../../mod/base/prng.ts";
 import type { Millis } from "../../../mod/base/time.ts";
 import type { ClusterShape, SimNode } from "../../../mod/sim/cluster.ts";
-import { pick } from "../../../mod/sim/pick.ts";
-import { restartDaemon } from "../../../mod/sim/runs/restart.ts";
+import { pick } from "../harness/pick.ts";
+import { restartDaemon } from "../../../mod/sim/restart.ts";
 import { GateStage, SERVER } from "./stage.ts";
 
 const TRIALS = ["restart", "crash", "stall", "disarmed", "peer", "rollback", "off"] as const;

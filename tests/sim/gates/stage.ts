@@ -10,16 +10,12 @@ import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
 import type { Millis } from "../../../mod/base/time.ts";
 import { timingOf } from "../../../mod/base/timing.ts";
 import { Admin, RULES_FILE } from "../../../mod/sim/admin.ts";
-import { CopyDaemons } from "../../../mod/sim/copies/copy_daemons.ts";
+import { CopyDaemons } from "../harness/copies/copy_daemons.ts";
 import { recordOf } from "../../../mod/sim/copies/records.ts";
-import {
-  DISK,
-  DISK_ID,
-  MINOR,
-  SimReplicatedDisk,
-} from "../../../mod/sim/copies/replicated_disk.ts";
+import { DISK, DISK_ID, SimReplicatedDisk } from "../harness/copies/replicated_disk.ts";
+import { MINOR } from "../../../mod/sim/copies/records.ts";
 import type { Proc } from "../../../mod/sim/host/proc.ts";
-import { Checks, type ClusterShape, SimCluster, type SimNode } from "../../../mod/sim/mod.ts";
+import { Checks, type ClusterShape, SimCluster, type SimNode } from "../harness/mod.ts";
 import { CALM } from "../../../mod/sim/options.ts";
 import type { Fact } from "../../../mod/streams.ts";
 import { driveServer } from "../../../mod/sim/host/gates.ts";

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import type { Prng } from "../../../mod/base/prng.ts";
 import { timingOf } from "../../../mod/base/timing.ts";
-import type { SimNode } from "../../../mod/sim/mod.ts";
+import type { SimNode } from "../harness/mod.ts";
 import { testSeed } from "../../support/seed.ts";
 import { FOR_GOOD_MS, MANUAL, SHAPES, Site, WEB } from "./site.ts";
 

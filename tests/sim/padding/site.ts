@@ -7,7 +7,7 @@ import type { Instant, Millis } from "../../../mod/base/time.ts";
 import type { ProfileName } from "../../../mod/base/timing.ts";
 import { NodeCore, type NodeOptions } from "../../../mod/node/mod.ts";
 import { Admin } from "../../../mod/sim/admin.ts";
-import { Checks, SimCluster, type SimNode } from "../../../mod/sim/mod.ts";
+import { Checks, SimCluster, type SimNode } from "../harness/mod.ts";
 
 export const WEB = resourceId("exec:web");
 /** Defined by hand, on the same node. */

@@ -1,6 +1,6 @@
 /** A node that shuts down has its follower released first, so that no commit waits for it. */
 import assert from "node:assert/strict";
-import { type DatabasePlan, drawDatabase, playDatabase } from "../../../mod/sim/mod.ts";
+import { type DatabasePlan, drawDatabase, playDatabase } from "../harness/mod.ts";
 
 /** Simulated followers lag for a few writes now and then, and a new writer records its epoch. */
 const USUAL_WAIT_MS = 500;

@@ -1,8 +1,8 @@
 /** A writer records a lost copy before the tie-break. All times are simulated. */
 import assert from "node:assert/strict";
 import { FIFTH_RELEASE } from "../../../mod/base/build/build.ts";
-import { drawLayout, type PairPlan, parseOrder } from "../../../mod/sim/pairs/plan.ts";
-import { playPair } from "../../../mod/sim/pairs/run.ts";
+import { drawLayout, type PairPlan, parseOrder } from "../harness/pairs/plan.ts";
+import { playPair } from "../harness/pairs/run.ts";
 import { loadRelease } from "../../../scripts/sim/release.ts";
 import { releaseMissing } from "../../daemon/built.ts";
 import { isSkipped } from "../../support/skip.ts";

@@ -1,8 +1,8 @@
 /** Orders of events that a sample of the enumeration or of the seeds would miss. */
 import assert from "node:assert/strict";
-import { drawLayout, type PairPlan, parseOrder } from "../../../mod/sim/pairs/plan.ts";
-import { type PairResult, playPair } from "../../../mod/sim/pairs/run.ts";
-import { drawPair } from "../../../mod/sim/pairs/seeds.ts";
+import { drawLayout, type PairPlan, parseOrder } from "../harness/pairs/plan.ts";
+import { type PairResult, playPair } from "../harness/pairs/run.ts";
+import { drawPair } from "../harness/pairs/seeds.ts";
 
 function play(order: string, layout: Partial<PairPlan> = {}): PairResult {
   const services = { disk: "active", database: "active", plain: "active" } as const;

@@ -1,9 +1,9 @@
 /** Plays each row of "What survives what" in `docs/reference/failures.md`, and compares the outcome with it. */
 import assert from "node:assert/strict";
-import { coverOrders, historyOf, listOrders } from "../../../mod/sim/pairs/orders.ts";
-import { drawLayout } from "../../../mod/sim/pairs/plan.ts";
-import { playPair } from "../../../mod/sim/pairs/run.ts";
-import { type PairToggle, PairTopology, PARTS } from "../../../mod/sim/pairs/topology.ts";
+import { coverOrders, historyOf, listOrders } from "../harness/pairs/orders.ts";
+import { drawLayout } from "../harness/pairs/plan.ts";
+import { playPair } from "../harness/pairs/run.ts";
+import { type PairToggle, PairTopology, PARTS } from "../harness/pairs/topology.ts";
 
 const NAMES: Readonly<Record<string, PairToggle>> = {
   "active host": "active",

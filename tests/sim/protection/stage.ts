@@ -5,11 +5,11 @@ import { timingOf } from "../../../mod/base/timing.ts";
 import { FENCE_FILE } from "../../../mod/ha/mod.ts";
 import { SWEEP_MS } from "../../../mod/ha/readiness/readiness.ts";
 import type { StatusDocument } from "../../../mod/node/mod.ts";
-import { statusOf } from "../../../mod/sim/status.ts";
+import { statusOf } from "../harness/status.ts";
 import { Admin, RULES_FILE } from "../../../mod/sim/admin.ts";
 import { SHARED_DISK } from "../../../mod/sim/cluster.ts";
 import { switchSection } from "../../../mod/sim/host/power.ts";
-import { Checks, SimCluster, type SimNode } from "../../../mod/sim/mod.ts";
+import { Checks, SimCluster, type SimNode } from "../harness/mod.ts";
 import { CALM } from "../../../mod/sim/options.ts";
 
 export interface Setup {

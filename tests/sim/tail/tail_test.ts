@@ -9,7 +9,7 @@ import type {
   StoredEntry,
 } from "../../../mod/host/ports.ts";
 import { BLOCK_BYTES } from "../../../mod/host/tail/tail_format.ts";
-import { drawPlan, play, withTail, type WorldOptions } from "../../../mod/sim/mod.ts";
+import { drawPlan, play, withTail, type WorldOptions } from "../harness/mod.ts";
 import { ask, host, makeSite } from "../fixture.ts";
 
 /** A batch without entries, which the daemon writes concurrently with them. */

@@ -6,7 +6,7 @@
  */
 import assert from "node:assert/strict";
 import type { Prng } from "../../../mod/base/prng.ts";
-import { type DrbdHost, DrbdPair } from "../../../mod/sim/copies/drbd.ts";
+import { type DrbdHost, DrbdPair } from "../../sim/harness/copies/drbd.ts";
 import {
   copiesSeen,
   type CopyAnswer,

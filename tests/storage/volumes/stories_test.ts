@@ -1,6 +1,6 @@
 /** Simulated live migrations that once went wrong, and that few seeds reach. */
 import assert from "node:assert/strict";
-import { playVolumes } from "../../../mod/sim/volumes/run.ts";
+import { playVolumes } from "../../sim/harness/volumes/run.ts";
 
 Deno.test("a guest does not migrate back to a mapping that is left from its earlier stay", () => {
   const aim = { side: "source", migration: 1, delayMs: 0, lastsMs: 60_000 } as const;

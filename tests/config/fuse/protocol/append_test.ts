@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { encodeText } from "../../../../mod/base/codec/bytes.ts";
 import type { SetAttributes } from "../../../../mod/config/fuse/protocol/requests.ts";
-import { type OpenHow, SimProgram } from "../../../../mod/sim/fuse/program.ts";
-import type { Outcome } from "../../../../mod/sim/fuse/walk.ts";
+import { type OpenHow, SimProgram } from "../../../sim/harness/fuse/program.ts";
+import type { Outcome } from "../../../sim/harness/fuse/walk.ts";
 import { World } from "../world.ts";
 
 const APPEND: OpenHow = { write: true, append: true };

@@ -9,7 +9,7 @@ import { instant } from "../../../../mod/base/time.ts";
 import { LOCK_EXPIRY_MS, timingOf } from "../../../../mod/base/timing.ts";
 import type { Attributes } from "../../../../mod/config/fuse/protocol/requests.ts";
 import { encodeReply } from "../../../../mod/config/fuse/protocol/mod.ts";
-import type { Outcome } from "../../../../mod/sim/fuse/walk.ts";
+import type { Outcome } from "../../../sim/harness/fuse/walk.ts";
 import { CONFIG_LIMITS } from "../../../../mod/config/raft/compaction.ts";
 import { runsOf } from "../../../support/runs.ts";
 import { CALLER, World } from "../world.ts";

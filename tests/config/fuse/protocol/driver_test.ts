@@ -7,7 +7,7 @@ import {
 } from "../../../../mod/config/fuse/protocol/mod.ts";
 import { FuseDriver } from "../../../../mod/config/fuse/fuse_driver.ts";
 import type { FuseFailure, FusePort } from "../../../../mod/host/ports.ts";
-import { HostFuse, SimFuse } from "../../../../mod/sim/mod.ts";
+import { HostFuse, SimFuse } from "../../../sim/harness/mod.ts";
 
 const OPTIONS = { target: "/etc/pve", source: "pentad" };
 

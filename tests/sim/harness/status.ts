@@ -1,0 +1,19 @@
+/** The status document of a simulated node. @module */
+import {
+  overviewOf,
+  resourcesOf,
+  type StatusDocument,
+  type StatusSource,
+} from "../../../mod/node/mod.ts";
+
+const HEAD = {
+  name: "",
+  at: "2026-11-22T09:04:00.000Z",
+  mount: { path: null, state: "off", why: null },
+} as const;
+
+/** Returns the status that the node's daemon would give. */
+export function statusOf(source: StatusSource): StatusDocument {
+  const overview = overviewOf(source, HEAD);
+  return { ...overview, resources: [...resourcesOf(source, overview)] };
+}
