@@ -9,9 +9,9 @@
 import type { Millis } from "../../../base/time.ts";
 import type { Operation, Preload } from "../../process_port.ts";
 import { inMemory } from "../fs/lease_thread.ts";
-import type { OperationOwner } from "./agent_operation.ts";
 import { NODE_VARIABLE } from "./process_tracker.ts";
 import { startWaiting } from "./session.ts";
+import type { ProcessHunt } from "./process_tracker.ts";
 
 /** A host may expect many resources at once. Each fork stops the daemon, and a worker is large. */
 const WAITING_MAX = 8;
@@ -19,11 +19,19 @@ const WAITING_MAX = 8;
 const WAIT_MS: Millis = 120_000;
 const AWAIT_LINE = 'read -r _ && exec "$@" < /dev/null';
 
+/** What a waiting process needs from the `OperationOwner` of its operation. */
+interface PreloadOwner {
+  readonly token: string;
+  readonly logs: string;
+  readonly hunt: ProcessHunt;
+  readonly refusal?: () => string | null;
+}
+
 export class PreloadedProcesses {
   readonly #waiting = new Map<string, { child: Deno.ChildProcess; timer: number }>();
 
   /** Starts a process if that is possible, and returns the function that dismisses it. */
-  add(preload: Preload, { hunt, logs, token }: OperationOwner): () => void {
+  add(preload: Preload, { hunt, logs, token }: PreloadOwner): () => void {
     const { id, role, command, waiter = ["/bin/sh", "-c", AWAIT_LINE, "sh", ...command] } = preload;
     const key = identify(preload);
     this.#dismiss(key);
@@ -46,7 +54,7 @@ export class PreloadedProcesses {
   }
 
   /** Lets the process begin that waits for this operation, and returns it; null if there is none. */
-  release(operation: Operation, { hunt, refusal }: OperationOwner): Deno.ChildProcess | null {
+  release(operation: Operation, { hunt, refusal }: PreloadOwner): Deno.ChildProcess | null {
     const key = identify(operation);
     if (!this.#waiting.has(key) || hunt.groups === null) return null;
     const members = `${hunt.groups.make(operation.id)}/cgroup.procs`;
