@@ -3,7 +3,7 @@ import manifest from "../../deno.json" with { type: "json" };
 import settings from "./browser/deno.json" with { type: "json" };
 
 /** In the order in which they apply. They are only joined: the bundler cannot load CSS by URL. */
-const STYLE_SHEETS = [
+export const STYLE_SHEETS = [
   "ui/base.css",
   "shell/shell.css",
   "services/services.css",

@@ -1,10 +1,12 @@
 /**
- * Checks what the linter does not: length of lines, size of folders, unused files, forbidden words.
+ * Checks what the linter does not: length of lines, size of folders, forbidden words, and
+ * that `mod/` holds only what the product reaches.
  *
  * `deno run -A scripts/checks/tidy.ts [ROOT]`
  *
  * @module
  */
+import { STYLE_SHEETS } from "../../mod/console/bundle.ts";
 import {
   DAEMON_ENTRY,
   PAGE_ENTRY,
@@ -12,7 +14,7 @@ import {
   WITNESS_ENTRY,
   WORKER_ENTRIES,
 } from "../build/entries.ts";
-import { importsOf, listSources } from "./imports.ts";
+import { listSources } from "./imports.ts";
 
 /** Maximum number of columns in a line. */
 export const LINE_COLUMNS_MAX = 120;
@@ -20,9 +22,15 @@ export const LINE_COLUMNS_MAX = 120;
 /** Maximum number of files in a folder of sources. */
 const FOLDER_FILES_MAX = 25;
 
-/** Files of `mod/` that nothing imports. */
-const ENTRY_FILES = [...WORKER_ENTRIES, WITNESS_ENTRY, STATUS_ENTRY, DAEMON_ENTRY, PAGE_ENTRY]
-  .map((path) => path.slice("mod/".length));
+/** The product's files that nothing imports. Helper processes are imported by `main.ts`. */
+const ENTRY_FILES: readonly string[] = [
+  ...["main.ts", WITNESS_ENTRY, STATUS_ENTRY, DAEMON_ENTRY, PAGE_ENTRY],
+  ...WORKER_ENTRIES,
+  ...STYLE_SHEETS.map((path) => `mod/console/browser/${path}`),
+];
+
+/** Matches an import or a re-export of a relative path, also a dynamic one and one of types. */
+const IMPORT = /^(?:import|export)\b(?:[^;"]*?\bfrom)?\s*"(\.[^"]+)"|\bimport\(\s*"(\.[^"]+)"/gm;
 
 /**
  * The only files of `mod/` that may find others by their own place. The build follows imports, so
@@ -47,7 +55,7 @@ export interface Source {
 
 /** Returns each violation as a sentence. */
 export function checkTidy(sources: readonly Source[]): string[] {
-  return [...sources.flatMap(checkFile), ...crowdedFolders(sources), ...deadFiles(sources)];
+  return [...sources.flatMap(checkFile), ...crowdedFolders(sources)];
 }
 
 function crowdedFolders(sources: readonly Source[]): string[] {
@@ -90,32 +98,53 @@ function checkFile({ path, text }: Source): string[] {
   return faults;
 }
 
-function deadFiles(sources: readonly Source[]): string[] {
-  const reached = new Set<string>(ENTRY_FILES);
-  for (const { path, text } of sources) {
-    const depth = path.startsWith("mod/") ? path.slice("mod/".length) : `../${path}`;
-    for (const target of importsOf(depth, text)) reached.add(target);
-    // A relative import from outside mod/ contains the whole path from mod/ on.
-    for (const match of text.matchAll(/["'](?:\.\.?\/)+(mod\/[^"']+\.ts)["']/g)) {
-      reached.add((match[1] ?? "").slice("mod/".length));
+/**
+ * Returns a sentence for each file of `mod/` that no chain of imports reaches from the product's
+ * entry files, and for each file outside `mod/` that one does reach.
+ */
+export function checkProduct(files: readonly Source[]): string[] {
+  const texts = new Map(files.map(({ path, text }) => [path, text]));
+  const reached = new Set(ENTRY_FILES);
+  // Iterating over a set also yields the elements that are added during the iteration.
+  for (const path of reached) {
+    for (const [, named, dynamic = ""] of texts.get(path)?.matchAll(IMPORT) ?? []) {
+      reached.add(new URL(named ?? dynamic, `file:///${path}`).pathname.slice(1));
     }
   }
-  return sources
-    .filter(({ path }) => path.startsWith("mod/") && !reached.has(path.slice("mod/".length)))
-    .map(({ path }) => `${path}: nothing imports it`);
+
+  const unreached = [...texts.keys()].filter((path) =>
+    path.startsWith("mod/") && !reached.has(path)
+  );
+  const foreign = [...reached].filter((path) => /^(tests|scripts)\//.test(path));
+  return [
+    ...unreached.map((path) =>
+      `${path}: the product does not use it; move it to tests/ or delete it`
+    ),
+    ...foreign.map((path) => `${path}: the product imports it, so it belongs in mod/`),
+  ];
+}
+
+/** Reads every file of `mod/` except the design pages. */
+function readProduct(root: string): Source[] {
+  return readFiles(root, [...listSources(`${root}/mod`, /(?<!\.md)$/), `${root}/main.ts`]);
 }
 
 /** Reads all sources of a repository. */
 export function readSources(root: string): Source[] {
   const paths = ["mod", "tests", "scripts"].flatMap((folder) => listSources(`${root}/${folder}`));
-  return [...paths, `${root}/main.ts`].map((path) => ({
+  return readFiles(root, [...paths, `${root}/main.ts`]);
+}
+
+function readFiles(root: string, paths: readonly string[]): Source[] {
+  return paths.map((path) => ({
     path: path.slice(root.length + 1),
     text: Deno.readTextFileSync(path),
   }));
 }
 
 if (import.meta.main) {
-  const faults = checkTidy(readSources(Deno.args[0] ?? "."));
+  const root = Deno.args[0] ?? ".";
+  const faults = [...checkTidy(readSources(root)), ...checkProduct(readProduct(root))];
   for (const fault of faults) console.error(fault);
   if (faults.length > 0) Deno.exit(1);
 }

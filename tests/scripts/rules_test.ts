@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { checkImports, importsOf } from "../../scripts/checks/imports.ts";
 import plugin, { mustBePure } from "../../scripts/checks/lint_plugin.ts";
-import { checkTidy } from "../../scripts/checks/tidy.ts";
+import { checkProduct, checkTidy } from "../../scripts/checks/tidy.ts";
 
 function lint(file: string, source: string): string[] {
   return Deno.lint.runPlugin(plugin, `/repo/${file}`, source).map((found) => found.id);
@@ -97,23 +97,49 @@ Deno.test("importsOf() reads imports, re-exports and dynamic imports", () => {
   ]);
 });
 
-Deno.test("checkTidy() rejects long lines, dead files and unfinished work", () => {
+Deno.test("checkTidy() rejects long lines and unfinished work", () => {
   const head = "/** What it is for. @module */\n";
   const faults = checkTidy([
     { path: "mod/base/wide.ts", text: `${head}// ${"word ".repeat(30)}\n` },
-    { path: "mod/base/dead.ts", text: `${head}export const x = 1;\n` },
     { path: "mod/base/todo.ts", text: `${head}// ${"TO" + "DO"}: later\n` },
     { path: "mod/base/bare.ts", text: "export const x = 1;\n" },
-    {
-      path: "main.ts",
-      text: ["wide", "todo", "bare"].map((n) => `import "./mod/base/${n}.ts";`).join("\n"),
-    },
   ]);
   assert.deepEqual(faults, [
     "mod/base/wide.ts:2: longer than 120 columns",
     "mod/base/todo.ts:2: open an issue for unfinished work, not a comment",
     "mod/base/bare.ts: does not begin with a sentence that says what it is for",
-    "mod/base/dead.ts: nothing imports it",
+  ]);
+});
+
+Deno.test("checkProduct() rejects the files of mod/ that the product does not reach", () => {
+  const files = {
+    "main.ts": 'import { a } from "./mod/a.ts";\nimport "./mod/effect.ts";',
+    "mod/a.ts": 'import type {\n  B,\n} from "./b.ts";\nconst c = await import("./lazy/c.ts");',
+    "mod/b.ts": '// import { e } from "./mentioned.ts";',
+    "mod/effect.ts": "",
+    "mod/lazy/c.ts": 'export { d } from "../d.ts";',
+    "mod/d.ts": "",
+    "mod/api/thread/api_worker.ts": 'import { w } from "./threaded.ts";',
+    "mod/api/thread/threaded.ts": "",
+    "mod/console/browser/ui/base.css": "",
+    "mod/console/browser/ui/unlisted.css": "",
+    "mod/mentioned.ts": "",
+    "mod/model.ts": 'import { part } from "./part.ts";',
+    "mod/part.ts": 'import { model } from "./model.ts";',
+    "tests/model_test.ts": 'import { model } from "../mod/model.ts";',
+  };
+  const faults = checkProduct(Object.entries(files).map(([path, text]) => ({ path, text })));
+  assert.deepEqual(faults.map((fault) => fault.split(":")[0]), [
+    "mod/console/browser/ui/unlisted.css",
+    "mod/mentioned.ts",
+    "mod/model.ts",
+    "mod/part.ts",
+  ]);
+});
+
+Deno.test("checkProduct() rejects test code that the product imports", () => {
+  assert.deepEqual(checkProduct([{ path: "main.ts", text: 'import "./tests/model.ts";' }]), [
+    "tests/model.ts: the product imports it, so it belongs in mod/",
   ]);
 });
 
