@@ -11,7 +11,6 @@ import type { KeyRing } from "../base/cluster/key_ring.ts";
 import { toHex } from "../base/codec/bytes.ts";
 import type { Prng } from "../base/prng.ts";
 import { KEY_BYTES } from "../base/codec/seal.ts";
-import type { Millis } from "../base/time.ts";
 import type { ConfigLimits } from "../config/mod.ts";
 import { LASTING, NodeRuntime, type RuntimeOptions } from "../runtime/mod.ts";
 import { freshBlocks } from "../storage/mod.ts";
@@ -26,8 +25,6 @@ import { World } from "./world.ts";
 export const SHARED_DISK = "/dev/shared";
 /** Polling interval for a non-disk witness while no tie needs to be broken. */
 const IDLE_MS = 3000;
-/** Mount point of the configuration tree. */
-export const TARGET = "/etc/pve";
 const DISK_BYTES = 8 * 1024 * 1024;
 /** Time before a dead daemon is restarted. */
 const RESTART_MS: Range = [50, 2000];
@@ -133,10 +130,11 @@ export class SimCluster {
   readonly #events: ClusterEvents;
   readonly #key: Uint8Array;
   readonly #prng: Prng;
-  readonly #mounts: boolean;
   readonly #makeCore: RuntimeOptions["makeCore"];
   /** Returns the drivers that a host uses in place of the usual ones; set it before the boot. */
   hostDrivers: (node: SimNode) => RuntimeOptions["hostDrivers"] = () => undefined;
+  /** Called when a daemon has read its database. */
+  onReady: (node: SimNode, runtime: NodeRuntime) => void = nothing;
 
   constructor(
     seed: number,
@@ -144,8 +142,6 @@ export class SimCluster {
       readonly shape: ClusterShape;
       readonly options: Partial<WorldOptions>;
       readonly spares?: number;
-      /** Whether the members mount the configuration tree on {@link TARGET}; default false. */
-      readonly mounts?: boolean;
       /** Creates the state machine of each daemon. */
       readonly makeCore?: RuntimeOptions["makeCore"];
       readonly events: ClusterEvents;
@@ -174,9 +170,8 @@ export class SimCluster {
       node.spec = this.spec;
       return node;
     });
-    const { spares = 0, mounts = false, makeCore } = parts;
+    const { spares = 0, makeCore } = parts;
     this.#makeCore = makeCore;
-    this.#mounts = mounts;
     this.spares = Array.from({ length: spares }, (_, at) =>
       // A spare host has a placeholder node ID until it joins and is assigned a real one.
       this.#host(shape.nodes + at, nodeId(NODE_ID_MAX - at)));
@@ -293,7 +288,7 @@ export class SimCluster {
       onReady: () => {
         if (node.incarnation !== runtime) return;
         node.runtime = runtime;
-        if (this.#mounts) this.#mount(node, runtime);
+        this.onReady(node, runtime);
       },
       onFatal: (_why, code) => this.#onFatal(node, LASTING.includes(code) ? runtime : null),
     });
@@ -317,18 +312,6 @@ export class SimCluster {
     for (const node of this.nodes) this.boot(node);
   }
 
-  #mount(node: SimNode, runtime: NodeRuntime): void {
-    const ask = {
-      fuse: node.host.fusePort(),
-      options: { target: TARGET, source: "pentad" },
-      onLost: nothing,
-    };
-    runtime.mount(
-      ask,
-      (failure) => assert(failure === null, "A new daemon can take over a dead mount"),
-    );
-  }
-
   #onEnd(node: SimNode, how: string): void {
     node.runtime = null;
     node.incarnation = null;
@@ -350,11 +333,6 @@ export class SimCluster {
     for (const { offset, bytes } of freshBlocks(ask)) disk.write(offset, bytes);
     return disk;
   }
-}
-
-/** Converts an instant of a host's clock to virtual time. */
-export function worldTime(node: SimNode, at: Parameters<SimHost["clock"]["worldTime"]>[0]): Millis {
-  return node.host.clock.worldTime(at);
 }
 
 function limitsOf(options: WorldOptions): ConfigLimits {

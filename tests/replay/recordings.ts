@@ -3,6 +3,7 @@ import { resourceId } from "../../mod/base/id.ts";
 import { RecordedCore } from "../../mod/replay/recorded_core.ts";
 import { Admin } from "../../mod/sim/admin.ts";
 import { SimCluster } from "../../mod/sim/cluster.ts";
+import { mountTree } from "../sim/harness/fuse/mounted_tree.ts";
 
 const WEB = resourceId("exec:web");
 
@@ -12,7 +13,7 @@ export function recordings(seed: number): readonly (readonly string[])[] {
   const nodes = 2 + seed % 2;
   const cluster = new SimCluster(seed, {
     shape: { nodes, witness: nodes === 2, profile: "fast" },
-    ...{ options: {}, mounts: true },
+    options: {},
     makeCore(options, now) {
       const lines: string[] = [];
       all.push(lines);
@@ -20,6 +21,7 @@ export function recordings(seed: number): readonly (readonly string[])[] {
     },
     events: { onFact() {}, onSaying() {}, onLife() {} },
   });
+  mountTree(cluster);
   const admin = new Admin(cluster);
   const pass = (ms: number) => cluster.world.runUntil(cluster.world.now + ms);
   cluster.bootAll();

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { decodeText, encodeText } from "../../mod/base/codec/bytes.ts";
 import type { FuseFailure } from "../../mod/host/ports.ts";
 import { SimCluster, type SimNode } from "../../mod/sim/cluster.ts";
-import { HostFuse, SimFuse } from "../../mod/sim/fuse/fuse.ts";
+import { HostFuse, SimFuse } from "./harness/fuse/fuse.ts";
 import { SimProgram } from "./harness/fuse/program.ts";
 import { type Done, type Outcome, type Place, Walk } from "./harness/fuse/walk.ts";
 

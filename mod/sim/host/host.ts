@@ -15,7 +15,6 @@ import { DatabaseStore } from "./database.ts";
 import { SimDatabase } from "./database_port.ts";
 import type { SimDisks } from "../disks/disk.ts";
 import { SimDiskPort } from "../disks/disk_port.ts";
-import { HostFuse, SimFuse } from "../fuse/fuse.ts";
 import { SimGuests } from "./guest.ts";
 import { HostKeeper } from "./keeper.ts";
 import { Incarnation } from "./incarnation.ts";
@@ -34,9 +33,6 @@ import { SimTcp, type TcpWorld } from "../network/tcp.ts";
 import { SimUdp, type UdpSockets } from "../network/udp.ts";
 import { HostWatchdog, SimWatchdog } from "./watchdog.ts";
 import { Happening, type World } from "../world.ts";
-
-/** Time from a program's file operation until the daemon receives the FUSE request. */
-const FUSE_MS: Range = [0.02, 0.2];
 
 /** Why a daemon or its host went down. */
 export type HostEnd = "crash" | "stop" | "power" | "watchdog" | "shutdown";
@@ -70,8 +66,8 @@ export class SimHost {
   openGates: ((incarnation: Incarnation) => GatePort | undefined) | null = null;
   readonly inspection = new HostInspection();
   readonly notes = new Map<string, string>();
-  /** The FUSE mounts of this host. */
-  readonly fuse = new HostFuse();
+  /** Called after a daemon has died, before its ports are closed. */
+  onDaemonGone: () => void = nothing;
   /**
    * Called after the daemon has exited. If `how` is `power`, `watchdog` or `shutdown`, the host is
    * down too.
@@ -149,7 +145,7 @@ export class SimHost {
     const prng = world.prng(`daemon ${this.name} ${incarnation.number}`);
     const { clock, keeper, processes, addresses, links, isReleased } = this;
     const random = prng.split();
-    incarnation.onEnd(() => this.fuse.crash());
+    incarnation.onEnd(() => this.onDaemonGone());
     return {
       clock: new SimClock(world, { host: clock, incarnation, prng: prng.split() }),
       random: { bytes: (length) => random.bytes(length) },
@@ -188,16 +184,14 @@ export class SimHost {
     this.processes.refuse(id, obstacle !== null, obstacle?.what);
   }
 
-  /**
-   * Lets the running daemon mount file systems; each request takes some time to reach the daemon.
-   */
-  fusePort(): SimFuse {
+  /** Returns a function that runs a callback in the current daemon, after a random delay. */
+  delayedDelivery(delayMs: Range): (run: () => void) => void {
     const incarnation = this.#incarnation;
     assert(incarnation !== null && incarnation.alive, `A daemon is alive on host "${this.name}"`);
     const { world } = this.#site;
-    return new SimFuse(this.fuse, (run) => {
-      world.after(draw(this.#prng, FUSE_MS), () => incarnation.deliver(run));
-    });
+    return (run) => {
+      world.after(draw(this.#prng, delayMs), () => incarnation.deliver(run));
+    };
   }
 
   /** The newest daemon; null if none was ever started. */

@@ -6,7 +6,7 @@ import { UNCOMMITTED_BYTES_MAX } from "../../../mod/config/client/write_queue.ts
 import type { ConfigEffect, ConfigEvent } from "../../../mod/config/mod.ts";
 import { OFFSET_MAX } from "../../../mod/config/wire/locks.ts";
 import { encodeEntry, type Entry, FILE_BYTES_MAX } from "../../../mod/config/wire/messages.ts";
-import { SimKernel } from "../../../mod/sim/fuse/kernel.ts";
+import { SimKernel } from "../../sim/harness/fuse/kernel.ts";
 import { type OpenFile, SimProgram } from "../../sim/harness/fuse/program.ts";
 import type { Done } from "../../sim/harness/fuse/walk.ts";
 import type { Operation } from "../../../mod/streams.ts";

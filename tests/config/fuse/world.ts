@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import { reason } from "../../../mod/base/reason.ts";
-import { SimKernel } from "../../../mod/sim/fuse/kernel.ts";
+import { SimKernel } from "../../sim/harness/fuse/kernel.ts";
 import { type OpenHow, SimProgram } from "../../sim/harness/fuse/program.ts";
 import type { Done, Outcome } from "../../sim/harness/fuse/walk.ts";
 import type { ConfigLimits } from "../../../mod/config/raft/compaction.ts";

@@ -6,12 +6,13 @@ import { ProxmoxMerger, recordedMerger } from "../../../mod/proxmox/ha_files/mer
 import { RecordedCore } from "../../../mod/replay/recorded_core.ts";
 import { Replay } from "../../../mod/replay/replay.ts";
 import { Admin } from "../../../mod/sim/admin.ts";
-import { SimCluster, TARGET } from "../../../mod/sim/cluster.ts";
+import { SimCluster } from "../../../mod/sim/cluster.ts";
 import { SimProgram } from "../../sim/harness/fuse/program.ts";
 import type { Done, Outcome } from "../../sim/harness/fuse/walk.ts";
 import { Bench, word } from "../../config/fuse/bench.ts";
 import { CUT, System } from "../../config/fuse/system.ts";
 import { COMMANDS, file, Host, print, PVE_8, PVE_9, RESOURCES, RULES } from "./pve.ts";
+import { kernelOf, mountTree } from "../../sim/harness/fuse/mounted_tree.ts";
 
 const WEB = "exec web command=/bin/web";
 const STOPPED = "vm: 100\n\tstate stopped\n\n";
@@ -150,7 +151,6 @@ Deno.test("a cluster merges through the simulated kernel, and its recordings rep
   const cluster = new SimCluster(1, {
     shape: { nodes: 3, witness: false, profile: "fast" },
     options: {},
-    mounts: true,
     makeCore(options, now) {
       const lines: string[] = [];
       recordings.push(lines);
@@ -160,11 +160,12 @@ Deno.test("a cluster merges through the simulated kernel, and its recordings rep
     events: { onFact() {}, onSaying() {}, onLife() {} },
   });
   const { world } = cluster;
+  mountTree(cluster);
   cluster.bootAll();
   world.runUntil(5000);
   new Admin(cluster).write(RESOURCES, file("vm 100 state=disabled", WEB));
   world.runUntil(7000);
-  const kernel = cluster.node(1).host.fuse.kernel(TARGET) ?? assert.fail();
+  const kernel = kernelOf(cluster.node(1)) ?? assert.fail();
   const program = new SimProgram(kernel, { uid: 0, gid: 0, pid: 1 });
   const call = <T>(begin: (done: Done<T>) => void): T => {
     const outcomes: Outcome<T>[] = [];

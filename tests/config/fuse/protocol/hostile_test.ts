@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { FuseRequest } from "../../../../mod/config/fuse/protocol/requests.ts";
 import { decodeRequest, encodeReply } from "../../../../mod/config/fuse/protocol/mod.ts";
-import { encodeRequest } from "../../../../mod/sim/fuse/request.ts";
+import { encodeRequest } from "../../../sim/harness/fuse/request.ts";
 import { damaged } from "../../arbitrary.ts";
 import * as arbitrary from "../arbitrary.ts";
 import { Bench, CALL_MS, type Seat } from "../bench.ts";

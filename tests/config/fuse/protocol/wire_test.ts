@@ -14,8 +14,8 @@ import {
   fittingEntries,
   negotiate,
 } from "../../../../mod/config/fuse/protocol/mod.ts";
-import { decodeNotice, decodeReply, uniqueOf } from "../../../../mod/sim/fuse/answer.ts";
-import { encodeRequest } from "../../../../mod/sim/fuse/request.ts";
+import { decodeNotice, decodeReply, uniqueOf } from "../../../sim/harness/fuse/answer.ts";
+import { encodeRequest } from "../../../sim/harness/fuse/request.ts";
 import * as arbitrary from "../arbitrary.ts";
 
 const HOSTILE = 100_000;

@@ -14,8 +14,8 @@ import type {
   OpenFlags,
   SetAttributes,
 } from "../../../../mod/config/fuse/protocol/requests.ts";
-import type { Listed } from "../../../../mod/sim/fuse/answer.ts";
-import type { Result, SimKernel } from "../../../../mod/sim/fuse/kernel.ts";
+import type { Listed } from "./answer.ts";
+import type { Result, SimKernel } from "./kernel.ts";
 import { type Done, expecting, failed, good, Walk } from "./walk.ts";
 
 /** The flags of open(2); a missing one is false. `create` is O_CREAT. */

@@ -10,7 +10,7 @@ import type {
   FuseCall,
 } from "../../../../mod/config/fuse/protocol/requests.ts";
 import { ROOT_NODE } from "../../../../mod/config/fuse/protocol/mod.ts";
-import type { CallErrno, Result, SimKernel } from "../../../../mod/sim/fuse/kernel.ts";
+import type { CallErrno, Result, SimKernel } from "./kernel.ts";
 
 /** The result of an operation that a program requested. */
 export type Outcome<T> =

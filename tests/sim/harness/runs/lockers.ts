@@ -13,8 +13,9 @@ import { decodeText, encodeText } from "../../../../mod/base/codec/bytes.ts";
 import type { Prng } from "../../../../mod/base/prng.ts";
 import { timingOf } from "../../../../mod/base/timing.ts";
 import type { Checks } from "../../../../mod/sim/checks.ts";
-import { type SimCluster, type SimNode, TARGET } from "../../../../mod/sim/cluster.ts";
+import type { SimCluster, SimNode } from "../../../../mod/sim/cluster.ts";
 import { type OpenFile, SimProgram } from "../fuse/program.ts";
+import { kernelOf } from "../fuse/mounted_tree.ts";
 
 const FILES = ["k0", "k1"] as const;
 /** The longest time that a lock is held. */
@@ -197,7 +198,7 @@ export class Lockers {
 
 /** A new program on a host's mount; null if nothing is mounted. */
 export function programOn(node: SimNode | undefined, pid: number): SimProgram | null {
-  const kernel = node?.host.alive === true ? node.host.fuse.kernel(TARGET) : null;
+  const kernel = node?.host.alive === true ? kernelOf(node) : null;
   return kernel && new SimProgram(kernel, { uid: 0, gid: 0, pid });
 }
 

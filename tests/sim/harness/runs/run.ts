@@ -21,6 +21,7 @@ import { RESTART_MS } from "../../../../mod/base/timing.ts";
 import { CALM_MS, type RunPlan } from "./plan.ts";
 import { fenceAll } from "./power_faults.ts";
 import { type Recorded, Registers } from "./registers.ts";
+import { mountTree } from "../fuse/mounted_tree.ts";
 
 /** The result of a run. */
 export interface RunResult extends Readonly<TailCounts> {
@@ -97,7 +98,6 @@ class Run {
       shape,
       options: world,
       spares: plan.spares,
-      mounts: plan.scribes + plan.lockers > 0,
       events: {
         onFact: (node, fact) => {
           this.#checks.onFact(node, fact);
@@ -125,6 +125,7 @@ class Run {
         },
       },
     });
+    if (plan.scribes + plan.lockers > 0) mountTree(this.#cluster);
     this.#checks = new Checks(this.#cluster);
     this.#clients = new Clients(this.#cluster, this.#checks);
     this.#contenders = new Contenders(this.#cluster, this.#checks, plan.contenders);

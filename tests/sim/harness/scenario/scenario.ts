@@ -29,6 +29,7 @@ import { Hands } from "./scenario_host.ts";
 import { isSwitchMode, SWITCH_MODES } from "../../../../mod/sim/host/power.ts";
 import { expected, faultsOf, managerOf, shown } from "./scenario_look.ts";
 import { Programs, renewKey } from "./scenario_mount.ts";
+import { mountTree } from "../fuse/mounted_tree.ts";
 
 /** Thrown for a scenario line that cannot be parsed or whose expectation was not met. */
 export class ScenarioFault extends Error {
@@ -148,7 +149,6 @@ class Stage {
       shape: { nodes, witness, home, profile, aborts, ...(home && { disks: 1 }) },
       options: { ...CALM, watchdogPresent: watchdog, ...(log === undefined ? {} : shortLog(log)) },
       spares,
-      mounts,
       events: {
         onFact: (node, fact) => {
           this.#checks.onFact(node, fact);
@@ -164,6 +164,7 @@ class Stage {
         onLife: (node, what) => say(node, `host ${what}`),
       },
     });
+    if (mounts) mountTree(this.#cluster);
     this.#checks = new Checks(this.#cluster);
     this.#order = new OrderChecks(this.#cluster, this.#checks);
     this.#admin = new Admin(this.#cluster);

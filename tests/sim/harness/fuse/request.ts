@@ -1,7 +1,7 @@
 /** Encodes requests as a kernel does: the reverse of `config/fuse/protocol/decode.ts`. @module */
-import { assert } from "../../base/assert.ts";
-import { encodeText } from "../../base/codec/bytes.ts";
-import { LittleWriter } from "../../config/fuse/protocol/little_endian.ts";
+import { assert } from "../../../../mod/base/assert.ts";
+import { encodeText } from "../../../../mod/base/codec/bytes.ts";
+import { LittleWriter } from "../../../../mod/config/fuse/protocol/little_endian.ts";
 import {
   FATTR,
   FILE_TYPES,
@@ -14,13 +14,13 @@ import {
   OPEN,
   RELEASE_FLOCK_UNLOCK,
   RENAME,
-} from "../../config/fuse/protocol/constants.ts";
+} from "../../../../mod/config/fuse/protocol/constants.ts";
 import type {
   FuseCall,
   FuseRequest,
   LockRange,
   OpenFlags,
-} from "../../config/fuse/protocol/requests.ts";
+} from "../../../../mod/config/fuse/protocol/requests.ts";
 
 type Body = readonly [opcode: number, bytes: Uint8Array];
 

@@ -4,9 +4,9 @@
  *
  * @module
  */
-import { decodeName } from "../../base/codec/bytes.ts";
-import { errnoName } from "../../config/fuse/protocol/errno.ts";
-import { LittleReader } from "../../config/fuse/protocol/little_endian.ts";
+import { decodeName } from "../../../../mod/base/codec/bytes.ts";
+import { errnoName } from "../../../../mod/config/fuse/protocol/errno.ts";
+import { LittleReader } from "../../../../mod/config/fuse/protocol/little_endian.ts";
 import {
   FILE_TYPES,
   FOPEN,
@@ -14,15 +14,15 @@ import {
   NOTICE,
   OUT_HEADER_BYTES,
   PERMISSION_BITS,
-} from "../../config/fuse/protocol/constants.ts";
+} from "../../../../mod/config/fuse/protocol/constants.ts";
 import type {
   Attributes,
   FuseCall,
   FuseNotice,
   FuseReply,
   LockRange,
-} from "../../config/fuse/protocol/requests.ts";
-import type { Agreement } from "../../config/fuse/protocol/mod.ts";
+} from "../../../../mod/config/fuse/protocol/requests.ts";
+import type { Agreement } from "../../../../mod/config/fuse/protocol/mod.ts";
 
 /** One directory entry. It has attributes only with READDIRPLUS, and not for `.` and `..`. */
 export interface Listed {

@@ -10,7 +10,7 @@ import type {
   FuseMountOptions,
   FusePort,
   FuseSession,
-} from "../../host/ports.ts";
+} from "../../../../mod/host/ports.ts";
 import { SimKernel } from "./kernel.ts";
 
 /** One mount on a host. */

@@ -5,9 +5,14 @@
  *
  * @module
  */
-import { assert } from "../../base/assert.ts";
-import type { Caller, Errno, FuseCall, FuseNotice } from "../../config/fuse/protocol/requests.ts";
-import { INIT, MAJOR, MINOR } from "../../config/fuse/protocol/constants.ts";
+import { assert } from "../../../../mod/base/assert.ts";
+import type {
+  Caller,
+  Errno,
+  FuseCall,
+  FuseNotice,
+} from "../../../../mod/config/fuse/protocol/requests.ts";
+import { INIT, MAJOR, MINOR } from "../../../../mod/config/fuse/protocol/constants.ts";
 import { type Answer, decodeNotice, decodeReply, uniqueOf } from "./answer.ts";
 import { encodeRequest } from "./request.ts";
 
