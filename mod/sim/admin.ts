@@ -7,7 +7,7 @@
 import { COMMANDS_FILE, RESOURCES_FILE } from "../base/tree_paths.ts";
 import { NOTHING_DEFINED } from "../base/text/nothing_defined.ts";
 import { decodeText, encodeText } from "../base/codec/bytes.ts";
-import { requestId, type ResourceId, resourceId } from "../base/id.ts";
+import { requestId, type ResourceId } from "../base/id.ts";
 import { checkClientWrite } from "../operations/record_writes.ts";
 import type { NodeRuntime } from "../runtime/mod.ts";
 import type { Operation, Outcome, Transaction } from "../streams.ts";
@@ -30,36 +30,6 @@ const OUTDATED: readonly string[] = [
   "config.version-mismatch",
   "config.expired-request",
 ];
-export const RULES_FILE = "ha/rules.cfg";
-export const DATACENTER_FILE = "datacenter.cfg";
-
-/**
- * Returns the ID of the simulated resource with index `at`, cycling through four resource types.
- */
-export function drawnResource(at: number): ResourceId {
-  const names = [`exec:r${at}`, `ip:10.9.0.${at}`, `ocf:r${at}`, `systemd:r${at}`];
-  return resourceId(names[at % names.length] ?? "");
-}
-
-/** Returns the resource ID of the simulated virtual machine with index `at`. */
-export function drawnMachine(at: number): ResourceId {
-  return resourceId(`vm:${FIRST_VMID + at}`);
-}
-
-const FIRST_VMID = 100;
-
-/**
- * Returns the IDs of all resources in a simulation run, with the virtual machines last. The run's
- * plan refers to them by index.
- */
-export function runResources(
-  { resources, machines }: { readonly resources: number; readonly machines: number },
-): readonly ResourceId[] {
-  return [
-    ...Array.from({ length: resources }, (_, at) => drawnResource(at)),
-    ...Array.from({ length: machines }, (_, at) => drawnMachine(at)),
-  ];
-}
 
 type ConfigTree = NodeRuntime["node"]["config"];
 /** Builds a change based on the current configuration tree. */

@@ -34,8 +34,6 @@ type Note = (proc: Proc, runs: boolean, how?: string) => void;
 export const PAUSED_HOW = "paused";
 /** The exit reason of a resource that the keeper has frozen. If it is then killed, it exits again. */
 export const FROZEN_HOW = "frozen";
-/** The exit reasons of a process that its node stopped on purpose. */
-export const STOPPED_HOW: ReadonlySet<string | null> = new Set(["SIGTERM", "undone"]);
 
 /** All resources of a simulation. */
 export class SimPlant {

@@ -1,7 +1,7 @@
 /** The definitions of the clusters whose cost at rest is measured. @module */
 import { CHECKS_FILE, RESOURCES_FILE } from "../../mod/base/tree_paths.ts";
 import { NOTIFICATIONS_FILE } from "../../mod/operations/files/notification_targets.ts";
-import { RULES_FILE } from "../../mod/sim/admin.ts";
+import { RULES_FILE } from "../../mod/ha/rules/rules.ts";
 import type { LocalCluster } from "../../tests/support/local_cluster.ts";
 
 /** The text of each file, in the order in which they are written. */

@@ -12,12 +12,8 @@ import type {
   FuseReply,
   FuseRequest,
 } from "../../mod/config/fuse/protocol/requests.ts";
-import {
-  decodeRequest,
-  encodeNotice,
-  encodeReply,
-  ROOT_NODE,
-} from "../../mod/config/fuse/protocol/mod.ts";
+import { decodeRequest, encodeNotice, encodeReply } from "../../mod/config/fuse/protocol/mod.ts";
+import { ROOT_NODE } from "../../mod/config/fuse/inodes.ts";
 import type { FuseHandlers, FuseSession } from "../../mod/host/ports.ts";
 
 interface Item {

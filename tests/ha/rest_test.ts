@@ -7,7 +7,8 @@ import { Session } from "node:inspector/promises";
 import { type ResourceId, resourceId } from "../../mod/base/id.ts";
 import { timingOf } from "../../mod/base/timing.ts";
 import { overviewOf, resourcesOf, resourcesStamp } from "../../mod/node/mod.ts";
-import { Admin, RULES_FILE } from "../../mod/sim/admin.ts";
+import { Admin } from "../../mod/sim/admin.ts";
+import { RULES_FILE } from "../../mod/ha/rules/rules.ts";
 import { SimCluster } from "../sim/harness/mod.ts";
 import { CALM } from "../sim/fixture.ts";
 

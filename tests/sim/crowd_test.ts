@@ -5,7 +5,8 @@
 import assert from "node:assert/strict";
 import { nodeId } from "../../mod/base/id.ts";
 import type { ServiceEntry } from "../../mod/ha/mod.ts";
-import { Admin, drawnResource } from "../../mod/sim/admin.ts";
+import { Admin } from "../../mod/sim/admin.ts";
+import { drawnResource } from "./harness/runs/resources.ts";
 import { Checks } from "../../mod/sim/checks.ts";
 import { SimCluster } from "../../mod/sim/cluster.ts";
 import { Crowd } from "./harness/runs/crowd.ts";

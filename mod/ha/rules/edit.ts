@@ -63,11 +63,6 @@ export interface RuleRefusal {
   readonly why: string;
 }
 
-/** Returns the file's text after a change, or why the change is refused. */
-export function editRules(text: string, edit: RuleEdit, world: RuleWorld): string | RuleRefusal {
-  return editAllRules(text, [edit], world);
-}
-
 /**
  * Returns the file's text after several changes, or why they are refused. Only the result has to be
  * free of contradictions, not the intermediate steps.

@@ -300,9 +300,6 @@ export class RuleBook {
   }
 }
 
-/** The rules of an empty file. */
-export const NO_RULES: RuleBook = new RuleBook({ rules: [], unknown: false, faults: [] });
-
 /**
  * Returns the rules derived from `ha/groups.cfg`, renamed where necessary so that they do not clash
  * with a rule in `ha/rules.cfg`. A clash occurs if Proxmox VE 9 has already converted the group to

@@ -35,10 +35,6 @@ export const SWITCH_MODES = [
 ] as const;
 export type SwitchMode = typeof SWITCH_MODES[number];
 
-export function isSwitchMode(word: string): word is SwitchMode {
-  return (SWITCH_MODES as readonly string[]).includes(word);
-}
-
 /** Returns the configuration section that defines a simulated fence device for `node`. */
 export function switchSection(node: string, plug = node, level = 1): string {
   const about = `\tnode ${node}\n\tagent fence_sim\n\tlevel ${level}\n\tparams plug=${plug}\n`;

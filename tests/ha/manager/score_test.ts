@@ -4,11 +4,13 @@ import fc from "fast-check";
 import { nodeId, resourceId } from "../../../mod/base/id.ts";
 import { formatReason } from "../../../mod/base/reason.ts";
 import { Draft } from "../../../mod/ha/manager/plan_state.ts";
-import { NO_RULES } from "../../../mod/ha/rules/lookup.ts";
+import { RuleBook } from "../../../mod/ha/rules/lookup.ts";
 import { choose } from "../../../mod/ha/manager/placement.ts";
 import { type Candidate, scores } from "../../../mod/ha/manager/score.ts";
 import { sceneOf } from "../scene.ts";
 import { vitalsOf } from "../vitals.ts";
+
+const NO_RULES = new RuleBook({ rules: [], unknown: false, faults: [] });
 
 function candidate(at: number, given: Partial<Candidate> = {}): Candidate {
   const name = `node${"ABC".charAt(at)}`;

@@ -1,7 +1,7 @@
 /** Changes to `ha/rules.cfg`: what is kept, and what is refused with which message. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { checkRules, editRules, type RuleEdit } from "../../../mod/ha/rules/edit.ts";
+import { checkRules, editAllRules, type RuleEdit } from "../../../mod/ha/rules/edit.ts";
 import { readRules } from "../../../mod/ha/rules/rules.ts";
 
 const WORLD = {
@@ -13,7 +13,7 @@ const FILE = "# ours\n\nresource-affinity: apart\n\t# because\n\tresources exec:
   "\taffinity negative\n\tcomment red\n\n# the end\n";
 
 function edited(edit: RuleEdit, text = FILE): string {
-  const next = editRules(text, edit, WORLD);
+  const next = editAllRules(text, [edit], WORLD);
   return typeof next === "string" ? next : `${next.code}: ${next.why}`;
 }
 
@@ -22,7 +22,7 @@ function near(id: string, resources: string): RuleEdit {
   return { edit: "add", kind: "resource-affinity", id, properties };
 }
 
-Deno.test("editRules() keeps comments and order", () => {
+Deno.test("editAllRules() keeps comments and order", () => {
   assert.equal(
     edited({ edit: "set", id: "apart", properties: { weight: "5", affinity: "positive" } }),
     FILE.replace("negative", "positive").replace("red\n", "red\n\tweight 5\n"),
@@ -68,10 +68,10 @@ const REFUSED: readonly (readonly [string, RuleEdit, RegExp, string?])[] = [
   ["a broken file", { edit: "remove", id: "x" }, /^ha.bad-file: .*line 1: /, "what\n"],
 ];
 for (const [what, edit, expected, text] of REFUSED) {
-  Deno.test(`editRules() refuses ${what}`, () => assert.match(edited(edit, text), expected));
+  Deno.test(`editAllRules() refuses ${what}`, () => assert.match(edited(edit, text), expected));
 }
 
-Deno.test("editRules() never writes an invalid rule, given unusual characters or an unknown key", () => {
+Deno.test("editAllRules() never writes an invalid rule, given unusual characters or an unknown key", () => {
   const comment = "copied\u2028text";
   const properties = { resources: "exec:a,exec:b,exec:c", comment };
   const text = edited({ edit: "add", kind: "ordering", id: "note", properties });
@@ -82,7 +82,7 @@ Deno.test("editRules() never writes an invalid rule, given unusual characters or
   assert.match(edited(strict, odd), /^ha.bad-rule: rule "o": "unless" is unknown/);
 });
 
-Deno.test("editRules() can repair one rule while others conflict", () => {
+Deno.test("editAllRules() can repair one rule while others conflict", () => {
   const text = FILE + "resource-affinity: near\n\tresources exec:a,exec:b\n\taffinity positive\n" +
     "node-affinity: on\n\tresources exec:c\n\tnodes nodeA\n";
   assert.match(edited({ edit: "set", id: "on", properties: { nodes: "nodeB" } }, text), /nodeB/);
@@ -98,7 +98,7 @@ Deno.test("editRules() can repair one rule while others conflict", () => {
   );
 });
 
-Deno.test("editRules() never writes a file that it cannot read back", () => {
+Deno.test("editAllRules() never writes a file that it cannot read back", () => {
   const ids = fc.subarray(WORLD.resources, { minLength: 1 }).map((all) => all.join());
   const some = fc.record({
     resources: ids,
@@ -121,7 +121,7 @@ Deno.test("editRules() never writes a file that it cannot read back", () => {
   fc.assert(fc.property(fc.array(edit, { maxLength: 6 }), (edits) => {
     let text = FILE;
     for (const each of edits) {
-      const next = editRules(text, each, WORLD);
+      const next = editAllRules(text, [each], WORLD);
       if (typeof next === "string") text = next;
     }
     assert.deepEqual(readRules(text).faults, []);

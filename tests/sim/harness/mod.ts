@@ -34,7 +34,7 @@ export {
   type Simulation,
   type SimulationOptions,
 } from "../../../mod/sim/simulation.ts";
-export { runResources } from "../../../mod/sim/admin.ts";
+export { runResources } from "./runs/resources.ts";
 export { drawPlan, type RunPlan } from "./runs/plan.ts";
 export { TAIL_MODES, type TailMode, withTail } from "./tail/tail_plan.ts";
 export type { TailCounts } from "../../../mod/sim/tail/host_tail.ts";

@@ -10,7 +10,10 @@ import { readResources, readRules, RESOURCES_FILE, RuleBook } from "../../../mod
 import type { Fact } from "../../../mod/streams.ts";
 import type { Checks } from "../../../mod/sim/checks.ts";
 import type { SimCluster, SimNode } from "../../../mod/sim/cluster.ts";
-import { FROZEN_HOW, PAUSED_HOW, STOPPED_HOW } from "../../../mod/sim/plant.ts";
+import { FROZEN_HOW, PAUSED_HOW } from "../../../mod/sim/plant.ts";
+
+/** The exit reasons of a process that its node stopped on purpose. */
+const STOPPED_HOW: ReadonlySet<string | null> = new Set(["SIGTERM", "undone"]);
 
 /** How long the other nodes may take to learn that a resource has stopped. */
 const NEWS_MS: Millis = 300;

@@ -14,8 +14,6 @@ export const MAJOR = 7;
 export const MINOR_MIN = 31;
 /** FUSE_KERNEL_MINOR_VERSION in the linux/fuse.h that these constants were taken from. */
 export const MINOR = 38;
-/** FUSE_ROOT_ID: the node ID of the root directory. */
-export const ROOT_NODE = 1;
 
 /**
  * Size of struct fuse_in_header: u32 len, opcode; u64 unique, nodeid; u32 uid, gid, pid; u16

@@ -6,4 +6,4 @@
 export { decodeRequest } from "./decode.ts";
 export { encodeNotice, encodeReply, fittingEntries } from "./encode.ts";
 export { type Agreement, type InitRequest, negotiate } from "./init.ts";
-export { ROOT_NODE, TRANSFER_BYTES_MAX } from "./constants.ts";
+export { TRANSFER_BYTES_MAX } from "./constants.ts";

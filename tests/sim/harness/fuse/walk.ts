@@ -9,7 +9,7 @@ import type {
   Caller,
   FuseCall,
 } from "../../../../mod/config/fuse/protocol/requests.ts";
-import { ROOT_NODE } from "../../../../mod/config/fuse/protocol/mod.ts";
+import { ROOT_NODE } from "../../../../mod/config/fuse/inodes.ts";
 import type { CallErrno, Result, SimKernel } from "./kernel.ts";
 
 /** The result of an operation that a program requested. */

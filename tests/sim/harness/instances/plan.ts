@@ -1,7 +1,7 @@
 /** Generates the plan for a run with resources on several nodes, and others that follow them. @module */
 import { Prng } from "../../../../mod/base/prng.ts";
 import type { Millis } from "../../../../mod/base/time.ts";
-import { runResources } from "../../../../mod/sim/admin.ts";
+import { runResources } from "../runs/resources.ts";
 import type { ClusterShape } from "../../../../mod/sim/cluster.ts";
 import type { CrowdRule } from "../runs/crowd_decisions.ts";
 import { drawDcFault } from "../runs/crowd_plan.ts";

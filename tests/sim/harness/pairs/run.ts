@@ -5,7 +5,7 @@
  * @module
  */
 import type { Millis } from "../../../../mod/base/time.ts";
-import { RULES_FILE } from "../../../../mod/sim/admin.ts";
+import { RULES_FILE } from "../../../../mod/ha/rules/rules.ts";
 import type { DaemonBuild } from "../build.ts";
 import type { Violation } from "../../../../mod/sim/checks.ts";
 import { PairActions } from "./actions.ts";

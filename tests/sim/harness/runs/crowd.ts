@@ -13,7 +13,9 @@ import {
   STATUS_FILE,
 } from "../../../../mod/ha/mod.ts";
 import type { Fact, Saying } from "../../../../mod/streams.ts";
-import { type Admin, DATACENTER_FILE, RULES_FILE } from "../../../../mod/sim/admin.ts";
+import type { Admin } from "../../../../mod/sim/admin.ts";
+import { DATACENTER_FILE } from "../../../../mod/ha/files/datacenter.ts";
+import { RULES_FILE } from "../../../../mod/ha/rules/rules.ts";
 import type { Checks } from "../../../../mod/sim/checks.ts";
 import type { SimCluster, SimNode } from "../../../../mod/sim/cluster.ts";
 import { type CrowdRule, forbidden, type Ruled } from "./crowd_decisions.ts";

@@ -7,7 +7,7 @@
 import { Prng } from "../../../../mod/base/prng.ts";
 import type { ResourceId } from "../../../../mod/base/id.ts";
 import type { Millis } from "../../../../mod/base/time.ts";
-import { drawnMachine, drawnResource } from "../../../../mod/sim/admin.ts";
+import { drawnMachine, drawnResource } from "./resources.ts";
 import type { ClusterShape } from "../../../../mod/sim/cluster.ts";
 import { DC_PHASES, type DcFault } from "./crowd.ts";
 import type { CrowdRule } from "./crowd_decisions.ts";

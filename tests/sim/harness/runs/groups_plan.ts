@@ -6,7 +6,7 @@
  */
 import { Prng } from "../../../../mod/base/prng.ts";
 import type { Millis } from "../../../../mod/base/time.ts";
-import { runResources } from "../../../../mod/sim/admin.ts";
+import { runResources } from "./resources.ts";
 import type { ClusterShape } from "../../../../mod/sim/cluster.ts";
 import type { CrowdRule } from "./crowd_decisions.ts";
 import { drawDcFault } from "./crowd_plan.ts";

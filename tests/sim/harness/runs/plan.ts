@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { drawnResource } from "../../../../mod/sim/admin.ts";
+import { drawnResource } from "./resources.ts";
 import { Prng } from "../../../../mod/base/prng.ts";
 import type { ClusterShape } from "../../../../mod/sim/cluster.ts";
 import { drawFaults, drawStoreFaults, type Fault } from "./faults.ts";

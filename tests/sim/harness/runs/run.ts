@@ -5,7 +5,8 @@
  * @module
  */
 import { type ResourceId, resourceId } from "../../../../mod/base/id.ts";
-import { Admin, runResources } from "../../../../mod/sim/admin.ts";
+import { Admin } from "../../../../mod/sim/admin.ts";
+import { runResources } from "./resources.ts";
 import { Checks, type Violation } from "../../../../mod/sim/checks.ts";
 import { Clients } from "./clients.ts";
 import { Contenders } from "./contenders.ts";

@@ -26,7 +26,7 @@ import { SHARED_DISK, SimCluster, type SimNode } from "../../../../mod/sim/clust
 import { CALM, type WorldOptions } from "../../../../mod/sim/options.ts";
 import { OrderChecks } from "../order_checks.ts";
 import { Hands } from "./scenario_host.ts";
-import { isSwitchMode, SWITCH_MODES } from "../../../../mod/sim/host/power.ts";
+import { SWITCH_MODES, type SwitchMode } from "../../../../mod/sim/host/power.ts";
 import { expected, faultsOf, managerOf, shown } from "./scenario_look.ts";
 import { Programs, renewKey } from "./scenario_mount.ts";
 import { mountTree } from "../fuse/mounted_tree.ts";
@@ -414,4 +414,8 @@ class Stage {
     if (found === null) throw new ScenarioFault(`"${name}" is not a node`);
     return found;
   }
+}
+
+function isSwitchMode(word: string): word is SwitchMode {
+  return (SWITCH_MODES as readonly string[]).includes(word);
 }
