@@ -1,5 +1,4 @@
 /** The command line. @module */
-export type { Wiring } from "./cli.ts";
 export { plainStatus } from "./plain_status.ts";
 export { run } from "./run.ts";
 export type { Io } from "./io.ts";

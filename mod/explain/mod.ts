@@ -1,6 +1,5 @@
 /** Explains the state of a cluster, and what happened to it. Pure. @module */
 export {
-  type Briefing,
   briefingOf,
   type ExplainedWarning,
   explainWarnings,
@@ -17,14 +16,14 @@ export { deathText } from "./database_warnings.ts";
 export { currentText, FLAW_TEXTS, formatWork, workText } from "./disk_warnings.ts";
 export { groupStatus } from "./group_status.ts";
 export { focusedOn, type Incident, incidentsIn, isAbout, type TimedEvent } from "./incident.ts";
-export { FORMER, outlookOf, whenTaken, wordOf } from "./outlook.ts";
+export { outlookOf, whenTaken, wordOf } from "./outlook.ts";
 export { sentenceOf, summaryOf, timelineOf } from "./summary.ts";
 export { awaitedBy } from "./starts.ts";
 export { isSettled, outOfTouch, profileOf } from "./standing.ts";
 export { isThere, THIRD_VOTE, votesWithout, witnessVotes } from "../node/votes.ts";
 export { doubtsOfProtection, protectionSummary, protectionText } from "./protection.ts";
 export type { Warning } from "./warning.ts";
-export { type Note, notesOf, warningsOf } from "./warnings.ts";
+export { notesOf, warningsOf } from "./warnings.ts";
 export {
   CONFIDENCE,
   type LatenessSample,
@@ -36,13 +35,7 @@ export {
   whyUnproven,
   worstText,
 } from "./proven_timing.ts";
-export {
-  foldIncident,
-  foldMoves,
-  foldWarnings,
-  listServices,
-  type ServiceRow,
-} from "./services/folding.ts";
+export { foldIncident, foldMoves, foldWarnings } from "./services/folding.ts";
 export { describeTakeover, findNodeWait } from "./services/waiting.ts";
 export { FEATURES_LIMITED } from "./states/limits.ts";
 export { listEvidence } from "./services/evidence.ts";

@@ -61,9 +61,8 @@ export {
   whyNoProof,
 } from "./fencing/agent_traits.ts";
 export { type FenceDeviceView, fenceProofMs } from "./fencing/view.ts";
-export type { HaEffect, HaEvent, HaOptions } from "./events.ts";
+export type { HaEffect, HaEvent } from "./events.ts";
 export { findStranded } from "./manager/disarmed_plan.ts";
-export type { Shown } from "./manager/resource_view.ts";
 export {
   type ManagerStatus,
   parseStatus,
@@ -82,10 +81,8 @@ export {
   CHECK_NAME,
   checkFault,
   CHECKS_FILE,
-  CHECKS_MAX,
   readChecks,
 } from "./checks/definitions.ts";
-export type { CheckView } from "./checks/view.ts";
 export { CHECK_STATES } from "./checks/tracker.ts";
 export { CHECK_KINDS, CHECK_PROPERTIES, type CheckProperty } from "./checks/properties.ts";
 export { RuleBook } from "./rules/lookup.ts";

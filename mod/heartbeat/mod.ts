@@ -5,6 +5,4 @@
  */
 export type { PlainPacket } from "./packet_gate.ts";
 export { HeartbeatCore } from "./core.ts";
-export type { HeartbeatEffect, HeartbeatEvent, HeartbeatOptions, HeartbeatView } from "./events.ts";
-export { expectedVotes, neededVotes } from "./quorum.ts";
-export { PACKET_BYTES_MAX } from "./wire.ts";
+export type { HeartbeatEffect, HeartbeatEvent } from "./events.ts";

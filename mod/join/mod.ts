@@ -1,6 +1,6 @@
 /** The join core: how a host becomes a member. @module */
 export { JoinCore } from "./core.ts";
-export type { JoinEffect, JoinEvent, JoinOptions } from "./events.ts";
+export type { JoinEffect, JoinEvent } from "./events.ts";
 export {
   AUTHORIZED_KEYS,
   ownerOf,
@@ -14,7 +14,6 @@ export {
   HOST_NAMES_MAX,
   isKnownKey,
   KNOWN_HOSTS,
-  KNOWN_HOSTS_BYTES_MAX,
   knownHostsLine,
   namesOf,
   type PublicKey,
@@ -39,14 +38,13 @@ export {
 export {
   CLOCK_DIFFERENCE_MS_MAX,
   type Description,
-  type Finding,
   findings,
   hasMember,
   ownAddresses,
   readDescription,
   undoFindings,
 } from "./preconditions.ts";
-export { parseTicket, printTicket, type Ticket, ticketKey } from "./ticket.ts";
+export { parseTicket, printTicket, ticketKey } from "./ticket.ts";
 export {
   type Answer,
   decodeAnswer,

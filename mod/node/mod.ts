@@ -10,12 +10,9 @@ export type {
   BackupStatus,
   EventLine,
   MountStatus,
-  NodeStatus,
   Overview,
-  ResourceStatus,
   StatusDocument,
   StatusFailure,
-  StreamStatus,
 } from "./view.ts";
 export { Board } from "./latest_facts.ts";
 export { overviewOf } from "./status.ts";

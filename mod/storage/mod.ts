@@ -1,6 +1,4 @@
 /** The storage core: reservations, pulse and tie-break on the shared disks. @module */
-export { judge, type Scales, type Verdict, verdictText } from "./tie_break/arbiter.ts";
-export { DiskDriver, type DiskDriverParts } from "./block_driver.ts";
 export { StorageCore } from "./core.ts";
 export {
   type CopyDecision,
@@ -11,33 +9,14 @@ export {
   type DrbdVerb,
 } from "./copies/decisions.ts";
 export type { CopyNode, DiskChange, KnownDisk } from "./copies/copy_node.ts";
+export { awaitsRelease, type Claimant, judgeClaim, refusalByRecord } from "./databases/claim.ts";
+export { judgeFollowing, judgeTail, LEAVE_MS, nextOfFollower } from "./databases/follower.ts";
 export {
-  awaitsRelease,
-  type Claim,
-  type Claimant,
-  judgeClaim,
-  refusalByRecord,
-} from "./databases/claim.ts";
-export {
-  type FollowerStep,
-  isAwaitedByWriter,
-  judgeFollowing,
-  judgeTail,
-  LEAVE_MS,
-  nextOfFollower,
-} from "./databases/follower.ts";
-export {
-  expectsFollower,
   type Follower,
-  FOLLOWER_RETURN_MS,
-  type InstanceIdentity,
   type Marker,
-  markerOf,
   nextOfWriter,
-  whyNotWriter,
   withSent,
   type WriterScene,
-  type WriterStep,
 } from "./databases/writer.ts";
 export {
   type ComparisonCounts,
@@ -73,59 +52,32 @@ export {
   withTaken,
 } from "./copies/scheduled.ts";
 export type { HostData, SnapshotLists } from "./copies/scheduled_proof.ts";
-export type {
-  DiskCall,
-  DiskResult,
-  StorageEffect,
-  StorageEvent,
-  StorageOptions,
-  StorageView,
-} from "./events.ts";
+export type { DiskCall, DiskResult, StorageEffect, StorageEvent, StorageView } from "./events.ts";
 export {
   type Content,
   DISK_BYTES_MIN,
-  type FormatInput,
   freshBlocks,
   HEAD_BYTES,
-  initialRegister,
   inspect,
   TAIL_BYTES,
   WRITE_BYTES_MAX,
 } from "./layout/format.ts";
-export { BLOCK_BYTES, type Decoded } from "./layout/block.ts";
+export { BLOCK_BYTES } from "./layout/block.ts";
 export {
-  AREA_BYTES,
-  type Ballot,
   decodeLabel,
   decodePulse,
-  decodeRegister,
-  decodeStored,
   DISK_NODE_MAX,
   DISTRESS_BLOCK,
   DISTRESS_BYTES_MAX,
-  type Echo,
-  encodeLabel,
-  encodePulse,
-  encodeRegister,
   GROUP_MAX,
-  type Label,
   LABEL_BLOCK,
-  type Letter,
-  type PulseSlot,
   REGISTER_BLOCK,
   SLOT_BLOCK,
   slotOffset,
-  type StoredRegister,
 } from "./layout/layout.ts";
-export { type KnownLabel, type Panel, panelOf } from "./tie_break/witness_disks.ts";
+export { panelOf } from "./tie_break/witness_disks.ts";
 export { testsText } from "./disk/self_test.ts";
-export {
-  classifyKeys,
-  type KeySet,
-  makeKey,
-  parseKey,
-  WRITE_EXCLUSIVE_REGISTRANTS,
-} from "./reservation_keys.ts";
+export { classifyKeys, WRITE_EXCLUSIVE_REGISTRANTS } from "./reservation_keys.ts";
 export { REOPEN_BEATS } from "./disk/enrol.ts";
 export {
   DOWN,
@@ -135,7 +87,6 @@ export {
   type KeptInstance,
   type KeptServer,
   type Moment,
-  type ReplicaConnection,
   UNMARKED,
 } from "./databases/keeper/instance.ts";
 export { InstanceKeeper } from "./databases/keeper/keeper.ts";
@@ -147,7 +98,6 @@ export {
   updateRecord,
 } from "./databases/keeper/parts.ts";
 export { attempt, type Pending, perform, wait, type Work } from "./databases/keeper/work.ts";
-export { FollowerProgress } from "./databases/progress.ts";
 export {
   advanceMigration,
   chooseStep,

@@ -12,13 +12,7 @@ import { pause } from "../../host/linux/process/process_tracker.ts";
 import type { Following, Instance, KeptServer, Marker } from "../../storage/mod.ts";
 import type { Answer } from "../../streams.ts";
 
-export {
-  DOWN,
-  type Following,
-  type Instance,
-  type ReplicaConnection,
-  UNMARKED,
-} from "../../storage/mod.ts";
+export { DOWN, type Following, type Instance, UNMARKED } from "../../storage/mod.ts";
 
 /** Has another node of the database take a step of a comparison. */
 export type AskNode = (node: string, step: ComparisonStep) => Promise<Answer>;

@@ -6,10 +6,9 @@ import { PMXCFS_STEP, SERVE_STEP } from "./overrides.ts";
 import { SSH_STEP } from "./root_login.ts";
 import type { HostStep, HostStepName } from "./step.ts";
 
-export { withPveKeys } from "./node_keys.ts";
 export { hostObstacles, watchdogObstacle } from "./obstacles.ts";
-export type { HostStep, HostStepName, PveHost } from "./step.ts";
-export { mustBeKnownPve, type PveVersion, pveVersion } from "./version.ts";
+export type { HostStepName, PveHost } from "./step.ts";
+export { mustBeKnownPve, pveVersion } from "./version.ts";
 
 /** Each step must be done on all nodes before the next begins. They are undone in reverse. */
 export const HOST_STEPS: readonly HostStep[] = [

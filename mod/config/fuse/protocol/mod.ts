@@ -5,5 +5,4 @@
  */
 export { decodeRequest } from "./decode.ts";
 export { encodeNotice, encodeReply, fittingEntries } from "./encode.ts";
-export { type Agreement, type InitRequest, negotiate } from "./init.ts";
-export { TRANSFER_BYTES_MAX } from "./constants.ts";
+export { type Agreement, negotiate } from "./init.ts";
