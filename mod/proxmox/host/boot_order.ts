@@ -8,6 +8,7 @@ import { messageOf } from "../../base/problem/message_of.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { every } from "../../host/linux/system/periodic.ts";
 import { SIGNALS, SIGNALS_FOLDER } from "./paths.ts";
+import { existsInMemory } from "../../host/linux/fs/memory_paths.ts";
 
 const LOOK_MS = 1000;
 
@@ -21,31 +22,22 @@ export interface BootOrderParts {
 /** Follows the unit's signals until the returned function is called. */
 export function followBootOrder({ holdStarts, drain, say }: BootOrderParts): () => void {
   // pentad's unit creates the directory. A daemon that runs without it has nothing to wait for.
-  if (!exists(SIGNALS_FOLDER)) return () => {};
-  let isHeld = !exists(SIGNALS.ready);
+  if (!existsInMemory(SIGNALS_FOLDER)) return () => {};
+  let isHeld = !existsInMemory(SIGNALS.ready);
   if (isHeld) {
     holdStarts(true);
     say("resources start here once Proxmox VE's services have started (pve-ha-lrm.service)");
   }
   return every(LOOK_MS, () => {
-    if (isHeld && exists(SIGNALS.ready)) {
+    if (isHeld && existsInMemory(SIGNALS.ready)) {
       isHeld = false;
       holdStarts(false);
       say("Proxmox VE's services have started");
     }
-    if (!exists(SIGNALS.stop)) return;
+    if (!existsInMemory(SIGNALS.stop)) return;
     inMemory(SIGNALS.stop, (path) => Deno.renameSync(path, SIGNALS.stopping));
     drain().catch((error) => say(`the host is shutting down: ${messageOf(error)}`))
       .then(() => inMemory(SIGNALS.stopping, (path) => Deno.removeSync(path)))
       .catch(() => {});
   });
-}
-
-function exists(path: string): boolean {
-  try {
-    inMemory(path, Deno.lstatSync);
-    return true;
-  } catch {
-    return false;
-  }
 }

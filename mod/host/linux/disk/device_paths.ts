@@ -6,7 +6,7 @@
  */
 import type { DiskFailure } from "../../ports.ts";
 import { readableNames, readableValue } from "../fs/readable.ts";
-import { inMemory } from "../fs/lease_thread.ts";
+import { existsInMemory } from "../fs/memory_paths.ts";
 
 /** The device files of a disk. */
 export interface DevicePlace {
@@ -35,7 +35,7 @@ export function placeOf(path: string, rdev: number, sys = SYS): DevicePlace | Di
   const { major, minor } = split(rdev);
   if (major === SG_MAJOR) return placeOfGeneric(path, minor, sys);
   const folder = `${sys}/dev/block/${major}:${minor}`;
-  if (exists(`${folder}/partition`)) {
+  if (existsInMemory(`${folder}/partition`)) {
     return { failure: "unsupported", detail: `"${path}" is a partition; use the whole disk` };
   }
   if (/^mpath-/.test(readableValue(`${folder}/dm/uuid`) ?? "")) {
@@ -82,13 +82,4 @@ function placeOfGeneric(path: string, minor: number, sys: string): DevicePlace |
     return { failure: "unsupported", detail: `"${path}" is not a disk` };
   }
   return { kind: "scsi", data: `/dev/${name}`, paths: [path] };
-}
-
-function exists(path: string): boolean {
-  try {
-    inMemory(path, Deno.lstatSync);
-    return true;
-  } catch {
-    return false;
-  }
 }

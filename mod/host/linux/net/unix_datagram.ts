@@ -1,6 +1,6 @@
 /** Sends datagrams to a service on a local Unix socket: unix(7), SOCK_DGRAM. @module */
-import { inMemory } from "../fs/lease_thread.ts";
 import { within } from "../../waiting.ts";
+import { removeInMemory } from "../fs/memory_paths.ts";
 
 const CLOSE_MS = 1000;
 
@@ -59,23 +59,15 @@ export class Datagrams {
     await within(CLOSE_MS, this.#sent);
     if (this.#socket === null) return;
     this.#socket.close();
-    remove(this.#own);
+    removeInMemory(this.#own);
   }
 }
 
 function open(path: string): Deno.DatagramConn | null {
-  remove(path);
+  removeInMemory(path);
   try {
     return Deno.listenDatagram({ transport: "unixpacket", path });
   } catch {
     return null;
-  }
-}
-
-function remove(path: string): void {
-  try {
-    inMemory(path, Deno.removeSync);
-  } catch {
-    // There is no socket file to remove: it never existed, or its directory was removed.
   }
 }

@@ -18,6 +18,7 @@ import { describeStatus, startFault, startLook } from "./session.ts";
 import { startSession } from "./session.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
+import { removeInMemory } from "../fs/memory_paths.ts";
 
 /** Time between SIGTERM and SIGKILL for an operation that exceeds its timeout. */
 const TERM_MS: Millis = 1000;
@@ -185,7 +186,7 @@ function note(
 ): void {
   // The last line of a resource's log is quoted as the cause of its exit, so a hook keeps its own.
   if (role === "hook") return boundLog(log);
-  if (role === "look") remove(log);
+  if (role === "look") removeInMemory(log);
   if (output === "stdout" || (role === "look" && result.status === 0)) return;
   const how = result.failure?.why ?? `exited with ${result.status}`;
   const text = `-- ${command.slice(0, 2).join(" ")}: ${how}\n${result.output.slice(-LOGGED_MAX)}`;
@@ -212,13 +213,5 @@ function truncate(path: string): void {
     inMemory(path, Deno.truncateSync);
   } catch {
     // If the log cannot be truncated, it is already gone.
-  }
-}
-
-function remove(path: string): void {
-  try {
-    inMemory(path, Deno.removeSync);
-  } catch {
-    // If the file cannot be removed, it is already gone.
   }
 }

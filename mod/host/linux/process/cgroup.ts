@@ -12,6 +12,7 @@
 import { isResourceId, type ResourceId } from "../../../base/id.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { readableText } from "../fs/readable.ts";
+import { removeInMemory } from "../fs/memory_paths.ts";
 
 /**
  * Name of the directory that contains all of pentad's control groups, below the mount point of
@@ -123,10 +124,10 @@ export class ControlGroups {
    */
   remove(): void {
     for (const id of this.#ids()) {
-      for (const folder of tree(`${this.#folder}/${id}`).reverse()) removeFolder(folder);
+      for (const folder of tree(`${this.#folder}/${id}`).reverse()) removeInMemory(folder);
     }
     const token = parentOf(this.#folder);
-    for (const folder of [this.#folder, token, parentOf(token)]) removeFolder(folder);
+    for (const folder of [this.#folder, token, parentOf(token)]) removeInMemory(folder);
   }
 
   #ids(): ResourceId[] {
@@ -226,12 +227,4 @@ function parentOf(folder: string): string {
 
 function makeGroup(folder: string): void {
   inMemory(folder, () => Deno.mkdirSync(folder, { recursive: true }));
-}
-
-function removeFolder(folder: string): void {
-  try {
-    inMemory(folder, Deno.removeSync);
-  } catch {
-    // Ignore the error: the control group still contains a process, or is already gone.
-  }
 }
