@@ -104,14 +104,15 @@ export interface ServiceSituation {
   >;
 }
 
-/** Has a command only if that needs no choice, and takes nothing from another service. */
+/** Has a command to paste only if that needs no choice, and takes nothing from another service. */
 export function adviseWholeServer(
   { node, protectedAs, hasOtherResources, options }: ServiceSituation,
 ): string {
-  if (hasOtherResources) return `${PROTECT_WHOLE_SERVER}, in a cluster without other resources`;
+  const outline = "protect the whole server instead, with pentad protect server:NAME";
+  if (hasOtherResources) return `${outline} in a cluster without other resources`;
   // An address with one of these prefixes is routed, which that of a server cannot be.
   if (options.address === undefined || /\/(32|128)$/.test(options.address)) {
-    return `${PROTECT_WHOLE_SERVER}, with an unused address in the hosts' subnet`;
+    return `${outline} and an unused address in the hosts' subnet`;
   }
 
   // The volumes of the service outlast unprotect, so the server needs another name.

@@ -6,6 +6,7 @@ import {
   mergeRemedies,
   REPEAT_COMMAND,
 } from "../../base/requirements/course.ts";
+import { awaitsPort } from "../../base/requirements/ports.ts";
 import type { Cluster } from "../operation.ts";
 import { partsOfService } from "./group/members.ts";
 import type { Lack } from "./host_calls.ts";
@@ -14,6 +15,7 @@ import { isServer, type Plan } from "./plan.ts";
 
 /** The lines are stored with the operation, so the others are only counted. */
 const LINES_MAX = 40;
+const BLIND_SPOT = "it is unknown whether the service would work after a takeover";
 
 /** Returns the lines of a refusal for one host. */
 export function describeLacks(lacks: readonly Lack[], node: string): string[] {
@@ -26,7 +28,7 @@ export function describeLacks(lacks: readonly Lack[], node: string): string[] {
   return limitLines(lines, `${node}: and`);
 }
 
-/** Says what remains once the hosts have what they lack, and whether a whole server is less work. */
+/** Says what remains once the hosts have what they lack, and whether a whole server is the better way. */
 export function describeOutlook(
   { plan, needs }: { readonly plan: Plan; readonly needs: Needs },
   lacks: readonly Lack[],
@@ -46,9 +48,12 @@ export function describeOutlook(
   // A container cannot run the kernel's NFS server, nor Proxmox VE.
   const isPossible = !isServer(plan.request) && plan.recipe !== "nfs" &&
     !cluster.status.serves_proxmox;
-  return isPossible && callsForWholeServer(steps)
-    ? [...lines, recommendServer(plan, cluster)]
-    : lines;
+  if (!isPossible) return lines;
+  // A port that has yet to open is only a matter of time.
+  if (gaps.some((gap) => gap.kind === "doubt" && !awaitsPort(gap))) {
+    return [...lines, `${BLIND_SPOT}, so ${recommendServer(plan, cluster)}`];
+  }
+  return callsForWholeServer(steps) ? [...lines, recommendServer(plan, cluster)] : lines;
 }
 
 /** Returns the way to a whole server from a request that has changed nothing so far. */

@@ -79,7 +79,10 @@ export function* addChecksums(
 }
 
 /** Returns what would keep the service from being protected, whichever host takes over. */
-export function listGaps({ requirements = [] }: Needs, { request }: Plan): readonly Finding[] {
+export function listGaps(
+  { requirements = [] }: Needs,
+  { request }: Plan,
+): readonly (Requirement & Finding)[] {
   return requirements.filter((need) => need.kind === "unreplicated" || need.kind === "doubt")
     .filter(({ key }) => !isWaived(key, request));
 }

@@ -38,6 +38,15 @@ export const REMEDY_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "remedies: a doubt in the plan does not lead to the whole server",
+    file: "operations/protect/advice.ts",
+    find: 'gap.kind === "doubt" && ',
+    put: "false && ",
+    shape: "tests/operations/protect/protect_test.ts",
+    only: "a plan recommends the whole server",
+    seeds: 1,
+  },
+  {
     name: "remedies: a path with two dots is fetched",
     file: "base/requirements/fetchable.ts",
     find: "isPlain && ",

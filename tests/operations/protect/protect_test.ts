@@ -1,7 +1,8 @@
 /** What `protect` and `unprotect` refuse, plan and define, on hosts that are played. */
 import assert from "node:assert/strict";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
-import { judgeHostName } from "../../../mod/base/requirements/classify.ts";
+import { judgeHostName, reportGap } from "../../../mod/base/requirements/classify.ts";
+import type { Requirement } from "../../../mod/base/requirements/requirement.ts";
 import { openOperations, readOperation } from "../../../mod/operations/journal.ts";
 import { isOperationPath } from "../../../mod/base/tree_paths.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
@@ -251,6 +252,42 @@ Deno.test("a plan says that a takeover would not find the data, and names the wh
     result.plan.join("\n"),
     /start without that data\n.* run pentad protect server:main/,
   );
+});
+
+Deno.test("a plan recommends the whole server once for what the footprint cannot see", async () => {
+  const recommend = async (requirements: readonly Requirement[], options: object = {}) => {
+    using pair = new Pair();
+    withHosts(pair.node);
+    const ask = pair.node.askInspector;
+    pair.node.askInspector = async (question) => {
+      const answer = await ask(question);
+      return question.name === "survey" ? { ...Object(answer), requirements } : answer;
+    };
+    const { result } = await ended(pair, "/v1/protect", {
+      ...REQUEST,
+      ...options,
+      plan_only: true,
+    });
+    return result.plan.filter((line: string) => line.includes("whole server"));
+  };
+  const advice = "it is unknown whether the service would work after a takeover, so protect " +
+    "the whole server instead";
+  const hint = reportGap("/home", "it may use /home", "run pentad protect nginx --config /home");
+  const hidden = reportGap("observation", "nginx.service cannot be observed");
+
+  for (const doubts of [[hint], [hidden], [hint, hidden]]) {
+    assert.deepEqual(await recommend(doubts), [
+      `${advice}: on nodeA, run pentad protect server:main --address 192.0.2.10/24`,
+    ]);
+  }
+  assert.deepEqual(await recommend([hint], { address: undefined }), [
+    `${advice}, with pentad protect server:NAME and an unused address in the hosts' subnet`,
+  ]);
+
+  const known = { ...hint, kind: "unreplicated" } as Requirement;
+  const starting = reportGap("closed:tcp/80", "it has not opened its port", "wait for its start");
+  for (const others of [[], [known], [starting]]) assert.deepEqual(await recommend(others), []);
+  assert.deepEqual(await recommend([hint], { waive: ["/home"] }), []);
 });
 
 Deno.test("an empty directory on the standby is not kept, so it is in no later plan's way", async () => {
