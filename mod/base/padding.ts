@@ -9,9 +9,10 @@ import type { BootId } from "./id.ts";
 import type { Millis } from "./time.ts";
 import type { Timing } from "./timing.ts";
 import type { Vitals } from "./cluster/vitals.ts";
+import { TREE_FILES } from "./stored/tree_files.ts";
 
 /** Exists unless the setting is `auto`. */
-export const PADDING_FILE = "ha/padding";
+export const PADDING_FILE = TREE_FILES.padding.path;
 export const PADDING_OFF = "off\n";
 
 /** With `auto`, everything has padding except what `protect` has set up. */

@@ -4,34 +4,36 @@
  *
  * @module
  */
+import { findStem } from "./stored/stored_file.ts";
+import { TREE_FILES } from "./stored/tree_files.ts";
 
 /** The file that holds the user commands that the manager has not carried out yet. */
-export const COMMANDS_FILE = "ha/crm_commands";
+export const COMMANDS_FILE = TREE_FILES.commands.path;
 
 /** The definitions of all resources. */
-export const RESOURCES_FILE = "ha/resources.cfg";
+export const RESOURCES_FILE = TREE_FILES.resources.path;
 
 /** The definitions of all health checks. */
-export const CHECKS_FILE = "ha/checks.cfg";
+export const CHECKS_FILE = TREE_FILES.checks.path;
 
 /** The plans of the services that `pentad protect` has set up. */
-export const PROTECTED_FILE = "ha/protected.json";
+export const PROTECTED_FILE = TREE_FILES.protectedServices.path;
 /** Which runs of their timers and cron jobs have been claimed. */
-export const JOBS_FOLDER = "ha/jobs";
+export const JOBS_FOLDER = findStem(TREE_FILES.jobs);
 /** Which host gets each job that no longer follows a service. */
-export const RELEASED_JOBS_FILE = "ha/released-jobs";
+export const RELEASED_JOBS_FILE = TREE_FILES.releasedJobs.path;
 /** What `unprotect` has left for absent nodes to do. */
-export const DEFERRED_FILE = "priv/deferred-jobs";
+export const DEFERRED_FILE = TREE_FILES.deferredJobs.path;
 
 /** How the backups of services have gone. */
-export const BACKUPS_FOLDER = "ha/backups";
+export const BACKUPS_FOLDER = findStem(TREE_FILES.backups);
 /** Their repositories and settings, with passwords and keys. */
-export const BACKUP_SECRETS_FOLDER = "priv/backups";
+export const BACKUP_SECRETS_FOLDER = findStem(TREE_FILES.backupConfigs);
 
-export const DISKS_FOLDER = "ha/disks";
-export const SCHEDULED_FOLDER = "ha/copies";
-export const VOLUMES_FOLDER = "ha/volumes";
-export const DATABASES_FOLDER = "ha/databases";
+export const DISKS_FOLDER = findStem(TREE_FILES.disks);
+export const SCHEDULED_FOLDER = findStem(TREE_FILES.scheduledCopies);
+export const VOLUMES_FOLDER = findStem(TREE_FILES.volumes);
+export const DATABASES_FOLDER = findStem(TREE_FILES.databases);
 
 /**
  * The folders of the records that say which copies of some data are current, each with the command
@@ -75,8 +77,8 @@ export function touches(
 }
 
 /** The operations that daemons are carrying out, or have carried out. */
-export const OPERATIONS_FOLDER = "ha/operations";
-export const OPERATIONS_INDEX = `${OPERATIONS_FOLDER}/index`;
+export const OPERATIONS_FOLDER = findStem(TREE_FILES.operations);
+export const OPERATIONS_INDEX = TREE_FILES.operationsIndex.path;
 
 /** True for that folder and for everything in it. */
 export function isOperationPath(path: string): boolean {
@@ -84,10 +86,10 @@ export function isOperationPath(path: string): boolean {
 }
 
 /** Holds a cluster file, with its secrets, while its disks and databases are prepared. */
-export const PENDING_FILE = "priv/pending-cluster-file";
+export const PENDING_FILE = TREE_FILES.pendingClusterFile.path;
 
 /** How the web console is served, with its private key; it is on while this file exists. */
-export const CONSOLE_FILE = "priv/console.json";
+export const CONSOLE_FILE = TREE_FILES.console.path;
 /** The console's logins, with the hashes of their passwords. */
-export const CONSOLE_LOGINS_FILE = "priv/console-logins.json";
+export const CONSOLE_LOGINS_FILE = TREE_FILES.consoleLogins.path;
 export const CONSOLE_FILES: readonly string[] = [CONSOLE_FILE, CONSOLE_LOGINS_FILE];

@@ -1,5 +1,7 @@
 /** The Linux implementations of everything that a member needs from its host. @module */
 import type { Settings } from "../base/settings.ts";
+import { STATE_FILES } from "../base/stored/state_files.ts";
+import { findStem } from "../base/stored/stored_file.ts";
 import type { Ports, WatchdogPort } from "../host/ports.ts";
 import { linuxClock } from "../host/linux/system/clock.ts";
 import { linuxDatabase } from "../host/linux/database/port.ts";
@@ -55,7 +57,7 @@ export function linuxPorts(
     keeper.onConnect(() => [{ verb: "mount", daemon, target: settings.mount }]);
   }
   const process = new LinuxProcessPort(keeper);
-  const memory = `${settings.state}/witnesses`;
+  const memory = `${settings.state}/${findStem(STATE_FILES.witnessRevisions)}`;
   const processes = new DiskProcessPort({ selfCommand, memory });
   const places = new WitnessPlaces(processes, memory);
   // A member's database is always created before its identity file, so a missing database has been

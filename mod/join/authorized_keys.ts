@@ -5,10 +5,11 @@
  * @module
  */
 import { isNodeName } from "../base/id.ts";
+import { TREE_FILES } from "../base/stored/tree_files.ts";
 import { KEY_TYPES, type PublicKey, publicKey } from "./host_key.ts";
 
 /** The path of the cluster's authorized_keys file in the replicated configuration. */
-export const AUTHORIZED_KEYS = "priv/authorized_keys";
+export const AUTHORIZED_KEYS = TREE_FILES.authorizedKeys.path;
 /**
  * Restrictions on a node's SSH key: no port, agent or X11 forwarding. The key can still log in and
  * run programs, because `pentad deploy` and file transfers need that.

@@ -6,9 +6,10 @@
  * @module
  */
 import { sha256 } from "../base/codec/seal.ts";
+import { TREE_FILES } from "../base/stored/tree_files.ts";
 
 /** The cluster's known_hosts file in the replicated tree. */
-export const KNOWN_HOSTS = "priv/known_hosts";
+export const KNOWN_HOSTS = TREE_FILES.knownHosts.path;
 /**
  * Maximum size of a known_hosts file in bytes; the file for a 64-node cluster has about 200 lines.
  */

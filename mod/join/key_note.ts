@@ -13,12 +13,14 @@ import { decodeText, encodeText, fromHex, toHex } from "../base/codec/bytes.ts";
 import type { ClusterSpec } from "../base/cluster/cluster.ts";
 import { type KeyRing, keysOf } from "../base/cluster/key_ring.ts";
 import { deriveKey, KEY_BYTES, NONCE_BYTES, open, seal, TAG_BYTES } from "../base/codec/seal.ts";
+import { findStem } from "../base/stored/stored_file.ts";
+import { TREE_FILES } from "../base/stored/tree_files.ts";
 
 /**
  * The file that records the progress of a cluster key renewal. Only root can read it,
  * like everything below `priv`.
  */
-export const KEY_FILE = "priv/cluster-key";
+export const KEY_FILE = findStem(TREE_FILES.clusterKey);
 /**
  * Maximum size in bytes of the file that records a key renewal's progress; a longer file is
  * invalid.

@@ -1,28 +1,36 @@
-/** The table of format versions agrees with the modules that define them. */
+/** The format versions that a build reports, and which switches they allow. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { FORMATS, readFormats, upgradeFault } from "../../mod/base/text/formats.ts";
+import { TREE_FILES } from "../../mod/base/stored/tree_files.ts";
+import { STORED_FILES } from "../../mod/base/stored/table.ts";
+import { FORMATS, listFormats, readFormats, upgradeFault } from "../../mod/base/text/formats.ts";
 import { PEER_VERSION } from "../../mod/config/transport/channel.ts";
-import { FORM } from "../../mod/host/linux/database/schema.ts";
 import { JOIN_VERSION } from "../../mod/join/mod.ts";
-import { LAYOUT_VERSION } from "../../mod/storage/layout/block.ts";
 
-Deno.test("FORMATS matches the protocol and storage versions in use", () => {
+Deno.test("FORMATS matches the protocol versions in use", () => {
   assert.equal(FORMATS.peer, PEER_VERSION);
   assert.equal(FORMATS.join, JOIN_VERSION);
-  assert.equal(FORMATS.disk, LAYOUT_VERSION);
-  assert.equal(FORMATS.database, FORM);
 });
 
 Deno.test("upgradeFault() refuses older formats, and newer ones except database and identity", () => {
   assert.equal(upgradeFault(FORMATS, FORMATS), null);
-  for (const name of Object.keys(FORMATS) as (keyof typeof FORMATS)[]) {
-    const older = { ...FORMATS, [name]: FORMATS[name] - 1 };
-    const newer = { ...FORMATS, [name]: FORMATS[name] + 1 };
+  for (const [name, version] of Object.entries(FORMATS)) {
+    const older = { ...FORMATS, [name]: version - 1 };
+    const newer = { ...FORMATS, [name]: version + 1 };
     assert.match(upgradeFault(FORMATS, older) ?? "", new RegExp(name));
     const own = name === "database" || name === "identity";
     assert.equal(upgradeFault(FORMATS, newer) === null, own);
   }
+});
+
+Deno.test("a higher version of any stored file allows the upgrade, and refuses the way back", () => {
+  const all = Object.values(STORED_FILES).flat();
+  const raised = { ...TREE_FILES.requirements, version: 2 };
+  const next = listFormats([...all, raised]);
+
+  assert.equal(upgradeFault(FORMATS, next), null);
+  assert.match(upgradeFault(next, FORMATS) ?? "", /"ha\/requirements\/\*" only up to format 1/);
+  assert.deepEqual(listFormats([...all, { ...raised, isBackwardCompatible: true }]), FORMATS);
 });
 
 Deno.test("readFormats() accepts only complete tables", () => {

@@ -11,6 +11,8 @@ import { openapi } from "../../mod/api/openapi.ts";
 import { EXIT, PROBLEMS } from "../../mod/base/problem/problem.ts";
 import { REASONS } from "../../mod/base/reason.ts";
 import { settingsSchema } from "../../mod/base/settings_schema.ts";
+import { findStem } from "../../mod/base/stored/stored_file.ts";
+import { STORED_FILES } from "../../mod/base/stored/table.ts";
 import { Cli } from "../../mod/cli/cli.ts";
 import { realIo } from "../../mod/cli/io.ts";
 import { buildProgram } from "../../mod/cli/program.ts";
@@ -27,9 +29,6 @@ export interface Surface {
 
 /** More arguments than any command accepts, except for those that accept any number. */
 const MANY = 4;
-const MOD = new URL("../../mod/", import.meta.url).pathname;
-/** A constant that is a path below /etc/pve. */
-const TREE_PATH = /^export const \w+(?:: string)? = "((?:ha|priv)\/[^"]+|[a-z]+\.cfg)";/gm;
 
 interface Schema {
   readonly properties?: Readonly<Record<string, Schema>>;
@@ -69,7 +68,10 @@ export async function surfaceOf(): Promise<Surface> {
         `${code} exit ${exit} status ${status}`
       ).sort(),
       reasons: Object.keys(REASONS).sort(),
-      files: sorted([...SPECIALS.map(({ name, kind }) => `${name} ${kind}`), ...pathsBelow(MOD)]),
+      files: sorted([
+        ...SPECIALS.map(({ name, kind }) => `${name} ${kind}`),
+        ...STORED_FILES.tree.map(findStem),
+      ]),
     },
     needs: sorted([...routes.needs, ...neededBy(settings).map((field) => `settings ${field}`)]),
   };
@@ -194,14 +196,6 @@ function neededBy(schema: Schema, place = ""): string[] {
 
 function partsOf({ anyOf = [], oneOf = [], allOf = [] }: Schema): readonly Schema[] {
   return [...anyOf, ...oneOf, ...allOf];
-}
-
-function pathsBelow(folder: string): string[] {
-  return [...Deno.readDirSync(folder)].flatMap(({ name, isDirectory }) => {
-    if (isDirectory) return pathsBelow(`${folder}${name}/`);
-    const text = name.endsWith(".ts") ? Deno.readTextFileSync(`${folder}${name}`) : "";
-    return [...text.matchAll(TREE_PATH)].map(([, path]) => path ?? "");
-  });
 }
 
 if (import.meta.main) console.log(JSON.stringify(await surfaceOf(), null, 1));

@@ -1,6 +1,6 @@
-/** The records that this version writes are read by the last release, whose parsers run here. */
+/** The records that this version writes are read by the releases, whose parsers run here. */
 import assert from "node:assert/strict";
-import { FIFTH_RELEASE } from "../../mod/base/build/build.ts";
+import { buildName, FIFTH_RELEASE, RELEASES } from "../../mod/base/build/build.ts";
 import { parseDisk, printDisk } from "../../mod/base/cluster/replicated_disk.ts";
 import { findSectorBytes } from "../../mod/base/replication/storage_traits.ts";
 import { withCopyAt } from "../../mod/operations/disks/move.ts";
@@ -8,28 +8,27 @@ import { newDisk } from "../../mod/operations/disks/new_disk.ts";
 import { withLoss } from "../../mod/operations/disks/use.ts";
 import { afterRestore, recordsIn, withoutNodes } from "../../mod/operations/records.ts";
 import { ran } from "../../scripts/lab/shell.ts";
+import { findStoredFile } from "../base/stored/declared.ts";
 import { isSkipped } from "../support/skip.ts";
 import { COPY, DISK, printed, SAMPLES, treeOf } from "./samples.ts";
 
 const ROOT = new URL("../..", import.meta.url).pathname;
 const RELEASE = "1da4955c";
-/** For each folder of records, the release's module and the noun in its functions' names. */
-const MODULES: Readonly<Record<string, readonly [string, string]>> = {
-  "ha/disks": ["replicated_disk.ts", "Disk"],
-  "ha/copies": ["scheduled_copy.ts", "Scheduled"],
-  "ha/databases": ["replicated_database.ts", "Database"],
-};
 
 const { code } = await ran(["git", "-C", ROOT, "cat-file", "-e", RELEASE]);
 const missing = code === 0 ? null : `the repository lacks the commit ${RELEASE}`;
 
-Deno.test("the release parses every record, and keeps what a scheduled copy has gained", {
-  ignore: isSkipped("records in the released parsers", missing),
-}, async () => {
+// The first release has no records.
+for (const release of RELEASES.slice(1)) {
+  const name = `${buildName(release)} parses every record, and keeps a scheduled copy's new fields`;
+  Deno.test(name, { ignore: isSkipped(name, missing) }, () => parseRecordsIn(release.build));
+}
+
+async function parseRecordsIn(commit: string): Promise<void> {
   const folder = await Deno.makeTempDir({ prefix: "pentad-released-" });
   try {
     const script = 'git -C "$1" archive "$2" mod/base | tar -x -C "$3"';
-    assert.equal((await ran(["sh", "-c", script, "sh", ROOT, RELEASE, folder])).code, 0);
+    assert.equal((await ran(["sh", "-c", script, "sh", ROOT, commit, folder])).code, 0);
     const copy = {
       ...COPY,
       proof: { term: 1, identity: "uuid", hasContent: true },
@@ -56,16 +55,16 @@ Deno.test("the release parses every record, and keeps what a scheduled copy has 
       ...withoutNodes(tree, (node) => node === "nodeB", 9),
     ];
     for (const { path, bytes } of files) {
-      const [file, noun] = MODULES[path.slice(0, path.lastIndexOf("/"))] ?? [];
-      const released = await import(`file://${folder}/mod/base/cluster/${file}`);
-      const record = released[`parse${noun}`](bytes);
+      const [module, parse = ""] = findStoredFile("tree", path)?.reader?.split("#") ?? [];
+      const released = await import(`file://${folder}/mod/${module}`);
+      const record = released[parse](bytes);
       assert.notEqual(record, null, new TextDecoder().decode(bytes));
-      if (noun === "Scheduled") assert.deepEqual(released.printScheduled(record), bytes);
+      if (parse === "parseScheduled") assert.deepEqual(released.printScheduled(record), bytes);
     }
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
-});
+}
 
 Deno.test("version 0.4.0 reads a disk with a sector size, and keeps enough to find it again", {
   ignore: isSkipped("a disk's record in version 0.4.0", missing),

@@ -8,6 +8,7 @@ import * as z from "zod";
 import { decodeText, encodeText, toHex } from "../../base/codec/bytes.ts";
 import { sha256 } from "../../base/codec/seal.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { NotificationFault, Overview } from "../../node/view.ts";
 import type { RunningNode } from "../node/running_node.ts";
 import { writeWhole } from "../../operations/write_whole.ts";
@@ -18,7 +19,7 @@ import {
 } from "../../operations/files/notification_targets.ts";
 
 /** Why the last delivery to a target failed, keyed by {@link digestOf} the target. */
-export const FAILURES_FILE = "priv/notification_failures";
+export const FAILURES_FILE = TREE_FILES.notificationFailures.path;
 const FILES = [{ path: NOTIFICATIONS_FILE }, { path: FAILURES_FILE }];
 
 /** Identifies a target's definition: a failure says nothing about a target that was corrected. */

@@ -11,6 +11,7 @@
 import { decodeText, encodeText, toHex } from "../../base/codec/bytes.ts";
 import { sha256 } from "../../base/codec/seal.ts";
 import { DRILL_FILE, isUnderWay, parseDrill } from "../../base/cluster/drill.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import {
   doubtsOfProtection,
   explainWarnings,
@@ -45,7 +46,7 @@ import {
 } from "../../operations/files/notification_targets.ts";
 
 /** The file that records which notifications each recipient has been sent. */
-export const TOLD_FILE = "ha/notified";
+export const TOLD_FILE = TREE_FILES.notified.path;
 const LOOK_MS = 5000;
 /** Delay before a failed notification is retried; it doubles up to {@link AGAIN_MAX_MS}. */
 const AGAIN_MS = 60_000;

@@ -3,6 +3,7 @@ import * as z from "zod/mini";
 import { parseJson } from "../codec/json.ts";
 import { BACKUP_SECRETS_FOLDER } from "../tree_paths.ts";
 import type { RepositoryAccess } from "./repository.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
 export const DAY_S = 86_400;
 export const INTERVAL_S = { min: 10, max: 90 * DAY_S } as const;
@@ -10,7 +11,7 @@ export const KEPT_MAX = 1000;
 export const TIME_OF_DAY = /^([01]\d|2[0-3]):[0-5]\d$/;
 
 /** Holds {@link BackupKeys}. No service has a name with a dot. */
-export const KEYS_FILE = `${BACKUP_SECRETS_FOLDER}/cluster.keys`;
+export const KEYS_FILE = TREE_FILES.backupKeys.path;
 
 const INTERVAL = z.int().check(z.gte(INTERVAL_S.min), z.lte(INTERVAL_S.max));
 const KEPT = z.int().check(z.gte(0), z.lte(KEPT_MAX));

@@ -7,8 +7,9 @@
 import { decodeText, encodeText } from "../codec/bytes.ts";
 import { isNodeName, isResourceId } from "../id.ts";
 import { isObject, parseJson } from "../codec/json.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
-export const BOOT_TESTS_FILE = "ha/boot_tests";
+export const BOOT_TESTS_FILE = TREE_FILES.bootTests.path;
 
 /** How a test ended. `skipped`: the test was inconclusive. */
 const RESULTS = ["worked", "failed", "skipped"] as const;

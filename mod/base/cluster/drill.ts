@@ -7,8 +7,9 @@
  */
 import { decodeText, encodeText } from "../codec/bytes.ts";
 import { isNodeName } from "../id.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
-export const DRILL_FILE = "ha/drill";
+export const DRILL_FILE = TREE_FILES.drill.path;
 
 /** What happens to a node in a drill. */
 export const DRILL_KINDS = ["kill", "cut", "hang"] as const;

@@ -6,6 +6,7 @@
  */
 import { isNodeName, type NodeId, type RequestId } from "../id.ts";
 import { type ClusterSpec, witnessVotes } from "./cluster.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
 /** An administrator's request to let one node continue alone. */
 export interface ForceOptions {
@@ -45,7 +46,7 @@ export interface ForceReport {
 }
 
 /** Names a node that was removed by force, and the ID of the witness that has not recorded that. */
-export const ELECTABLE_FILE = "ha/still_electable";
+export const ELECTABLE_FILE = TREE_FILES.electable.path;
 
 /**
  * Returns the node in that file. Once its witness votes in this cluster again, the leader replaces

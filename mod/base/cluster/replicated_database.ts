@@ -22,6 +22,8 @@ import {
 } from "./database_lineage.ts";
 import { isBetween } from "./replicated_disk.ts";
 import { parseJson } from "../codec/json.ts";
+import { locateFile } from "../stored/stored_file.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
 export { DATABASES_FOLDER };
 
@@ -79,7 +81,7 @@ export function databasePath(name: string): string {
 
 /** Returns the file that holds the configuration which the nodes of a database share. */
 export function sharedConfigPath(name: string): string {
-  return `priv/database-${name}.json`;
+  return locateFile(TREE_FILES.databaseConfig, name);
 }
 
 /** Returns the resource ID of a database. */

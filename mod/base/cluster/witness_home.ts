@@ -5,9 +5,10 @@
  *
  * @module
  */
+import { TREE_FILES } from "../stored/tree_files.ts";
 
 /** The file below `/etc/pve` that stores the witness's location and credentials. */
-export const WITNESS_FILE = "priv/witness.json";
+export const WITNESS_FILE = TREE_FILES.witness.path;
 
 /** A witness server (`pentad witness serve`) on another host. */
 export interface ServerHome {
@@ -61,7 +62,7 @@ export function homeName(home: WitnessHome): string {
   }
 }
 
-const FORMAT = "pentad.witness-home/1";
+const FORMAT = `pentad.witness-home/${TREE_FILES.witness.version}`;
 /** Maximum length of {@link WITNESS_FILE} in characters. */
 const TEXT_MAX = 8192;
 const HEX_ID = /^[0-9a-f]{32}$/;

@@ -1,8 +1,9 @@
 /** Proxmox VE's `storage.cfg`. @module */
 import type { PoolKind } from "../cluster/disk_place.ts";
 import { STORAGE_TYPE } from "../volumes/volume.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
-export const STORAGES_FILE = "storage.cfg";
+export const STORAGES_FILE = TREE_FILES.storages.path;
 export const PLUGIN_FILE = "/usr/share/perl5/PVE/Storage/Custom/PentadPlugin.pm";
 export const THIN_POOL = /^\w[\w.+-]{0,126}(\/\w[\w.+-]{0,126}){0,8}$/;
 /** Proxmox VE's own type of storage for each kind of pool. */

@@ -1,13 +1,13 @@
 /** Names the parts of a copy that a host keeps for a trial, or for its administrator to look at. Pure. @module */
 import * as z from "zod/mini";
 import { parseJson } from "../codec/json.ts";
-import { SNAPSHOTS_FOLDER } from "../snapshots/summary.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
 /** Each copy is mounted at its name in this directory, on whose file system it takes its room. */
 export const COPIES_FOLDER = "/var/lib/pentad-copies";
 
 /** Each host lists the copies that it keeps in this file of the tree. No service has a dot in its name. */
-export const RESTORED_COPIES_FILE = `${SNAPSHOTS_FOLDER}/restored.copies`;
+export const RESTORED_COPIES_FILE = TREE_FILES.restoredCopies.path;
 
 const RESTORED_COPIES = z.array(z.object({ name: z.string(), node: z.string(), bytes: z.int() }));
 

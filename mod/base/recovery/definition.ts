@@ -14,8 +14,9 @@ import { INNER_INTERFACE } from "../server/boot.ts";
 import { SOURCE_TRAITS } from "../server/source/traits.ts";
 import { UNIT_NAME } from "../server/source/workload.ts";
 import { INTERVAL_S, KEPT_MAX } from "../snapshots/policy.ts";
+import { OTHER_FILES } from "../stored/other_files.ts";
 
-export const DEFINITION_FORMAT = 1;
+export const DEFINITION_FORMAT = OTHER_FILES.backupDefinition.version;
 export const DEFINITION_BYTES_MAX = 512 * 1024;
 /** The name of a property, a package or an account. No program takes it for an option. */
 export const PLAIN_WORD = /^\w[\w+.:@-]{0,127}$/;

@@ -11,9 +11,11 @@ import { parseIp } from "../ip.ts";
 import { isWithin } from "./places.ts";
 import { PROTECT_WHOLE_SERVER } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
+import { findStem } from "../stored/stored_file.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
-export const REQUIREMENTS_FOLDER = "ha/requirements";
-const VERSION = 1;
+export const REQUIREMENTS_FOLDER = findStem(TREE_FILES.requirements);
+const VERSION = TREE_FILES.requirements.version;
 /** Of the finding that a failed test move leaves for its node. */
 export const PROOF_KEY = "proof";
 /** Of the finding about a node on which the service has failed, and has never answered. */

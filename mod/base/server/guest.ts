@@ -5,6 +5,8 @@
  * @module
  */
 import type { ServerBoot } from "./boot.ts";
+import { findStem } from "../stored/stored_file.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
 const WAY_BACK_FILES = [
   "plan",
@@ -19,7 +21,7 @@ const WAY_BACK_FILES = [
 export type WayBackFile = typeof WAY_BACK_FILES[number];
 
 /** The path in the tree of each of those files begins with this. */
-export const WAY_BACK_PREFIX = "priv/pentad-server-";
+export const WAY_BACK_PREFIX = findStem(TREE_FILES.wayBack);
 
 /** Completes the refusal of a source. */
 export const IS_HYPERVISOR =

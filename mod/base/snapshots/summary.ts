@@ -6,8 +6,10 @@
  */
 import { isObject, parseJson } from "../codec/json.ts";
 import type { PoolState } from "./catalog.ts";
+import { findStem } from "../stored/stored_file.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
-export const SNAPSHOTS_FOLDER = "ha/snapshots";
+export const SNAPSHOTS_FOLDER = findStem(TREE_FILES.snapshots);
 /** JavaScript cannot print a later time. */
 const TIME_MAX = 8.64e15;
 

@@ -1,57 +1,64 @@
 /**
  * The versions of all formats that this program writes. Wire formats must have the same version on
  * all nodes. A format on disk is upgraded when it is opened, and an older program then refuses it
- * with a message that names the format. `tests/base/formats_test.ts` compares this table with the
- * modules that define the numbers.
+ * with a message that names the format. The versions of those come from the table of stored files.
  *
  * @module
  */
+import type { StoredFile } from "../stored/stored_file.ts";
+import { STORED_FILES } from "../stored/table.ts";
 
-/** The version of each format. */
-export interface Formats {
-  /** Format version of heartbeat packets. */
-  readonly beat: number;
-  /** Version of the protocol that nodes use to replicate the configuration. */
-  readonly peer: number;
-  /** Format version of the messages exchanged when a node joins. */
-  readonly join: number;
-  /** Format version of the blocks on a shared disk. */
-  readonly disk: number;
-  /** Format version of a node's config database. */
-  readonly database: number;
-  /** Format version of a node's stored identity. */
-  readonly identity: number;
+/**
+ * The versions of heartbeat packets, of the protocol that replicates the configuration, and of the
+ * messages of a join. `tests/base/formats_test.ts` compares them with the modules that define them.
+ */
+const WIRE_FORMATS = { beat: 1, peer: 4, join: 1 };
+const ALL_FILES = Object.values(STORED_FILES).flat();
+
+/** The formats whose versions every release reports. */
+type ReportedName = keyof typeof WIRE_FORMATS | NonNullable<StoredFile["reportedAs"]>;
+
+/** The version of each format. A stored file that is not listed has version 1. */
+export type Formats = Readonly<Record<ReportedName, number> & Record<string, number>>;
+
+export const FORMATS: Formats = listFormats(ALL_FILES);
+
+const REPORTED = [
+  ...Object.keys(WIRE_FORMATS),
+  ...ALL_FILES.flatMap(({ reportedAs }) => reportedAs ?? []),
+];
+/** Formats that nodes exchange or share. */
+const SHARED = [
+  ...Object.keys(WIRE_FORMATS),
+  ...ALL_FILES.filter(({ isShared }) => isShared).map(nameFormat),
+];
+
+/** Returns the formats that a build with these files reports. */
+export function listFormats(files: readonly StoredFile[]): Formats {
+  const listed = files.filter(({ reportedAs, version = 1, isBackwardCompatible }) =>
+    reportedAs !== undefined || (version > 1 && !isBackwardCompatible)
+  );
+  const versions = listed.map((file) => [nameFormat(file), file.version ?? 1]);
+  return { ...WIRE_FORMATS, ...Object.fromEntries(versions) };
 }
 
-export const FORMATS: Formats = {
-  beat: 1,
-  peer: 4,
-  join: 1,
-  disk: 1,
-  database: 5,
-  identity: 1,
-};
-
-/** Formats that nodes exchange or share. */
-const SHARED: readonly (keyof Formats)[] = ["beat", "peer", "join", "disk"];
-/** Formats of files that are local to a node. */
-const OWN: readonly (keyof Formats)[] = ["database", "identity"];
+function nameFormat({ reportedAs, path }: StoredFile): string {
+  return reportedAs ?? path;
+}
 
 /**
  * Explains why a cluster member that uses the formats `now` cannot switch to a pentad version that
  * uses the formats `next`; null if it can.
  */
 export function upgradeFault(now: Formats, next: Formats): string | null {
-  for (const name of SHARED) {
-    if (now[name] !== next[name]) {
-      return `that version uses format ${next[name]} of "${name}", but the cluster uses ` +
-        `${now[name]}`;
+  for (const name of new Set([...SHARED, ...Object.keys(now)])) {
+    const [used, supported] = [now[name] ?? 1, next[name] ?? 1];
+    if (SHARED.includes(name) && used !== supported) {
+      return `that version uses format ${supported} of "${name}", but the cluster uses ${used}`;
     }
-  }
-  for (const name of OWN) {
-    if (next[name] < now[name]) {
-      return `that version supports "${name}" only up to format ${next[name]}, but this node ` +
-        `uses format ${now[name]}`;
+    if (supported < used) {
+      return `that version supports "${name}" only up to format ${supported}, but this node ` +
+        `uses format ${used}`;
     }
   }
   return null;
@@ -66,6 +73,6 @@ export function readFormats(value: unknown): Formats | null {
     string,
     unknown
   >;
-  const whole = [...SHARED, ...OWN].every((name) => Number.isSafeInteger(fields[name]));
+  const whole = REPORTED.every((name) => Number.isSafeInteger(fields[name]));
   return whole ? fields as unknown as Formats : null;
 }

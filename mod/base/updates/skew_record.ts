@@ -6,8 +6,10 @@
  * @module
  */
 import { decodeText } from "../codec/bytes.ts";
+import { findStem } from "../stored/stored_file.ts";
+import { TREE_FILES } from "../stored/tree_files.ts";
 
-export const SKEW_FOLDER = "ha/updates";
+export const SKEW_FOLDER = findStem(TREE_FILES.updates);
 
 export interface SkewRecord {
   /** The node on which new code has met the data. */

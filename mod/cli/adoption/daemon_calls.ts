@@ -9,6 +9,7 @@ import type { Cli } from "../cli.ts";
 import { configAddress } from "../client/client.ts";
 import { isProblem } from "../client/config_change.ts";
 import { readLines } from "../../base/text/lines.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { runOperation } from "../client/operation.ts";
 import { untilDone, untilMode } from "../client/outcome.ts";
 import { removeLearner } from "../join/unfinished_join.ts";
@@ -19,7 +20,7 @@ const SETTLE_MS = 180_000;
 /** Each order is an entry in the history, and in every guest's log. */
 const REPEAT_MS = 3000;
 /** An export withholds this file, which Proxmox VE uses too. */
-const NOTIFICATIONS = "priv/notifications.cfg";
+const NOTIFICATIONS = TREE_FILES.notifications.path;
 /** Number of files that are written at once, so that they share the disks' flushes. */
 const BATCH = 16;
 const REASON = "adopted from Proxmox VE";

@@ -256,8 +256,7 @@ function ofFile(here: Installed, next: NextProgram): Finding[] {
       ill("fail", "features", `it lacks ${what}`, `stay on this version, or first: ${remedy}`)
     ),
   ];
-  const grows = next.formats.database > here.formats.database ||
-    next.formats.identity > here.formats.identity;
+  const grows = upgradeFault(next.formats, here.formats) !== null;
   if (fault === null && grows) {
     const what = "it stores data in a format that the installed version cannot read";
     found.push(ill(

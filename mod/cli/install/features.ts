@@ -5,11 +5,11 @@
  *
  * A feature belongs here if an older daemon would fail to start, stop protecting something, or
  * decide wrongly without it. Tuning that it merely ignores does not. A name never changes.
+ * A feature that has a file of its own is declared with that file, in the table of stored files.
  *
  * @module
  */
 import { type Release, RELEASES, SECOND_RELEASE } from "../../base/build/build.ts";
-import { HEALTH_PORT_FILE } from "../../base/health_url.ts";
 import { DATABASES_FOLDER } from "../../base/cluster/replicated_database.ts";
 import { DISKS_FOLDER } from "../../base/cluster/replicated_disk.ts";
 import { SCHEDULED_FOLDER } from "../../base/cluster/scheduled_copy.ts";
@@ -20,15 +20,15 @@ import { parseJsonPlaces } from "../../base/text/json_places.ts";
 import { readProtectedRecord } from "../../base/requirements/protected_record.ts";
 import { RESTORED_SERVER } from "../../base/recovery/verbs.ts";
 import { CREATED_SERVER } from "../../base/server/create/verbs.ts";
+import { type FeatureWording, findStem, type StoredFile } from "../../base/stored/stored_file.ts";
+import { findFirstRelease, STORED_FILES } from "../../base/stored/table.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import {
-  CHECKS_FILE,
-  JOBS_FOLDER,
   OPERATIONS_INDEX,
   PROTECTED_FILE,
   RESOURCES_FILE,
   VOLUMES_FOLDER,
 } from "../../base/tree_paths.ts";
-import { SKEW_FOLDER } from "../../base/updates/skew_record.ts";
 import { kindNamed, KINDS, type ResourceKind } from "../../ha/kinds.ts";
 
 /** A section of a file such as `ha/resources.cfg`. */
@@ -59,14 +59,9 @@ export interface ClusterFacts {
 }
 
 /** Something that not every build can do. */
-export interface Feature {
-  readonly name: string;
-  /** Its name in messages. */
-  readonly what: string;
-  /** How to stop using it. */
-  readonly remedy: string;
+export interface Feature extends FeatureWording {
   /** The first release that has it; needed only for the releases that report no features. */
-  readonly since?: Release;
+  readonly since?: Release | undefined;
   /** Names what uses the feature; empty if nothing does. */
   uses(cluster: ClusterFacts): Promise<readonly string[]> | readonly string[];
 }
@@ -77,40 +72,13 @@ const FILESYSTEM_AGENT = "/usr/lib/ocf/resource.d/heartbeat/Filesystem";
 const LATER_SETTINGS = ["readers", "softdog", "api.read_token", "api.certificate", "api.key"];
 
 export const FEATURES: readonly Feature[] = [
-  {
-    name: "witness",
-    what: "a witness in a directory, in a bucket or on a server",
-    remedy: "pentad storage witness remove",
-    since: SECOND_RELEASE,
-    uses: async (cluster) => await cluster.text(WITNESS_FILE) === "" ? [] : [WITNESS_FILE],
-  },
+  ...STORED_FILES.tree.flatMap((file) => file.feature ? [featureOfFile(file, file.feature)] : []),
   {
     name: "witness-server",
     what: "the witness server",
     remedy: "give its clusters another witness, then pentad uninstall",
     since: SECOND_RELEASE,
     uses: ({ isWitnessServer }) => isWitnessServer ? ["this host"] : [],
-  },
-  {
-    name: "replicated-disks",
-    what: "replicated disks",
-    remedy: "pentad disk remove",
-    since: SECOND_RELEASE,
-    uses: (cluster) => cluster.names(DISKS_FOLDER),
-  },
-  {
-    name: "scheduled-copies",
-    what: "scheduled copies",
-    remedy: "pentad disk remove",
-    since: SECOND_RELEASE,
-    uses: (cluster) => cluster.names(SCHEDULED_FOLDER),
-  },
-  {
-    name: "databases",
-    what: "replicated databases",
-    remedy: "pentad database remove",
-    since: SECOND_RELEASE,
-    uses: (cluster) => cluster.names(DATABASES_FOLDER),
   },
   {
     name: "containers",
@@ -146,29 +114,15 @@ export const FEATURES: readonly Feature[] = [
     remedy: "list the allowed nodes instead",
     since: SECOND_RELEASE,
     uses: sectionsIn(
-      "ha/rules.cfg",
+      TREE_FILES.rules.path,
       (rule) => rule.type === "node-affinity" && wordOf(rule, "affinity") === "negative",
     ),
-  },
-  {
-    name: "fence-devices",
-    what: "fence devices",
-    remedy: "pentad node fence-device remove",
-    since: SECOND_RELEASE,
-    uses: sectionsIn("priv/fence-devices.cfg", () => true),
-  },
-  {
-    name: "notifications",
-    what: "notifications",
-    remedy: "pentad notify remove",
-    since: SECOND_RELEASE,
-    uses: sectionsIn("priv/notifications.cfg", () => true),
   },
   {
     name: "notification-formats",
     what: "webhooks with a format",
     remedy: "pentad notify remove",
-    uses: sectionsIn("priv/notifications.cfg", ({ properties }) => properties.has("format")),
+    uses: sectionsIn(TREE_FILES.notifications.path, ({ properties }) => properties.has("format")),
   },
   {
     name: "quiet-profile",
@@ -252,12 +206,6 @@ export const FEATURES: readonly Feature[] = [
     uses: (cluster) => recordsIn(cluster, DATABASES_FOLDER, (record) => "addresses" in record),
   },
   {
-    name: "health-checks",
-    what: "health checks",
-    remedy: "pentad ha check remove",
-    uses: sectionsIn(CHECKS_FILE, () => true),
-  },
-  {
     // An older daemon would leave them half done, perhaps with HA disarmed.
     name: "operations",
     what: "operations that are still open",
@@ -278,12 +226,6 @@ export const FEATURES: readonly Feature[] = [
     ),
   },
   {
-    name: "health-url",
-    what: "health URLs for load balancers",
-    remedy: "pentad ha health-url off",
-    uses: async (cluster) => await cluster.text(HEALTH_PORT_FILE) === "" ? [] : [HEALTH_PORT_FILE],
-  },
-  {
     name: "address-providers",
     what: "addresses that a provider routes",
     remedy: 'pentad ha set RESOURCE --provider ""',
@@ -300,12 +242,6 @@ export const FEATURES: readonly Feature[] = [
     what: "compose projects that pentad protect has set up",
     remedy: "pentad unprotect NAME",
     uses: sectionsIn(RESOURCES_FILE, ({ properties }) => properties.has("store")),
-  },
-  {
-    name: "jobs",
-    what: "jobs that follow a service",
-    remedy: "pentad job remove NAME",
-    uses: (cluster) => cluster.names(JOBS_FOLDER),
   },
   {
     // An older daemon would start the old copy of a database, and kill the administrator's server.
@@ -326,24 +262,17 @@ export const FEATURES: readonly Feature[] = [
     ],
   },
   {
-    // An older manager would start old code on data that new code may have converted.
-    name: "unfinished-updates",
-    what: "services whose update is not complete",
-    remedy: "pentad update",
-    uses: (cluster) => cluster.names(SKEW_FOLDER),
-  },
-  {
     name: "followers",
     what: "rules with follows",
     remedy: "pentad ha rules remove",
-    uses: sectionsIn("ha/rules.cfg", ({ properties }) => properties.has("follows")),
+    uses: sectionsIn(TREE_FILES.rules.path, ({ properties }) => properties.has("follows")),
   },
   {
     name: "dependence",
     what: "rules with needs or escalate",
     remedy: "pentad ha rules set RULE --needs 0 --escalate 0",
     uses: sectionsIn(
-      "ha/rules.cfg",
+      TREE_FILES.rules.path,
       ({ properties }) => properties.has("needs") || properties.has("escalate"),
     ),
   },
@@ -353,12 +282,6 @@ export const FEATURES: readonly Feature[] = [
     what: "serving Proxmox VE in place of pmxcfs",
     remedy: "pentad adopt /etc/pve --revert",
     uses: ({ settings }) => hasSetting(settings, "proxmox") ? ["this host"] : [],
-  },
-  {
-    name: "volumes",
-    what: "volumes on a Proxmox VE storage of the type pentad",
-    remedy: "pentad unprotect vm:ID",
-    uses: (cluster) => cluster.names(VOLUMES_FOLDER),
   },
   {
     name: "volume-labels",
@@ -418,6 +341,20 @@ export const FEATURES: readonly Feature[] = [
   },
   ...KINDS.filter(({ feature }) => feature === undefined).map(featureOfKind),
 ];
+
+/** The users of such a feature are the files in its folder, the sections of its file, or the file. */
+function featureOfFile(file: StoredFile, wording: FeatureWording): Feature {
+  const { path } = file;
+  return {
+    ...wording,
+    since: findFirstRelease(file),
+    async uses(cluster) {
+      if (path.endsWith("/*")) return await cluster.names(findStem(file));
+      if (path.endsWith(".cfg")) return await sectionsIn(path, () => true)(cluster);
+      return await cluster.text(path) === "" ? [] : [path];
+    },
+  };
+}
 
 /** An older daemon cannot read a resource of a kind that it lacks, and does not protect it. */
 function featureOfKind({ name }: ResourceKind): Feature {

@@ -1,7 +1,9 @@
 /** What a file's path determines: who may read the file, and whether it is a lock. @module */
+import { findStem } from "../../base/stored/stored_file.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 
 /** The directory of the locks that programs take with mkdir(2): each directory in it is a lock. */
-export const LOCKS = "priv/lock";
+export const LOCKS = findStem(TREE_FILES.locks);
 
 /**
  * True for paths that only root may read: `priv` and everything below it, in the root and in each

@@ -9,6 +9,7 @@
  */
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { nodeId, requestId } from "../../base/id.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { Operation, Transaction } from "../../streams.ts";
 import type { TreeReader } from "./tree.ts";
 import type { ForcedEntry } from "../wire/messages.ts";
@@ -16,7 +17,7 @@ import type { ForcedEntry } from "../wire/messages.ts";
 /**
  * Path of the list of members that were removed by force and may be alive: one `ID NAME` line each.
  */
-export const OUT_FILE = "ha/out_nodes";
+export const OUT_FILE = TREE_FILES.outNodes.path;
 
 /** Returns the removed members as the content of {@link OUT_FILE}, one line for each. */
 export function printOut(out: ForcedEntry["out"]): string {

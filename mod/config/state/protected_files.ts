@@ -12,6 +12,7 @@
  */
 import { decodeText } from "../../base/codec/bytes.ts";
 import { isOperationPath, isRecordPath } from "../../base/tree_paths.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { Operation } from "../../streams.ts";
 import type { RowsView } from "./rows.ts";
 
@@ -19,12 +20,12 @@ import type { RowsView } from "./rows.ts";
  * Path of the file that holds all of the manager's decisions. It also marks the nodes that may run
  * resources without a lease (`unguarded`). If it is removed, the manager makes all decisions again.
  */
-export const STATUS_FILE = "ha/manager_status";
+export const STATUS_FILE = TREE_FILES.managerStatus.path;
 /**
  * While this file exists, nodes may run resources without a lease: all nodes or, if the file
  * contains `arming`, only those marked `unguarded` in `ha/manager_status`.
  */
-export const DISARM_FILE = "ha/disarmed";
+export const DISARM_FILE = TREE_FILES.disarmed.path;
 
 /** True if, according to the given tree, all nodes may run resources without a lease. */
 export function isDisarmed(tree: Pick<RowsView, "find">): boolean {
@@ -37,7 +38,7 @@ export function isDisarmed(tree: Pick<RowsView, "find">): boolean {
  * that are conditional on the directory's version. If anything other than an empty directory were
  * at this path, no node could take the lock.
  */
-export const MANAGER_LOCK = "priv/lock/ha_manager_lock";
+export const MANAGER_LOCK = TREE_FILES.managerLock.path;
 
 /** The files that hold the manager's decisions. */
 export const DECISIONS: readonly string[] = [

@@ -14,6 +14,7 @@ import { type ClusterSpec, specFault } from "../../base/cluster/cluster.ts";
 import { NODE_ID_MAX } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { KEY_BYTES } from "../../base/codec/seal.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import {
   decodeEntry,
   encodeEntry,
@@ -31,7 +32,7 @@ import { exchangeFault } from "../../host/linux/fs/private_directory.ts";
 import type { Identity } from "../lifecycle/identity.ts";
 
 /** Format version of the `backup` table; a reader rejects any other. */
-export const BACKUP_FORMAT = 1;
+export const BACKUP_FORMAT = STATE_FILES.configBackups.version;
 /** Name of the table that only backups have, in addition to the tables of every database. */
 export const BACKUP_TABLE = "backup";
 const TABLE = `CREATE TABLE ${BACKUP_TABLE} (

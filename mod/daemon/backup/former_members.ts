@@ -8,6 +8,7 @@ import { assert } from "../../base/assert.ts";
 import { decodeText, encodeText, fromHex, toHex } from "../../base/codec/bytes.ts";
 import { type Member, peerWays } from "../../base/cluster/cluster.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { type Answerer, greet } from "../../config/mod.ts";
 import { linuxTcp } from "../../host/linux/net/tcp.ts";
 import { linuxClock } from "../../host/linux/system/clock.ts";
@@ -34,7 +35,7 @@ type FormerMember = Pick<Member, "id" | "name" | "links" | "peer">;
  * After a backup is restored with HA disarmed, this replicated file lists the clusters that the
  * data came from, one {@link FormerCluster} per line. It is kept until any member arms HA.
  */
-export const FORMER_FILE = "priv/former-clusters";
+export const FORMER_FILE = TREE_FILES.formerClusters.path;
 
 /**
  * Throws a ProblemError if a member of the former cluster may still be running, because something

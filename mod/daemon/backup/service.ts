@@ -8,6 +8,8 @@ import type { BackupReport } from "../../api/node/running_node.ts";
 import type { Account } from "../../base/account.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
+import { findStem } from "../../base/stored/stored_file.ts";
 import type { BackupStatus } from "../../node/mod.ts";
 import type { ArchivePool } from "../history/worker_pool.ts";
 import { nextBackup } from "./schedule.ts";
@@ -19,7 +21,7 @@ import { listFolder, makeFolder, removePath } from "../../host/linux/fs/off_thre
 /**
  * Subdirectory of the state directory for scheduled backups and for those requested without a path.
  */
-export const BACKUP_DIRECTORY = "backup";
+export const BACKUP_DIRECTORY = findStem(STATE_FILES.configBackups);
 const NAME = /^config-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z(-asked)?(-\d+)?\.db$/;
 /**
  * Suffix in the file names of requested backups. They are counted separately, so that they never

@@ -1,6 +1,8 @@
 /** The paths that replicated disks and scheduled copies use on a host. @module */
 import { ASK_COMMAND } from "../../base/cluster/replicated_disk.ts";
 import type { Settings } from "../../base/settings.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
+import { findStem } from "../../base/stored/stored_file.ts";
 import { inMemory } from "../../host/linux/fs/lease_thread.ts";
 import { makeFolder, readSmallText, writeDurably } from "../../host/linux/fs/off_thread.ts";
 import { runPaths } from "../../host/linux/process/run_directory.ts";
@@ -22,7 +24,9 @@ export interface CopyPlaces {
 
 export function copyPlaces({ run, state }: Pick<Settings, "run" | "state">): CopyPlaces {
   return {
-    ...{ run: `${run}/disks`, known: `${state}/disks`, helper: `${state}/drbd-helper` },
+    run: `${run}/disks`,
+    known: `${state}/${findStem(STATE_FILES.diskMarkers)}`,
+    helper: `${state}/${STATE_FILES.drbdHelper.path}`,
     commands: runPaths(run).standIns,
   };
 }

@@ -6,10 +6,11 @@
  */
 import { DRILL_SECONDS } from "../../base/cluster/drill.ts";
 import type { Millis } from "../../base/time.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import { readSmallText, removePath, writeDurably } from "../../host/linux/fs/off_thread.ts";
 
-const FILE = "drill-downtime.json";
-const VERSION = 1;
+const FILE = STATE_FILES.drillDowntime.path;
+const VERSION = STATE_FILES.drillDowntime.version;
 
 /** `at` is in milliseconds since 1970, because no other clock survives the reset. */
 export function saveDowntime(state: string, at: number, ms: Millis): Promise<void> {

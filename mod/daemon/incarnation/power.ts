@@ -5,10 +5,11 @@
  *
  * @module
  */
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import type { PowerReading } from "../../host/linux/system/power_counters.ts";
 import { readSmallText, writeDurably } from "../../host/linux/fs/off_thread.ts";
 
-const NAME = "power.json";
+const NAME = STATE_FILES.power.path;
 
 /** The hardware readings that were saved at the daemon's last start. */
 export interface PowerNote {

@@ -7,6 +7,7 @@
  */
 import type { Recorder } from "../recorder/event_log.ts";
 import { nameOf } from "../../base/cluster/cluster.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import { kernelBoot } from "../../host/linux/process/proc.ts";
 import { smallText } from "../../host/linux/fs/files.ts";
 import { every } from "../../host/linux/system/periodic.ts";
@@ -22,7 +23,7 @@ import { powerCause, readPowerNote, writePowerNote } from "./power.ts";
 import { inMemory, withoutLease } from "../../host/linux/fs/lease_thread.ts";
 import { offThread } from "../../host/linux/fs/off_thread.ts";
 
-const NAME = "life.json";
+const NAME = STATE_FILES.incarnation.path;
 /**
  * Keeper log lines from more than this long before a node failure do not help to explain it.
  */

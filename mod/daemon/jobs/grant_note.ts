@@ -1,6 +1,8 @@
 /** The file in which the holder of a job's grant keeps its runs. It survives a reboot. @module */
 import { type JobRecord, parseJobRecord } from "../../base/jobs/runs.ts";
 import { nameJob } from "../../base/jobs/source.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
+import { findStem } from "../../base/stored/stored_file.ts";
 import {
   makeFolder,
   readSmallText,
@@ -8,7 +10,7 @@ import {
   writeDurably,
 } from "../../host/linux/fs/off_thread.ts";
 
-const VERSION = 1;
+const VERSION = STATE_FILES.jobRuns.version;
 /** A file of the tree, and so a job's record, is never larger. */
 const BYTES_MAX = 2 * 1024 ** 2;
 
@@ -32,7 +34,7 @@ export interface GrantNoteFile {
 
 /** Returns the note of one job in the state directory. */
 export function openGrantNote(stateDirectory: string, source: string): GrantNoteFile {
-  const folder = `${stateDirectory}/job-runs`;
+  const folder = `${stateDirectory}/${findStem(STATE_FILES.jobRuns)}`;
   const path = `${folder}/${nameJob(source)}.json`;
   return {
     read: async () => parseGrantNote(await readSmallText(path, BYTES_MAX) ?? ""),

@@ -2,6 +2,7 @@
 import { readSmallText, removePath, writeDurably } from "../../host/linux/fs/off_thread.ts";
 import { holdTrigger, isEnabled, isHeld, releaseTrigger } from "../../host/linux/jobs/triggers.ts";
 import { classifySource } from "../../base/jobs/source.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import { guardService, permitService } from "../../host/linux/jobs/service_guard.ts";
 
 /** Finding a timer's service takes a program, and an edit may name another service. */
@@ -20,7 +21,7 @@ export class Ledger {
   #entries: ReadonlyMap<string, Entry> | null = null;
 
   constructor(stateDirectory: string) {
-    this.#path = `${stateDirectory}/jobs.json`;
+    this.#path = `${stateDirectory}/${STATE_FILES.jobs.path}`;
   }
 
   async read(): Promise<ReadonlyMap<string, Entry>> {

@@ -23,6 +23,8 @@ import type { JobFinding, JobStatus } from "../../base/jobs/status.ts";
 import type { InspectorProcess } from "../requirements/inspector_process.ts";
 import type { Ledger } from "./ledger.ts";
 import { maskSecrets } from "../../base/text/secrets.ts";
+import { findStem } from "../../base/stored/stored_file.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 
 export interface ServiceJobs extends JobOwner {
   readonly resource: string;
@@ -42,7 +44,7 @@ export interface HostReport {
 }
 
 /** Private, because the digests of version 0.3.0 would let a reader guess a password in a script. */
-export const REPORT_PREFIX = "priv/jobs-";
+export const REPORT_PREFIX = findStem(TREE_FILES.jobReports);
 
 /** Version 0.3.0 has no `needs`, and ignores a job without its `files`, so neither misjudges the other. */
 export function parseReport(text: string): HostReport {

@@ -21,10 +21,12 @@ import { smallText } from "../../host/linux/fs/files.ts";
 import { nullIfAbsent, offThread, replaceFile } from "../../host/linux/fs/off_thread.ts";
 import { ownDirectory } from "../../host/linux/fs/private_directory.ts";
 import { KEY_BYTES } from "../../base/codec/seal.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import { withoutLease } from "../../host/linux/fs/lease_thread.ts";
 
+const IDENTITY = STATE_FILES.identity.path;
 /** Format version of node.json; a daemon refuses any other. */
-const STATE_FORMAT = 1;
+const STATE_FORMAT = STATE_FILES.identity.version;
 
 /** What makes this host a member: its node id, the keys, and a cluster spec. */
 export interface Identity extends KeyRing {
@@ -60,11 +62,11 @@ export function makeRunDirectory(directory: string): void {
 export function readIdentity(directory: string): Identity | null {
   let text: string;
   try {
-    text = smallText(`${directory}/node.json`);
+    text = smallText(`${directory}/${IDENTITY}`);
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return null;
     const said = error instanceof Error ? error.message : String(error);
-    const why = `"${directory}/node.json" cannot be read: ${said}`;
+    const why = `"${directory}/${IDENTITY}" cannot be read: ${said}`;
     throw new ProblemError("node.state-damaged", why, { cause: error });
   }
   return parseIdentity(directory, text);
@@ -72,7 +74,7 @@ export function readIdentity(directory: string): Identity | null {
 
 function parseIdentity(directory: string, text: string): Identity {
   const fault = (why: string) =>
-    new ProblemError("node.state-damaged", `"${directory}/node.json" ${why}`);
+    new ProblemError("node.state-damaged", `"${directory}/${IDENTITY}" ${why}`);
   const parsed = parse(text);
   if (parsed === null) throw fault("is not JSON");
   if (parsed.format !== STATE_FORMAT) {
@@ -111,7 +113,7 @@ export function claimMachine(
   const { machine = NO_MACHINE } = identity;
   const why = otherMachine(machine, here);
   if (why !== null && !accepted) {
-    throw new ProblemError("node.other-machine", `"${directory}/node.json": ${why}`);
+    throw new ProblemError("node.other-machine", `"${directory}/${IDENTITY}": ${why}`);
   }
   const next = why === null
     ? { id: machine.id ?? here.id, product: machine.product ?? here.product }
@@ -138,7 +140,7 @@ export function writeKeys(
   directory: string,
   { clusterKey, otherKey = null }: KeyRing,
 ): Promise<void> {
-  return offThread(`${directory}/node.json`, async (path) => {
+  return offThread(`${directory}/${IDENTITY}`, async (path) => {
     const text = await Deno.readTextFile(path).catch(nullIfAbsent);
     if (text === null) {
       throw new ProblemError("join.not-a-member", `"${directory}" contains no member identity`);
@@ -150,7 +152,7 @@ export function writeKeys(
 
 /** Makes this host a member; the identity is on disk when this returns. */
 export function writeIdentity(directory: string, identity: Identity): void {
-  bytesDurable(`${directory}/node.json`, printIdentity(identity));
+  bytesDurable(`${directory}/${IDENTITY}`, printIdentity(identity));
 }
 
 function printIdentity(identity: Identity): Uint8Array<ArrayBuffer> {
@@ -171,7 +173,7 @@ function printIdentity(identity: Identity): Uint8Array<ArrayBuffer> {
  */
 const FORMER = /^left-(?:before-)?(\d{13})$/;
 /** Common prefix of the names of all database files. */
-const DATABASE = "config.db";
+const DATABASE = STATE_FILES.database.path;
 /** Maximum number of directories to keep with data from this host's former cluster memberships. */
 const FORMER_MAX = 2;
 
@@ -182,9 +184,9 @@ const FORMER_MAX = 2;
  */
 export function retireIdentity(directory: string, stamp: string): void {
   const entries = [...Deno.readDirSync(directory)].map((entry) => entry.name)
-    .filter((name) => name === "node.json" || name.startsWith(DATABASE))
+    .filter((name) => name === IDENTITY || name.startsWith(DATABASE))
     // Move the identity first: without it, the other files belong to no member.
-    .sort((a, b) => Number(b === "node.json") - Number(a === "node.json"));
+    .sort((a, b) => Number(b === IDENTITY) - Number(a === IDENTITY));
   if (entries.length === 0) return;
   const grave = `${directory}/left-${stamp}`;
   Deno.mkdirSync(grave, { recursive: true, mode: 0o700 });
@@ -210,7 +212,7 @@ export async function withDatabase<T>(directory: string, make: () => Promise<T>)
 function dropDatabase(directory: string): void {
   try {
     const names = [...Deno.readDirSync(directory)].map(({ name }) => name);
-    if (names.includes("node.json")) return;
+    if (names.includes(IDENTITY)) return;
     for (const name of names) {
       if (name.startsWith(DATABASE)) Deno.removeSync(`${directory}/${name}`);
     }

@@ -16,12 +16,13 @@ import {
 import { messageOf } from "../../base/problem/message_of.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Settings } from "../../base/settings.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import { readSmallText, removePath, writeDurably } from "../../host/linux/fs/off_thread.ts";
 import { KNOWN_HOSTS, namesOf, withNames } from "../../join/mod.ts";
 import type { AddressStatus } from "../../node/view.ts";
 import { editFile, inText, type TreeParts } from "./edit_tree_file.ts";
 
-const FILE = "addresses.json";
+const FILE = STATE_FILES.addresses.path;
 /** Enough for all members with all links. */
 const BYTES_MAX = 512 * 1024;
 

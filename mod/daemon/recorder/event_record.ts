@@ -6,6 +6,7 @@
  * @module
  */
 import type { Millis } from "../../base/time.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import { diskBytesAt } from "../../host/linux/fs/free_space.ts";
 import type { Overview, SampleLine } from "../../node/view.ts";
 import { encodeEvent, encodeSample, type Told } from "./recorded_event.ts";
@@ -14,7 +15,7 @@ import { offThread } from "../../host/linux/fs/off_thread.ts";
 import { within } from "../../host/waiting.ts";
 
 /** File name of the event record in the state directory. */
-export const RECORD_FILE = "events.ring";
+export const RECORD_FILE = STATE_FILES.events.path;
 /** Maximum size of the event record; enough for several months in a quiet cluster. */
 const BYTES_MAX = 64 * 1024 * 1024;
 /** On a small disk, the event record takes up at most this fraction of the space. */

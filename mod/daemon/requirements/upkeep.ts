@@ -22,6 +22,7 @@ import {
   OPERATIONS_INDEX,
   PROTECTED_FILE,
 } from "../../base/tree_paths.ts";
+import { STATE_FILES } from "../../base/stored/state_files.ts";
 import { pathExists } from "../../host/linux/fs/off_thread.ts";
 import {
   admitInstance,
@@ -56,7 +57,7 @@ export class Upkeep {
   constructor(parts: UpkeepParts, process: InspectorProcess) {
     this.#parts = parts;
     this.#process = process;
-    this.#ledger = `${parts.settings.state}/standby.json`;
+    this.#ledger = `${parts.settings.state}/${STATE_FILES.standby.path}`;
   }
 
   /** Returns the other node that runs a service, if this one may now act as its standby. */

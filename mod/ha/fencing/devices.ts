@@ -17,6 +17,7 @@
 import type { Member } from "../../base/cluster/cluster.ts";
 import type { Millis } from "../../base/time.ts";
 import { splitWords } from "../../base/text/words.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { FileFault } from "../files/last_good.ts";
 import { fileText } from "../files/text.ts";
 import { parseSections, propertiesOf, type Section } from "../files/section_config.ts";
@@ -25,7 +26,7 @@ import { parseSections, propertiesOf, type Section } from "../files/section_conf
  * Path of the file that defines the fence devices. Only root can read files below `priv`, and no
  * export contains this file.
  */
-export const FENCE_FILE = "priv/fence-devices.cfg";
+export const FENCE_FILE = TREE_FILES.fenceDevices.path;
 /** Type of the sections in `priv/fence-devices.cfg`. */
 export const FENCE_SECTION = "fence";
 /** Maximum number of fence devices; real clusters have far fewer. */

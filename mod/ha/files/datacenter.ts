@@ -9,9 +9,10 @@ import { type OwnNetwork, parseNetwork } from "../../base/cluster/own_network.ts
 import { nearest } from "../../base/text/nearest.ts";
 import type { FileFault } from "./last_good.ts";
 import { propertyIn } from "../../base/text/property_string.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { linesIn, quoted, quotedKey, switchOf } from "./section_config.ts";
 
-export const DATACENTER_FILE = "datacenter.cfg";
+export const DATACENTER_FILE = TREE_FILES.datacenter.path;
 
 /** The valid values of `shutdown_policy`. */
 export const SHUTDOWN_POLICIES = ["freeze", "failover", "conditional", "migrate"] as const;

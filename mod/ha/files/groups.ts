@@ -13,6 +13,7 @@
  * @module
  */
 import type { ResourceId } from "../../base/id.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { Definitions, Resource } from "./resources.ts";
 import { type NodeRule, nodesOf } from "../rules/rules.ts";
 import { propertiesOf, switchOf } from "./section_config.ts";
@@ -24,7 +25,7 @@ import {
   holdingOf,
 } from "./last_good.ts";
 
-export const GROUPS_FILE = "ha/groups.cfg";
+export const GROUPS_FILE = TREE_FILES.groups.path;
 const GROUPS_MAX = 1000;
 
 /** A group of nodes on which resources should run. */

@@ -11,6 +11,7 @@ import { decodeText } from "../../base/codec/bytes.ts";
 import { type ClusterSpec, memberOf, nameOf } from "../../base/cluster/cluster.ts";
 import { NODE_ID_MAX, type NodeId, nodeId, type ResourceId } from "../../base/id.ts";
 import type { Instant } from "../../base/time.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { Change, Fact } from "../../streams.ts";
 import { DataRecords, isDataRecordPath } from "../readiness/data_records.ts";
 import { FenceTimes } from "../manager/fence_times.ts";
@@ -39,12 +40,12 @@ import { EMPTY_STATUS, type ManagerStatus, parseStatus, STATUS_FILE } from "./ma
 /**
  * List of the nodes that were removed by force and may still be alive: one line `ID NAME` for each.
  */
-export const OUT_FILE = "ha/out_nodes";
+export const OUT_FILE = TREE_FILES.outNodes.path;
 /**
  * Path of the manager lock, a directory in `/etc/pve`. The node that last wrote the directory holds
  * the lock, and the directory's version serves as the manager's epoch number.
  */
-export const LOCK = "priv/lock/ha_manager_lock";
+export const LOCK = TREE_FILES.managerLock.path;
 
 type Applied = Pick<
   Extract<Fact, { fact: "config.applied" }>,

@@ -19,10 +19,11 @@ import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { finish, pausing, SLICE_ITEMS, type Sliced } from "../../base/slices.ts";
 import { isReasonCode, type Reason } from "../../base/reason.ts";
 import type { Millis } from "../../base/time.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { DeathProof, ServiceState } from "../../streams.ts";
 
 /** Path of the file with the manager's decisions in the replicated tree. */
-export const STATUS_FILE = "ha/manager_status";
+export const STATUS_FILE = TREE_FILES.managerStatus.path;
 /** Format version of `ha/manager_status`; a file with any other version is invalid. */
 const FORM = 1;
 /**

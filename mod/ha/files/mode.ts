@@ -10,8 +10,9 @@
  * @module
  */
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 
-export const DISARM_FILE = "ha/disarmed";
+export const DISARM_FILE = TREE_FILES.disarmed.path;
 const IGNORING = "disarmed ignore";
 
 /** Whether HA is armed, disarmed or being armed again, cluster-wide. */

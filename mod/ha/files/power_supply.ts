@@ -10,9 +10,10 @@
  */
 import type { NodeId } from "../../base/id.ts";
 import type { Reason } from "../../base/reason.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { Definitions, Resource } from "./resources.ts";
 
-export const POWER_FILE = "ha/power";
+export const POWER_FILE = TREE_FILES.power.path;
 
 /** The battery state of a node without mains power; `low`: its host is about to power off. */
 export type Battery = "battery" | "low";

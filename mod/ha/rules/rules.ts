@@ -22,9 +22,10 @@ import {
 } from "../files/last_good.ts";
 import { nearest } from "../../base/text/nearest.ts";
 import { spelledIn } from "../../base/text/node_names.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { propertiesOf, type Section, switchOf } from "../files/section_config.ts";
 
-export const RULES_FILE = "ha/rules.cfg";
+export const RULES_FILE = TREE_FILES.rules.path;
 /** Maximum number of rules in a cluster. */
 export const RULES_MAX = 1000;
 /** Maximum number of resources in a rule. */

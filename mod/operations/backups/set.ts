@@ -13,13 +13,13 @@ import {
   INTERVAL_S,
   KEPT_MAX,
   KEYS_FILE,
-  locateBackupConfig,
   parseBackupConfig,
   parseBackupKeys,
   TIME_OF_DAY,
 } from "../../base/backups/config.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { maskSecrets } from "../../base/text/secrets.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { readDisk } from "../disks/stored.ts";
@@ -38,7 +38,7 @@ import { mustHaveBackups, readBackupConfig, writeBackupConfig } from "./stored.t
 
 /** All services share the password that is in reserve. */
 export const SET_LOCK = "backup set";
-const PENDING_FILE = locateBackupConfig("cluster.pending");
+const PENDING_FILE = TREE_FILES.pendingBackupConfig.path;
 
 interface State {
   readonly name: string;

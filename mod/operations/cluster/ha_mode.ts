@@ -5,7 +5,8 @@
  * @module
  */
 import { ProblemError } from "../../base/problem/problem.ts";
-import { COMMANDS_FILE, OPERATIONS_FOLDER } from "../../base/tree_paths.ts";
+import { COMMANDS_FILE } from "../../base/tree_paths.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { isThere } from "../../explain/mod.ts";
 import { DISARM_FILE, type Mode, modeIn } from "../../ha/mod.ts";
 import type { StatusDocument } from "../../node/view.ts";
@@ -20,7 +21,7 @@ export const HA_MODE_LOCK = "ha-mode";
  * Not empty while an operation has to arm HA again. `ha arm` and `ha disarm` empty it: a second
  * `disarm` changes nothing else, so the operation could not tell that it was given.
  */
-export const REARM_FILE = `${OPERATIONS_FOLDER}/rearm`;
+export const REARM_FILE = TREE_FILES.rearm.path;
 
 /** States of a resource that is starting, stopping or moving. */
 const MOVING: readonly string[] = [

@@ -7,6 +7,7 @@
  */
 import type { JsonPath } from "../../base/text/pointer.ts";
 import { maskSecrets, secretsOfProgram } from "../../base/text/secrets.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { Draft } from "../draft.ts";
 import { OPEN_PARAMETERS } from "../files/fence_checks.ts";
 import { isOpenVariable } from "../files/open_variables.ts";
@@ -23,7 +24,7 @@ import {
 import type { GivenEntry } from "./given.ts";
 
 /** Lists the places of the secrets that would not be recognized, one on each line. */
-export const MARKS_FILE = "priv/secret-places";
+export const MARKS_FILE = TREE_FILES.secretPlaces.path;
 
 /** A name that leaves no doubt, unlike `token_lifetime`. */
 const CERTAIN = /(passw(or)?d|secret|token)$/i;

@@ -13,8 +13,9 @@
  */
 import { decodeText, encodeText } from "../../base/codec/bytes.ts";
 import { isNodeName } from "../../base/id.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 
-export const SCHEDULE_FILE = "ha/drill.cfg";
+export const SCHEDULE_FILE = TREE_FILES.drillSchedule.path;
 
 /**
  * The possible results of a takeover rehearsal. `skipped` means that the state of the cluster would

@@ -14,9 +14,10 @@
  */
 import { fileText, parseSections, propertiesOf, type Section } from "../../ha/mod.ts";
 import { splitWords } from "../../base/text/words.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { receiverOf, type WebhookService } from "./webhook_formats.ts";
 
-export const NOTIFICATIONS_FILE = "priv/notifications.cfg";
+export const NOTIFICATIONS_FILE = TREE_FILES.notifications.path;
 /** Maximum number of targets in a cluster. */
 export const TARGETS_MAX = 32;
 

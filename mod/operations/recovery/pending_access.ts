@@ -15,7 +15,7 @@ import { parseSftpTarget, type RepositoryAccess } from "../../base/backups/repos
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { FoundBackup } from "../../base/recovery/verbs.ts";
 import { isTimeZone } from "../../base/snapshots/choice.ts";
-import { BACKUP_SECRETS_FOLDER } from "../../base/tree_paths.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import {
   addSshKey,
   checkRepository,
@@ -29,7 +29,7 @@ import type { Cluster, InputOf } from "../operation.ts";
 import { askDataWorker } from "../protect/task.ts";
 
 /** All restores hold one lock, so one file is enough. */
-export const PENDING_ACCESS_FILE = `${BACKUP_SECRETS_FOLDER}/restore.pending`;
+export const PENDING_ACCESS_FILE = TREE_FILES.pendingRestore.path;
 
 /** The fields with which every restore from a repository chooses its backup. */
 export function buildBackupShape() {

@@ -6,6 +6,7 @@ import { crc32 } from "../../base/codec/checksum.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { LABELS_SINCE } from "../../base/volumes/labels.ts";
 import { type Volume, volumePath } from "../../base/volumes/volume.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { diskExists } from "../disks/stored.ts";
 import type { Draft } from "../draft.ts";
 import type { Ground } from "../operation.ts";
@@ -15,7 +16,7 @@ import { listVolumes, readVolume, type StoredVolume } from "./stored.ts";
  * The disks of the volumes that have changed their labels. No later volume gets such a name, because
  * a restored configuration would open it under the other label.
  */
-const RETIRED_FILE = "ha/renamed-volumes";
+const RETIRED_FILE = TREE_FILES.renamedVolumes.path;
 const RETIRED_MAX = 1500;
 
 /** Returns null unless a volume has this label, and is not deleted. */

@@ -1,6 +1,7 @@
 /** What pentad's tree becomes when it takes in the files of pmxcfs. Pure. @module */
 import { encodeText, equalBytes } from "../../base/codec/bytes.ts";
 import { RESOURCES_FILE } from "../../base/tree_paths.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { guestOf } from "../../config/state/vmid_index.ts";
 import { DATACENTER_FILE } from "../../ha/files/datacenter.ts";
 import {
@@ -22,7 +23,7 @@ import { filtered, guestsIn, isWithin, readerOf, textIn, type Tree } from "./tre
 
 export const HA_DEFINITIONS: readonly string[] = [RESOURCES_FILE, RULES_FILE, GROUPS_FILE];
 const KEY_LISTS: readonly string[] = ["priv/authorized_keys", "priv/known_hosts"];
-const STORAGES = "storage.cfg";
+const STORAGES = TREE_FILES.storages.path;
 /** The properties that say where a storage keeps its volumes. */
 const LOCATION = ["path", "pool", "vgname", "thinpool", "server", "export", "share", "datastore"];
 /** The files of a node that its cluster's authority signs, or that name its host key. */

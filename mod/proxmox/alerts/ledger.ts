@@ -1,8 +1,9 @@
 /** The record of which alerts are raised, and which messages have yet to be sent. Pure. @module */
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { type Topic, TOPICS } from "../../explain/mod.ts";
 
 /** The ledger's path in the tree. The way back to Proxmox VE drops pentad's files below `ha/`. */
-export const LEDGER_FILE = "ha/proxmox_alerts";
+export const LEDGER_FILE = TREE_FILES.proxmoxAlerts.path;
 
 const SEVERITIES = ["notice", "warning", "error"] as const;
 

@@ -12,8 +12,9 @@ import {
   type Storage,
   THIN_POOL,
 } from "../../base/proxmox/storages.ts";
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 
-export const OFFER_FILE = "ha/storage_offer";
+export const OFFER_FILE = TREE_FILES.storageOffer.path;
 export const OFFERED = "offered\n";
 /** The installer's pools. */
 const USUAL_POOLS = ["pve/data", "rpool/data"];

@@ -5,10 +5,11 @@
  *
  * @module
  */
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { FileAlias } from "../../config/fuse/aliases.ts";
 
 /** Where the tree keeps what Proxmox VE knows as `priv/notifications.cfg`. */
-export const NOTIFICATION_SECRETS = "priv/pve-notifications.cfg";
+export const NOTIFICATION_SECRETS = TREE_FILES.proxmoxSecrets.path;
 
 export const PROXMOX_ALIASES: readonly FileAlias[] = [
   { directory: "priv", shown: "notifications.cfg", stored: "pve-notifications.cfg" },

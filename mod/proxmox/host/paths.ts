@@ -1,4 +1,5 @@
 /** Paths that the command line, the units and the daemon share. @module */
+import { TREE_FILES } from "../../base/stored/tree_files.ts";
 
 export const UNITS_FOLDER = "/etc/systemd/system";
 export const PERL_FOLDER = "/usr/share/perl5";
@@ -6,7 +7,7 @@ export const PACKAGES_FILE = "/var/lib/dpkg/status";
 export const TREE = "/etc/pve";
 
 /** The path in the tree to which root's `authorized_keys` links. */
-export const TREE_KEYS = "priv/authorized_keys";
+export const TREE_KEYS = TREE_FILES.authorizedKeys.path;
 /** The copy of that file that sshd reads while the tree is unavailable. */
 export const ROOT_KEYS = "/etc/ssh/pentad_root_keys";
 

@@ -14,11 +14,12 @@ import { assert } from "../../base/assert.ts";
 import { Reader, toHex, Writer } from "../../base/codec/bytes.ts";
 import { crc32 } from "../../base/codec/checksum.ts";
 import { decode, encode, hex, type Schema } from "../../base/codec/schema.ts";
+import { OTHER_FILES } from "../../base/stored/other_files.ts";
 
 /** Size of every block, and alignment of every read and write. */
 export const BLOCK_BYTES = 4096;
 /** Version of the layout; blocks with another version are refused. */
-export const LAYOUT_VERSION = 1;
+export const LAYOUT_VERSION = OTHER_FILES.sharedDisk.version;
 
 /** The first four bytes of every block: "PENT". The kind of the block follows. */
 const MAGIC = 0x50454e54;

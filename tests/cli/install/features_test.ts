@@ -165,7 +165,7 @@ const SCENES: Readonly<Record<string, readonly [Scene, ...string[]]>> = {
 
 Deno.test("each feature is found in a cluster that uses it, and none in a plain one", async () => {
   assert.deepEqual(await usesIn({}), []);
-  assert.deepEqual(Object.keys(SCENES), FEATURES.map(({ name }) => name));
+  assert.deepEqual(Object.keys(SCENES).sort(), FEATURES.map(({ name }) => name).sort());
   for (const [name, [scene, ...users]] of Object.entries(SCENES)) {
     const uses = await usesIn(scene);
     assert.deepEqual(uses.find(({ feature }) => feature.name === name)?.users, users, name);
@@ -211,6 +211,7 @@ Deno.test("this build reports all features, and the two releases are told apart"
       assert.deepEqual([build, features], wanted);
     }
     assert.ok(featuresOf(SECOND_RELEASE).includes("witness"));
+    assert.ok(!featuresOf(SECOND_RELEASE).includes("health-checks"));
   }));
 
 Deno.test("going back is refused while a feature is in use or that is unknown, unless accepted", () =>

@@ -5,9 +5,11 @@
  * @module
  */
 import assert from "node:assert/strict";
+import type { TreeEntry } from "../../../mod/api/node/running_node.ts";
 import type { PairState } from "../../../mod/explain/states/feature_table.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { must } from "../../../scripts/lab/shell.ts";
+import { findUndeclared } from "../../base/stored/declared.ts";
 import { writeGuest } from "../../host/guests.ts";
 import { ServerWorld } from "../../host/witness/server_world.ts";
 import { LocalCluster, type LocalNode } from "../../support/local_cluster.ts";
@@ -165,6 +167,14 @@ export class LocalPair implements AsyncDisposable {
     return Deno.readTextFileSync(`${this.folder}/starts`).trim().split("\n").map(Number);
   }
 
+  /** Names each file that the daemons have stored, but that the table of stored files lacks. */
+  async findUndeclaredFiles(): Promise<string[]> {
+    const own = [this.a, this.b].flatMap(({ folder }) => listFiles(`${folder}/state`));
+    const shared = await listTree(this.a, "");
+    assert.ok(own.includes("node.json") && shared.includes("ha/resources.cfg"));
+    return [...findUndeclared("state", own), ...findUndeclared("tree", shared)];
+  }
+
   async powerOff(node: LocalNode): Promise<void> {
     Deno.writeTextFileSync(`${this.folder}/${node.name}.off`, "");
     await node.powerCut();
@@ -243,6 +253,20 @@ export class LocalPair implements AsyncDisposable {
       throw new SetUpTimeout("the schedules were due before the majority was lost");
     }
   }
+}
+
+function listFiles(folder: string): string[] {
+  return [...Deno.readDirSync(folder)].flatMap(({ name, isDirectory }) =>
+    isDirectory ? listFiles(`${folder}/${name}`).map((path) => `${name}/${path}`) : [name]
+  );
+}
+
+async function listTree(node: LocalNode, folder: string): Promise<string[]> {
+  const response = await node.api("GET", folder === "" ? "/v1/config" : `/v1/config/${folder}`);
+  // A lock is a directory, which may be gone by now.
+  const { entries = [] }: { entries?: readonly TreeEntry[] } = await response.json();
+  const below = entries.map(({ path, kind }) => kind === "file" ? [path] : listTree(node, path));
+  return (await Promise.all(below)).flat();
 }
 
 export function findShop({ resources }: StatusDocument) {

@@ -14,4 +14,5 @@ Deno.test("without a majority, each quick feature does what the table and status
   await visit.tryTogether({ ...QUICK_TRIALS, ...COMMAND_TRIALS });
   await visit.tryInTurn(CRASH_TRIAL);
   assert.deepEqual(visit.faults, []);
+  assert.deepEqual(await pair.findUndeclaredFiles(), []);
 });

@@ -33,8 +33,9 @@ async function visitState(state: PairState, onOpen: () => void): Promise<readonl
   await visit.tryTogether({ ...QUICK_TRIALS, ...SCHEDULED_TRIALS });
   await visit.tryInTurn(COMMAND_TRIALS);
   await backup;
+  const undeclared = await pair.findUndeclaredFiles();
   await visit.tryInTurn({ ...CRASH_TRIAL, ...TAKEOVER_TRIAL });
-  return visit.faults;
+  return [...visit.faults, ...undeclared];
 }
 
 Deno.test({ name: NAME, ignore: isSkipped(NAME, MISSING) }, async () => {

@@ -7,7 +7,9 @@ import { createApp } from "../../../mod/api/app.ts";
 import { OperationRunner } from "../../../mod/api/operations/runner.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
 import type { HostCommand } from "../../../mod/operations/protect/host_calls.ts";
+import type { Operation } from "../../../mod/streams.ts";
 import { FakeNode } from "../../api/fakes/fake_node.ts";
+import { findUndeclared } from "../../base/stored/declared.ts";
 import { obeyCommands, restart, setNode } from "./manager.ts";
 
 export type Name = "nodeA" | "nodeB";
@@ -87,6 +89,7 @@ export class Pair {
           : this.node.runOnHost(onHost(name, job)),
       change: async (ask) => {
         if (stopping.aborted) throw new ProblemError("node.stopped", "the daemon is dead");
+        reportUndeclared(ask.operations);
         const outcome = await this.node.change(ask);
         if (outcome.ok) this.onCommitted(name);
         return outcome;
@@ -110,6 +113,12 @@ export class Pair {
         }),
     };
   }
+}
+
+/** Fails the test without throwing, because an operation would catch the error and try again. */
+function reportUndeclared(operations: readonly Operation[]): void {
+  const created = operations.filter(({ op }) => op === "create").map(({ path }) => path);
+  for (const fault of findUndeclared("tree", created)) reportError(new Error(fault));
 }
 
 /** Tells a fake host which of the two it is. */

@@ -11,6 +11,7 @@ import type { PairState } from "../../../mod/explain/states/feature_table.ts";
 import type { StatusDocument } from "../../../mod/node/view.ts";
 import { ANSWERS } from "../../../mod/storage/mod.ts";
 import { until } from "../../../scripts/lab/shell.ts";
+import { findUndeclared } from "../../base/stored/declared.ts";
 import type { CommandResult } from "../../daemon/states/cells.ts";
 import { APT } from "../actions/action.ts";
 import { type Bed, COMMAND_LIMIT_S, finishAll, NODES } from "../bed/bed.ts";
@@ -133,6 +134,22 @@ export class ProtectedPair {
     const status = await this.bed.readStatus("nodeA");
     if (status === null) throw new Error("The daemon on nodeA does not answer");
     return status;
+  }
+
+  /** Names each file that nodeA has stored, but that the table of stored files lacks. */
+  async findUndeclaredFiles(): Promise<string[]> {
+    const list = async (folder: string, known: string) => {
+      // The files whose names begin with a dot in /etc/pve are computed, not stored.
+      const find =
+        `find ${folder} -ignore_readdir_race -type f ! -path '/etc/pve/.*' -printf '%P\\n'`;
+      const paths = (await this.bed.run("nodeA", find)).out.trim().split("\n");
+      if (!paths.includes(known)) throw new Error(`${folder} on nodeA lacks ${known}`);
+      return paths;
+    };
+    return [
+      ...findUndeclared("state", await list("/var/lib/pentad", "node.json")),
+      ...findUndeclared("tree", await list("/etc/pve", "ha/resources.cfg")),
+    ];
   }
 
   /** Starts a spare service, and returns its name and the command that protects it. */

@@ -22,8 +22,9 @@ async function visitState(pair: ProtectedPair, state: PairState): Promise<readon
 
   const visit = new StateVisit(pair, state, said);
   await Promise.all([visit.tryTogether(WATCHING_TRIALS), visit.tryInTurn(CHANGING_TRIALS)]);
+  const undeclared = await pair.findUndeclaredFiles();
   await visit.tryInTurn(UPDATE_TRIAL);
-  return visit.faults;
+  return [...visit.faults, ...undeclared];
 }
 
 async function walkRoute(deb: string, states: readonly PairState[]): Promise<readonly string[]> {

@@ -1,6 +1,7 @@
 /** Compares what a source has reported with what its container reports. Pure. @module */
 import * as z from "zod/mini";
 import type { Fact, Stage, Subject } from "./subject.ts";
+import { OTHER_FILES } from "../../stored/other_files.ts";
 
 /** The facts of one subject, or why its probes have failed. */
 export type SubjectReading = { readonly facts: readonly Fact[] } | { readonly failure: string };
@@ -17,7 +18,7 @@ export interface Difference {
   readonly mayNeedNetwork?: boolean;
 }
 
-const VERSION = 1;
+const VERSION = OTHER_FILES.sourceFacts.version;
 const FACT = z.object({
   key: z.string(),
   label: z.string(),

@@ -7,11 +7,13 @@
  */
 import * as z from "zod/mini";
 import { parseJson } from "../../codec/json.ts";
+import { OTHER_FILES } from "../../stored/other_files.ts";
+import { TREE_FILES } from "../../stored/tree_files.ts";
 
 /** The version of `record.json`, and of pentad's files on the source. */
-export const SOURCE_FORMAT = 1;
+export const SOURCE_FORMAT = OTHER_FILES.sourceRecord.version;
 /** Version 0.4.0 has written this number into the plans already. */
-const PLAN_FORMAT = 2;
+const PLAN_FORMAT = TREE_FILES.protectedServices.version;
 
 const TEXTS = z.array(z.string());
 const LOGIN = z.nullable(z.object({ host: z.string(), port: z.nullable(z.number()) }));

@@ -10,6 +10,7 @@
  */
 import { fromHex, toHex } from "../../../base/codec/bytes.ts";
 import { crc32, formatCrc } from "../../../base/codec/checksum.ts";
+import { STATE_FILES } from "../../../base/stored/state_files.ts";
 import type { SealedSpec } from "../../ports.ts";
 import { bytesDurable } from "../fs/atomic_write.ts";
 import { folderOf, smallText } from "../fs/files.ts";
@@ -17,7 +18,7 @@ import { folderOf, smallText } from "../fs/files.ts";
 /** Suffix of the file that is used to detect a lost or rolled-back database: `config.db-seal`. */
 export const SEAL_SUFFIX = "-seal";
 /** Format version of `config.db-seal`, which is used to detect a rolled-back database. */
-const FORMAT = 1;
+const FORMAT = STATE_FILES.databaseSeal.version;
 
 /**
  * A database's identity and progress, kept in a separate file (the seal file) to detect when the

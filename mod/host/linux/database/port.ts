@@ -7,6 +7,7 @@
 import { WORKERS } from "../../../base/build/workers.ts";
 import { assert } from "../../../base/assert.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
+import { STATE_FILES } from "../../../base/stored/state_files.ts";
 import type {
   CommitOptions,
   Database,
@@ -31,8 +32,8 @@ import { buffersOf, type DatabaseAnswer, type DatabaseRequest } from "./worker_m
 import { withoutLease } from "../fs/lease_thread.ts";
 
 /** Name of the database in the state directory; SQLite's `-wal` file is beside it. */
-export const DATABASE_NAME = "config.db";
-const LOCK_NAME = "lock";
+export const DATABASE_NAME = STATE_FILES.database.path;
+const LOCK_NAME = STATE_FILES.lock.path;
 
 /** Up to this size, copying data to the Worker is faster than transferring its buffers. */
 const COPIED_BYTES_MAX = 16 * 1024;

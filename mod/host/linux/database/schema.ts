@@ -14,6 +14,7 @@
  */
 import type { DatabaseSync } from "node:sqlite";
 import { contentOf } from "../../../base/codec/content_sum.ts";
+import { STATE_FILES } from "../../../base/stored/state_files.ts";
 import { HistoryWriter } from "./history.ts";
 import {
   bytesOf,
@@ -33,7 +34,7 @@ import {
 } from "./rows.ts";
 
 /** The current schema version, which SQLite stores as `user_version`. */
-export const FORM = 5;
+export const FORM = STATE_FILES.database.version;
 /**
  * The schema version while a daemon uses the database, and after a crash: the newest log entries
  * may exist only in a separate journal (`config.db-tail`).

@@ -9,10 +9,12 @@
 import { boundedTest, type KeptTest, keptTest } from "../../../base/cluster/disk_test.ts";
 import { decodeText, encodeText, toHex } from "../../../base/codec/bytes.ts";
 import { sha256 } from "../../../base/codec/seal.ts";
+import { STATE_FILES } from "../../../base/stored/state_files.ts";
+import { findStem } from "../../../base/stored/stored_file.ts";
 import { offThread, removePath } from "../fs/off_thread.ts";
 
 /** Name of the directory for the results, within the state directory. */
-export const TESTS_FOLDER = "disk-tests";
+export const TESTS_FOLDER = findStem(STATE_FILES.diskTests);
 /** Maximum number of stored results; beyond it, the oldest are removed. */
 export const TESTS_MAX = 64;
 /**

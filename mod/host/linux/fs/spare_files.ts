@@ -9,6 +9,8 @@
  * @module
  */
 import { messageOf } from "../../../base/problem/message_of.ts";
+import { STATE_FILES } from "../../../base/stored/state_files.ts";
+import { findStem } from "../../../base/stored/stored_file.ts";
 import { failureCode } from "../../database_failure.ts";
 
 /** The size of a spare file: one block, which a file that is not empty never gives back. */
@@ -17,7 +19,8 @@ const SPARE_COUNT = 16;
 
 /** Returns the paths that the spare files of a state directory have while nobody uses them. */
 export function listSparePaths(state: string): string[] {
-  return Array.from({ length: SPARE_COUNT }, (_, number) => `${state}/reserve/${number}`);
+  const folder = `${state}/${findStem(STATE_FILES.spares)}`;
+  return Array.from({ length: SPARE_COUNT }, (_, number) => `${folder}/${number}`);
 }
 
 /** True if a write has failed for lack of blocks or inodes. */

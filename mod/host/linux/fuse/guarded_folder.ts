@@ -7,11 +7,12 @@
  *
  * @module
  */
+import { STATE_FILES } from "../../../base/stored/state_files.ts";
 import { freeFolder } from "./mount_point.ts";
 import { readSmallText, removePath, writeDurably } from "../fs/off_thread.ts";
 
 /** Name of the file in the state directory that contains the path of the immutable directory. */
-const FILE = "mount-point";
+const FILE = STATE_FILES.mountPoint.path;
 
 /**
  * Records this node's mount point, after making the previous mount point an ordinary directory

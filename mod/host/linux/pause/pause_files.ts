@@ -5,13 +5,14 @@
  * @module
  */
 import type { ResourceId } from "../../../base/id.ts";
+import { OTHER_FILES } from "../../../base/stored/other_files.ts";
 import type { FreezeTarget, PauseRecord } from "../../ports.ts";
 import { smallText } from "../fs/files.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { kernelBoot } from "../process/proc.ts";
 import { replaceRunFile } from "../process/run_directory.ts";
 
-const FORMAT = 1;
+const FORMAT = OTHER_FILES.pauses.version;
 const BYTES_MAX = 4 * 1024 * 1024;
 
 /** The content of either file. */

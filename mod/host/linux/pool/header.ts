@@ -28,11 +28,12 @@ import {
   locateCatalog,
   sizeVolumeIn,
 } from "../../../base/snapshots/layout.ts";
+import { OTHER_FILES } from "../../../base/stored/other_files.ts";
 import { offThread } from "../fs/off_thread.ts";
 
 export const SNAPSHOTS_MAX = 1000;
 /** A record begins with this, its checksum and its length. Another format needs another number. */
-const MAGIC = encodeText("pentad pool 1\n\0\0");
+const MAGIC = encodeText(`pentad pool ${OTHER_FILES.pool.version}\n\0\0`);
 const FRAME_BYTES = MAGIC.length + 8;
 /** The first copy is the one sector that holds ext4's magic, so writing it is atomic. */
 const LABEL_OFFSETS = [1024, CHUNK_BYTES - 4096] as const;

@@ -6,6 +6,7 @@
  * @module
  */
 import { isResourceId, type ResourceId } from "../../../base/id.ts";
+import { OTHER_FILES } from "../../../base/stored/other_files.ts";
 import type { Held, Undo } from "../../process_port.ts";
 import { smallText } from "../fs/files.ts";
 import { runOperation } from "./agent_operation.ts";
@@ -19,7 +20,7 @@ import { runPaths } from "./run_directory.ts";
 import { LinuxAddressPort } from "../net/virtual_address.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 
-const FORMAT = 1;
+const FORMAT = OTHER_FILES.cleanups.version;
 const BYTES_MAX = 256 * 1024;
 const STEPS_MAX = 16;
 /** Time limit for one cleanup command when all resources are being killed. */

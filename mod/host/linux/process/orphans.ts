@@ -8,6 +8,7 @@
  * @module
  */
 import { ProblemError } from "../../../base/problem/problem.ts";
+import { STATE_FILES } from "../../../base/stored/state_files.ts";
 import { stateFailureCode } from "../../database_failure.ts";
 import { smallText } from "../fs/files.ts";
 import { kernelBoot } from "./proc.ts";
@@ -26,7 +27,7 @@ import { dropDamagedToken, nodeToken } from "./run_directory.ts";
 import { withoutLease } from "../fs/lease_thread.ts";
 import { writeDurably } from "../fs/off_thread.ts";
 
-const NOTE = "run-token";
+const NOTE = STATE_FILES.runToken.path;
 const LOOK_MS = 10;
 
 /**

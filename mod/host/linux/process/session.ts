@@ -15,6 +15,7 @@ import { NODE_VARIABLE, pause, type ProcessHunt, VARIABLE_OF } from "./process_t
 import { inMemory } from "../fs/lease_thread.ts";
 import { offThread } from "../fs/off_thread.ts";
 import { messageOf } from "../../../base/problem/message_of.ts";
+import { OTHER_FILES } from "../../../base/stored/other_files.ts";
 
 export { boundLog, rotateLog } from "./log_limit.ts";
 
@@ -29,7 +30,7 @@ const MONITOR_KILL_MS: Millis = 2000;
 const SCARCE_MS: Millis = 100;
 /** Default time limit for finding out whether a program can be started. */
 const FAULT_MS: Millis = 10_000;
-const RECORDS_FORMAT = 1;
+const RECORDS_FORMAT = OTHER_FILES.processes.version;
 const RECORDS_BYTES_MAX = 1024 * 1024;
 const SETSID = "/usr/bin/setsid";
 

@@ -9,14 +9,15 @@
 import { Buffer } from "node:buffer";
 import type { ResetMeasurement } from "../../../base/platform/watchdog_proof.ts";
 import type { Millis } from "../../../base/time.ts";
+import { STATE_FILES } from "../../../base/stored/state_files.ts";
 import { boottime } from "../../ffi/pidfd.ts";
 import type { WatchdogFile } from "../../ffi/watchdog.ts";
 import { sleep } from "../../waiting.ts";
 import { withoutLease } from "../fs/lease_thread.ts";
 import { readableText, readableValue } from "../fs/readable.ts";
 
-const FILE = "watchdog-drill.json";
-const VERSION = 1;
+const FILE = STATE_FILES.watchdogDrill.path;
+const VERSION = STATE_FILES.watchdogDrill.version;
 /** The record is overwritten in place, and fits into one sector, so a reset cannot tear it. */
 const RECORD_BYTES = 512;
 const STEP_MS: Millis = 50;

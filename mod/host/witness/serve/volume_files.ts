@@ -10,6 +10,7 @@
  * @module
  */
 import { lchownSync } from "node:fs";
+import { OTHER_FILES } from "../../../base/stored/other_files.ts";
 import { bytesDurable, syncDirectory } from "../../linux/fs/atomic_write.ts";
 import { infoAt, smallText } from "../../linux/fs/files.ts";
 import { parseVolume, printVolume, type Volume, VOLUME_TEXT_MAX } from "../volume.ts";
@@ -47,7 +48,7 @@ export interface VolumeRecord {
   readonly lost: number;
 }
 
-const FORM = "pentad.witness/1";
+const FORM = `pentad.witness/${OTHER_FILES.witnessVolumes.version}`;
 const RECORD_BYTES_MAX = 16 * 1024;
 const SERVER_LOCK = "server.lock";
 const RECORD_NAME = /^([0-9a-f]{32})\.json$/;

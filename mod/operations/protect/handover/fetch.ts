@@ -13,6 +13,7 @@ import {
   PASSWORD_PREFIX,
   REPLACED_FOLDER,
 } from "../../../base/requirements/fetchable.ts";
+import { TREE_FILES } from "../../../base/stored/tree_files.ts";
 import { isThere } from "../../../node/votes.ts";
 import type { Asking } from "../../calls.ts";
 import { membersOf, mustBeMembers, nodeName } from "../../disks/stored.ts";
@@ -29,7 +30,7 @@ import { DONE, type Task, type TaskStep } from "../task.ts";
 import { type Move, moveTo, type Position, runTasks, undoTasks } from "../task_list.ts";
 
 const FIRST_VERSION = "0.4.0";
-const ARCHIVE_FILE = "priv/pending-fetch";
+const ARCHIVE_FILE = TREE_FILES.pendingFetch.path;
 /** A file of the tree has at most 1 MiB. */
 const ARCHIVE_CHARACTERS_MAX = 1_000_000;
 

@@ -6,12 +6,13 @@
  */
 import { ProblemError } from "../../../base/problem/problem.ts";
 import type { Shortfall } from "../../../base/requirements/compare.ts";
+import { TREE_FILES } from "../../../base/stored/tree_files.ts";
 import type { Asking } from "../../calls.ts";
 import { originalOf, type Plan } from "../plan.ts";
 import { DONE, look, lookForLines, runJob, type Task } from "../task.ts";
 
 /** The files may hold passwords, so they do not travel in the operation's state. */
-const ARCHIVE_FILE = "priv/pending-settings";
+const ARCHIVE_FILE = TREE_FILES.pendingSettings.path;
 /** The kernel limits a variable of the environment to 128 KiB. */
 const ARCHIVE_CHARACTERS_MAX = 120_000;
 const KEPT = originalOf("$file");

@@ -10,6 +10,8 @@ import { sha256 } from "../../../../base/codec/seal.ts";
 import { findSetting, listDrives } from "../../../../base/proxmox/drives.ts";
 import { isCopyOrigin, isSameMachine } from "../../../../base/server/kept_copy.ts";
 import { formatBytes, parseSize } from "../../../../base/size.ts";
+import { locateFile } from "../../../../base/stored/stored_file.ts";
+import { TREE_FILES } from "../../../../base/stored/tree_files.ts";
 import { findLeastSize } from "../../../abilities/places.ts";
 import { resourceIn } from "../../../files/definitions.ts";
 import type { Cluster, Ground } from "../../../operation.ts";
@@ -17,7 +19,7 @@ import { addNotes, type DiskPlan } from "../../plan.ts";
 import { describeOrigin, type ServerPlan } from "../plan.ts";
 import { type Definition, findDefinition, renderLocked, requireGuest } from "./definition.ts";
 
-const KEPT_FORMAT = 1;
+const KEPT_FORMAT = TREE_FILES.keptGuests.version;
 
 /** Writes the definition of a container whose files the source has, and remembers it. */
 export function keepGuest(plan: ServerPlan, definition: Definition, cluster: Cluster): void {
@@ -71,7 +73,7 @@ export function findKeptGuest(plan: ServerPlan, cluster: Ground): Definition | n
 
 /** Returns the path of the file that remembers a server's kept container. */
 export function locateKept({ service }: ServerPlan): string {
-  return `priv/pentad-kept-${service.name}.json`;
+  return locateFile(TREE_FILES.keptGuests, service.name);
 }
 
 /** A file that is damaged, or of another version, only means that nothing is reused. */

@@ -1,0 +1,448 @@
+/** The stored files below /etc/pve. Of two paths that match a file, the first one counts. @module */
+import type { StoredFile } from "./stored_file.ts";
+
+export const TREE_FILES = {
+  // What administrators define.
+  resources: {
+    path: "ha/resources.cfg",
+    holds: "the resources",
+    since: "0.1.0",
+    reader: "ha/files/resources.ts#readResources",
+  },
+  rules: {
+    path: "ha/rules.cfg",
+    holds: "the rules",
+    since: "0.1.0",
+    reader: "ha/rules/rules.ts#readRules",
+  },
+  groups: {
+    path: "ha/groups.cfg",
+    holds: "the HA groups of Proxmox VE 8",
+    since: "0.1.0+1da4955c",
+    reader: "ha/files/groups.ts#readGroups",
+  },
+  checks: {
+    path: "ha/checks.cfg",
+    holds: "the health checks",
+    since: "0.2.0",
+    reader: "ha/checks/definitions.ts#readChecks",
+    feature: { name: "health-checks", what: "health checks", remedy: "pentad ha check remove" },
+  },
+  datacenter: {
+    path: "datacenter.cfg",
+    holds: "the shutdown policy and the scheduling",
+    since: "0.1.0",
+    reader: "ha/files/datacenter.ts#readDatacenter",
+  },
+  padding: {
+    path: "ha/padding",
+    holds: "whether the padding is on",
+    since: "0.2.0",
+    reader: "base/padding.ts#parsePadding",
+  },
+  healthPort: {
+    path: "ha/health-port",
+    holds: "the port of the health URLs",
+    since: "0.3.0",
+    reader: "base/health_url.ts#parseHealthPort",
+    feature: {
+      name: "health-url",
+      what: "health URLs for load balancers",
+      remedy: "pentad ha health-url off",
+    },
+  },
+  drillSchedule: {
+    path: "ha/drill.cfg",
+    holds: "when drills run",
+    since: "0.1.0+1da4955c",
+    reader: "operations/drills/schedule_file.ts#parseSchedule",
+  },
+  fenceDevices: {
+    path: "priv/fence-devices.cfg",
+    holds: "the fence devices, with their passwords",
+    since: "0.1.0+1da4955c",
+    reader: "ha/fencing/devices.ts#readDevices",
+    feature: {
+      name: "fence-devices",
+      what: "fence devices",
+      remedy: "pentad node fence-device remove",
+    },
+  },
+  notifications: {
+    path: "priv/notifications.cfg",
+    holds: "the targets of notifications",
+    since: "0.1.0+1da4955c",
+    reader: "operations/files/notification_targets.ts#readTargets",
+    feature: { name: "notifications", what: "notifications", remedy: "pentad notify remove" },
+  },
+  console: {
+    path: "priv/console.json",
+    holds: "how the console is served, and its key",
+    since: "0.2.0",
+    reader: "console/state/settings.ts#parseSettings",
+  },
+  consoleLogins: {
+    path: "priv/console-logins.json",
+    holds: "the console's logins",
+    since: "0.2.0",
+    reader: "console/state/logins.ts#parseLogins",
+  },
+
+  // The manager and the members.
+  lastGood: {
+    path: "ha/*.good",
+    holds: "the definitions that are in force",
+    since: "0.1.0+1da4955c",
+    reader: "ha/files/last_good.ts#holdingOf",
+  },
+  managerStatus: {
+    path: "ha/manager_status",
+    holds: "the manager's decisions",
+    since: "0.1.0",
+    reader: "ha/files/manager_status.ts#parseStatus",
+  },
+  commands: {
+    path: "ha/crm_commands",
+    holds: "the commands that wait for the manager",
+    since: "0.1.0",
+    reader: "ha/files/commands.ts#parseCommand",
+  },
+  disarmed: {
+    path: "ha/disarmed",
+    holds: "that HA is disarmed",
+    since: "0.1.0",
+    reader: "ha/files/mode.ts#modeIn",
+  },
+  outNodes: {
+    path: "ha/out_nodes",
+    holds: "the nodes that a forced quorum has left out",
+    since: "0.1.0",
+    reader: "ha/files/ha_files.ts#HaFiles",
+  },
+  electable: {
+    path: "ha/still_electable",
+    holds: "a node that was removed by force, until the witness knows that",
+    since: "0.4.0",
+    reader: "base/cluster/force.ts#findElectable",
+  },
+  power: {
+    path: "ha/power",
+    holds: "which hosts run on battery",
+    since: "0.1.0+1da4955c",
+    reader: "ha/files/power_supply.ts#parsePower",
+  },
+  managerLock: {
+    path: "priv/lock/ha_manager_lock",
+    holds: "the manager's lock, an empty directory",
+    since: "0.1.0",
+    reader: "ha/files/ha_files.ts#HaFiles",
+  },
+  locks: {
+    path: "priv/lock/*",
+    holds: "other programs' locks, as empty directories",
+    since: "0.1.0",
+    reader: "config/fuse/permissions.ts",
+  },
+  clusterKey: {
+    path: "priv/cluster-key*",
+    holds: "a renewal of the cluster's key, and who has the new key",
+    since: "0.1.0",
+    reader: "join/key_note.ts#readNote",
+  },
+  authorizedKeys: {
+    path: "priv/authorized_keys",
+    holds: "the members' SSH keys",
+    since: "0.1.0",
+    reader: "join/authorized_keys.ts",
+  },
+  knownHosts: {
+    path: "priv/known_hosts",
+    holds: "the members' SSH host keys",
+    since: "0.1.0",
+    reader: "join/host_key.ts",
+  },
+  formerClusters: {
+    path: "priv/former-clusters",
+    holds: "the cluster from whose backup this one was restored",
+    since: "0.1.0+1da4955c",
+    reader: "daemon/backup/former_members.ts",
+  },
+  witness: {
+    path: "priv/witness.json",
+    holds: "the witness's place and key",
+    since: "0.1.0+1da4955c",
+    reader: "base/cluster/witness_home.ts#parseHome",
+    version: 1,
+    feature: {
+      name: "witness",
+      what: "a witness in a directory, in a bucket or on a server",
+      remedy: "pentad storage witness remove",
+    },
+  },
+  notified: {
+    path: "ha/notified",
+    holds: "what has been notified",
+    since: "0.1.0+1da4955c",
+    reader: "api/notify/notifier.ts#Notifier",
+  },
+  notificationFailures: {
+    path: "priv/notification_failures",
+    holds: "the targets that have failed",
+    since: "0.2.0",
+    reader: "api/notify/failures.ts",
+  },
+  drill: {
+    path: "ha/drill",
+    holds: "the latest drill",
+    since: "0.1.0+1da4955c",
+    reader: "base/cluster/drill.ts#parseDrill",
+  },
+  bootTests: {
+    path: "ha/boot_tests",
+    holds: "the boot tests of guests",
+    since: "0.1.0+1da4955c",
+    reader: "base/cluster/boot_tests.ts#parseBootTests",
+  },
+
+  // Operations, and the secrets that they hold while they are open.
+  operationsIndex: {
+    path: "ha/operations/index",
+    holds: "which operations are open",
+    since: "0.2.0",
+    reader: "operations/journal.ts#parseIndex",
+  },
+  rearm: {
+    path: "ha/operations/rearm",
+    holds: "that an operation has disarmed HA",
+    since: "0.2.0",
+    reader: "operations/cluster/ha_mode.ts",
+  },
+  operations: {
+    path: "ha/operations/*",
+    holds: "an open or recent operation",
+    since: "0.2.0",
+    reader: "operations/journal.ts#readOperation",
+  },
+  pendingClusterFile: {
+    path: "priv/pending-cluster-file",
+    holds: "a cluster file that is being applied",
+    since: "0.2.0",
+    reader: "operations/cluster_file/apply.ts",
+  },
+  secretPlaces: {
+    path: "priv/secret-places",
+    holds: "which values of a cluster file are secrets",
+    since: "0.2.0",
+    reader: "operations/cluster_file/secrets.ts#Secrets",
+  },
+  pendingSettings: {
+    path: "priv/pending-settings",
+    holds: "a service's settings on their way to the standby",
+    since: "0.3.0",
+    reader: "operations/protect/units/settings_files.ts",
+  },
+  pendingFetch: {
+    path: "priv/pending-fetch",
+    holds: "the files that a host is fetching",
+    since: "0.4.0",
+    reader: "operations/protect/handover/fetch.ts",
+  },
+
+  // Replicated data.
+  disks: {
+    path: "ha/disks/*",
+    holds: "which copies of a replicated disk are current",
+    since: "0.1.0+1da4955c",
+    reader: "base/cluster/replicated_disk.ts#parseDisk",
+    feature: { name: "replicated-disks", what: "replicated disks", remedy: "pentad disk remove" },
+  },
+  scheduledCopies: {
+    path: "ha/copies/*",
+    holds: "the state of a scheduled copy",
+    since: "0.1.0+1da4955c",
+    reader: "base/cluster/scheduled_copy.ts#parseScheduled",
+    feature: { name: "scheduled-copies", what: "scheduled copies", remedy: "pentad disk remove" },
+  },
+  databases: {
+    path: "ha/databases/*",
+    holds: "which instances of a database are current",
+    since: "0.1.0+1da4955c",
+    reader: "base/cluster/replicated_database.ts#parseDatabase",
+    feature: { name: "databases", what: "replicated databases", remedy: "pentad database remove" },
+  },
+  databaseConfig: {
+    path: "priv/database-*.json",
+    holds: "the configuration that a database's instances share",
+    since: "0.2.0",
+    reader: "daemon/databases/service.ts",
+  },
+
+  // Protected services.
+  protectedServices: {
+    path: "ha/protected.json",
+    holds: "what was done to each protected service",
+    since: "0.2.0",
+    reader: "base/requirements/protected_record.ts#readProtectedRecord",
+    version: 2,
+    isBackwardCompatible: true,
+  },
+  requirements: {
+    path: "ha/requirements/*",
+    holds: "what a service needs, what a node lacks, and the waivers",
+    since: "0.3.0",
+    reader: "base/requirements/record.ts#parseRequirements",
+    version: 1,
+  },
+  updates: {
+    path: "ha/updates/*",
+    holds: "the hosts that an unfinished update bars from a service",
+    since: "0.4.0",
+    reader: "base/updates/skew_record.ts#parseSkewRecord",
+    // An older manager would start old code on data that new code may have converted.
+    feature: {
+      name: "unfinished-updates",
+      what: "services whose update is not complete",
+      remedy: "pentad update",
+    },
+  },
+  deferredJobs: {
+    path: "priv/deferred-jobs",
+    holds: "what unprotect has left for absent nodes to do",
+    since: "0.3.0",
+    reader: "operations/protect/databases/deferred.ts#parseDeferredJobs",
+  },
+  jobs: {
+    path: "ha/jobs/*",
+    holds: "the runs of a job",
+    since: "0.3.0",
+    reader: "base/jobs/runs.ts#parseJobRecord",
+    feature: { name: "jobs", what: "jobs that follow a service", remedy: "pentad job remove NAME" },
+  },
+  jobReports: {
+    path: "priv/jobs-*",
+    holds: "what a host has of the jobs",
+    since: "0.3.0",
+    reader: "daemon/jobs/reports.ts#parseReport",
+  },
+  releasedJobs: {
+    path: "ha/released-jobs",
+    holds: "which host gets a job that was removed",
+    since: "0.4.0",
+    reader: "base/jobs/heirs.ts#parseHeirs",
+  },
+
+  // Snapshots and backups.
+  restoredCopies: {
+    path: "ha/snapshots/restored.copies",
+    holds: "the restored copies that the hosts keep",
+    since: "0.5.0",
+    reader: "base/recovery/copies.ts#parseRestoredCopies",
+    olderVersion: "ignores it, and cannot discard such a copy",
+  },
+  snapshots: {
+    path: "ha/snapshots/*",
+    holds: "a summary of a service's snapshots",
+    since: "0.5.0",
+    reader: "base/snapshots/summary.ts#parseSummary",
+    olderVersion: "is refused, because the service has a disk with snapshots",
+  },
+  backups: {
+    path: "ha/backups/*",
+    holds: "how a service's last backup and trial have ended",
+    since: "0.5.0",
+    reader: "base/backups/record.ts#parseBackupRecord",
+    olderVersion: "is refused, because the service has a disk with snapshots",
+  },
+  backupKeys: {
+    path: "priv/backups/cluster.keys",
+    holds: "the cluster's key for SFTP servers",
+    since: "0.5.0",
+    reader: "base/backups/config.ts#parseBackupKeys",
+    olderVersion: "ignores it, but does not leave it out of exports",
+  },
+  pendingBackupConfig: {
+    path: "priv/backups/cluster.pending",
+    holds: "a repository that is being set up",
+    since: "0.5.0",
+    reader: "base/backups/config.ts#parseBackupConfig",
+    olderVersion: "is refused, because an operation is open",
+  },
+  pendingRestore: {
+    path: "priv/backups/restore.pending",
+    holds: "the access to a repository during a restore",
+    since: "0.5.0",
+    reader: "operations/recovery/pending_access.ts#readPendingConfig",
+    olderVersion: "is refused, because an operation is open",
+  },
+  backupConfigs: {
+    path: "priv/backups/*",
+    holds: "a service's repository, password and schedule",
+    since: "0.5.0",
+    reader: "base/backups/config.ts#parseBackupConfig",
+    olderVersion: "is refused, because the service has a disk with snapshots",
+  },
+
+  // Proxmox VE.
+  nodeFiles: {
+    path: "nodes/*",
+    holds: "the definitions of guests, and a host's settings",
+    since: "0.1.0",
+    reader: "ha/files/vm_definitions.ts",
+  },
+  storages: {
+    path: "storage.cfg",
+    holds: "the storages",
+    since: "0.2.0",
+    reader: "base/proxmox/storages.ts",
+  },
+  storageOffer: {
+    path: "ha/storage_offer",
+    holds: "the hosts' thin pools, until pentad has added its storage",
+    since: "0.3.0",
+    reader: "proxmox/drives/offer.ts#planOffer",
+  },
+  volumes: {
+    path: "ha/volumes/*",
+    holds: "the size and the snapshots of a volume",
+    since: "0.3.0",
+    reader: "base/volumes/volume.ts#parseVolume",
+    feature: {
+      name: "volumes",
+      what: "volumes on a Proxmox VE storage of the type pentad",
+      remedy: "pentad unprotect vm:ID",
+    },
+  },
+  renamedVolumes: {
+    path: "ha/renamed-volumes",
+    holds: "the disks of renamed volumes, whose names stay taken",
+    since: "0.4.0",
+    reader: "operations/volumes/identity.ts",
+  },
+  proxmoxSecrets: {
+    path: "priv/pve-notifications.cfg",
+    holds: "the secrets of Proxmox VE's own notifications",
+    since: "0.2.0",
+    reader: "proxmox/ha_files/aliases.ts",
+  },
+  proxmoxAlerts: {
+    path: "ha/proxmox_alerts",
+    holds: "the alerts for Proxmox VE's own targets",
+    since: "0.5.0",
+    reader: "proxmox/alerts/ledger.ts#parseLedger",
+    olderVersion: "ignores it, and sends no such alerts",
+  },
+  wayBack: {
+    path: "priv/pentad-server-*",
+    holds: "what unprotect needs for a server that is a container",
+    since: "0.4.0",
+    reader: "base/server/guest.ts",
+  },
+  keptGuests: {
+    path: "priv/pentad-kept-*.json",
+    holds: "the container that a failed protect has kept",
+    since: "0.5.0",
+    reader: "operations/protect/server/proxmox/kept_guest.ts#findKeptGuest",
+    version: 1,
+    olderVersion: "ignores it, and does not reuse the container",
+  },
+} as const satisfies Record<string, StoredFile>;
