@@ -15,7 +15,6 @@ import {
   addEncryption,
   addNotes,
   type DiskPlan,
-  isCreatedServer,
   isWaived,
   pickRouting,
   type Plan,
@@ -31,6 +30,7 @@ import { lookForLines } from "./task.ts";
 import { existingDirectories } from "./units/unit_facts.ts";
 import { resourceIn } from "../files/definitions.ts";
 import { mustBeConvertible, planChangedPool, wantsConversion } from "../snapshots/conversion.ts";
+import { isCreatedServer, NEW_SERVER_PLAN } from "./server/plan_types.ts";
 
 /** A name alone may also be that of a unit, which is then protected under another `--name`. */
 export function findPlan(
@@ -83,7 +83,7 @@ export function wantsChange(
   const isSame = (request.name ?? name) === name &&
     [undefined, plan.request.address, plan.address].includes(request.address) &&
     [undefined, plan.request.source].includes(request.source) &&
-    [undefined, Object(plan.service.details).release].includes(request.release) &&
+    [undefined, NEW_SERVER_PLAN.findDetails(plan).release].includes(request.release) &&
     !(request.disk && plan.disk === null && plan.recipe !== "unit");
   if (!isSame && isCreatedServer(plan)) {
     const why = `${name} exists with other options; change them inside it and with ` +

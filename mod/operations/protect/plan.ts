@@ -1,10 +1,8 @@
 /** What `protect` has found out, from which its tasks follow. Pure. @module */
-import { RESTORED_SERVER } from "../../base/recovery/verbs.ts";
 import type { OwnVolume } from "../../base/replication/in_place.ts";
 import { readProtectedRecord } from "../../base/requirements/protected_record.ts";
 import { matchesWaiver } from "../../base/requirements/record.ts";
 import type { Requirement } from "../../base/requirements/requirement.ts";
-import { CREATED_SERVER } from "../../base/server/create/verbs.ts";
 import type { SnapshotSettings } from "../../base/snapshots/policy.ts";
 import type { Restoration } from "../recovery/restoration.ts";
 import type { Link } from "../links/choice.ts";
@@ -213,6 +211,24 @@ export interface Plan<Details = unknown> {
   readonly restoration?: Restoration;
 }
 
+/** The only way from a stored plan, whose details are `unknown`, to the type that its recipe has. */
+export interface PlanType<Details> {
+  /** The name of the recipe. Stored, so it never changes. */
+  readonly recipe: string;
+  matches(plan: Plan): plan is Plan<Details>;
+  /** For a reader that must go on with a damaged plan, or that of another recipe, which has none. */
+  findDetails(plan: Plan): Partial<Details>;
+}
+
+/** Declares which details the plans of a recipe have. It neither copies nor changes a plan. */
+export function planType<Details>(recipe: string): PlanType<Details> {
+  return {
+    recipe,
+    matches: (plan): plan is Plan<Details> => plan.recipe === recipe,
+    findDetails: (plan) => plan.recipe === recipe ? Object(plan.service.details) : {},
+  };
+}
+
 /** Returns the plan that is recorded in the end. */
 export function applyChange({ before, ...all }: Plan): Plan {
   const { attempt: _attempt, restoration: _restoration, ...given } = all;
@@ -273,21 +289,6 @@ export function printPlans(plans: readonly Plan[]): string {
 /** Returns true if the request names a whole server, as in `server:office`. */
 export function isServer({ service }: Pick<ProtectRequest, "service">): boolean {
   return service.startsWith("server:");
-}
-
-/** Returns true for a server that `--create` or a restore has made, which has no source. */
-export function isCreatedServer({ recipe }: Pick<Plan, "recipe">): boolean {
-  return recipe === CREATED_SERVER || recipe === RESTORED_SERVER;
-}
-
-/** Returns true for a server that is the copy of a machine, or for a change that names one as a server. */
-export function isCopiedServer(plan: Pick<Plan, "recipe" | "request">): boolean {
-  return isServer(plan.request) && !isCreatedServer(plan);
-}
-
-/** Returns true for a server that is a container of Proxmox VE, whose storage provides its disk. */
-export function isGuestServer({ service }: Pick<Plan, "service">): boolean {
-  return Object(service.details).guest !== undefined;
 }
 
 export function isWaived(key: string, { waive = [] }: ProtectRequest): boolean {
@@ -365,6 +366,6 @@ export function pickRouting({ interface: link, provider }: ProtectRequest): Reco
 }
 
 /** Returns the plan with further lines for its reader. */
-export function addNotes(plan: Plan, notes: readonly string[]): Plan {
+export function addNotes<Given extends Plan>(plan: Given, notes: readonly string[]): Given {
   return { ...plan, service: { ...plan.service, notes: [...plan.service.notes ?? [], ...notes] } };
 }

@@ -8,8 +8,6 @@ import { counted } from "../../base/text/counted.ts";
 import { listLinkLines } from "./link.ts";
 import {
   isConverting,
-  isCopiedServer,
-  isCreatedServer,
   isGrowing,
   isRestarting,
   isServer,
@@ -18,8 +16,9 @@ import {
   pickRouting,
   type Plan,
 } from "./plan.ts";
-import { nameSource, type ServerPlan } from "./server/plan.ts";
+import { nameSource } from "./server/plan.ts";
 import { describeRelease } from "../jobs/release.ts";
+import { isCopiedServer, isCreatedServer } from "./server/plan_types.ts";
 
 /** For the manager's rounds and the commits between the stop and the start. */
 const BASE_PAUSE_S = 3;
@@ -82,7 +81,7 @@ export function outcomeOf(plan: Plan, lines: readonly string[], standby: string 
     name: service.name,
     resource: service.resource,
     node: source,
-    ...isCopiedServer(plan) && { source: nameSource(plan as ServerPlan) },
+    ...isCopiedServer(plan) && { source: nameSource(plan) },
     standby,
     plan: [...lines, ...service.notes ?? [], ...hasPause ? [pause] : []],
     plan_id: hashPlan([...essence, ...listLinkLines(plan)]),

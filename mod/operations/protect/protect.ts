@@ -37,7 +37,6 @@ import type { Needs } from "./needs.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import {
   isConverting,
-  isCopiedServer,
   isGrowing,
   isRestarting,
   type Plan,
@@ -49,6 +48,7 @@ import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
 import { listGuestServers, removeRecord, writeRecord } from "./record.ts";
 import { planAttempt } from "./server/kept_copy.ts";
+import { isCopiedServer } from "./server/plan_types.ts";
 import { checkServerOptions, mustAskForSame } from "./server/request.ts";
 import { beginRollback, type Rollback, rollBack } from "./server/rollback.ts";
 import { survey } from "./survey.ts";

@@ -4,7 +4,7 @@ import type { Asking } from "../calls.ts";
 import type { Cluster } from "../operation.ts";
 import type { Handover } from "./handover/handover.ts";
 import type { Lack } from "./host_calls.ts";
-import type { Plan, ProtectRequest, Service } from "./plan.ts";
+import type { Plan, PlanType, ProtectRequest, Service } from "./plan.ts";
 import type { Direction, Preflight } from "./preflight.ts";
 import type { Task } from "./task.ts";
 
@@ -12,7 +12,7 @@ const NAME_MAX = 32;
 
 /** `Details` is the recipe's own part of a plan. It is stored as JSON, and must hold no secret. */
 export interface Recipe<Details> {
-  /** Stored, so it never changes. */
+  /** That of its {@link PlanType}. */
   readonly name: string;
   recognizes(service: string): boolean;
   /** Runs on the host of the service, and changes nothing. Throws {@link cannotProtect}. */
@@ -46,8 +46,11 @@ export interface Recipe<Details> {
 }
 
 /** Declares a recipe, and erases its type so that all fit in one table. */
-export function recipe<Details>(declared: Recipe<Details>): Recipe<unknown> {
-  return declared as Recipe<unknown>;
+export function recipe<Details>(
+  type: PlanType<Details>,
+  declared: Omit<Recipe<NoInfer<Details>>, "name">,
+): Recipe<unknown> {
+  return { name: type.recipe, ...declared } as Recipe<unknown>;
 }
 
 export function cannotProtect(why: string): ProblemError {

@@ -14,8 +14,9 @@ import { PROTECTED_FILE } from "../../base/tree_paths.ts";
 import { locateSkewRecord } from "../../base/updates/skew_record.ts";
 import { removeBackupConfig } from "../backups/stored.ts";
 import type { Draft } from "../draft.ts";
-import { applyChange, isGuestServer, parsePlans, type Plan, printPlans } from "./plan.ts";
+import { applyChange, parsePlans, type Plan, printPlans } from "./plan.ts";
 import { forgetHeirs, releaseJobs } from "../jobs/release.ts";
+import { isGuestServer } from "./server/plan_types.ts";
 
 export { PROTECTED_FILE };
 

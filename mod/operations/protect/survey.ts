@@ -11,7 +11,6 @@ import { judgeUsers, listUsers } from "./other_users.ts";
 import {
   findPlace,
   type HostFacts,
-  isGuestServer,
   listCopied,
   needsNewVolume,
   pickRouting,
@@ -19,7 +18,8 @@ import {
   sizeOfDevice,
   type UnitFacts,
 } from "./plan.ts";
-import { handsAddressOver } from "./server/source_node.ts";
+import { handsAddressOver } from "./server/plan.ts";
+import { isGuestServer } from "./server/plan_types.ts";
 import { askDataWorker, lookForLines } from "./task.ts";
 
 /** The programs that a host with a copy of the disk needs, each with its package in Debian. */

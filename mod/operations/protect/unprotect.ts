@@ -1,5 +1,6 @@
 /** `unprotect`: leaves a protected service as a plain one, on the node that runs it. Pure. @module */
 import * as z from "zod";
+import { assert } from "../../base/assert.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { GUEST_ID } from "../../base/proxmox/drives.ts";
 import { isThere } from "../../node/votes.ts";
@@ -21,19 +22,12 @@ import { chooseReturnedCopy, mustBeReturnable } from "./in_place/tasks.ts";
 import { listLivePlans, listOrphans } from "./outline.ts";
 import { type Outcome, outcomeOf, outcomeSchema, unprotectLines } from "./plan_text.ts";
 import { mustPass } from "./preflight.ts";
-import {
-  isCopiedServer,
-  isCreatedServer,
-  isGuestServer,
-  listCopied,
-  type Plan,
-  PROTECT_LOCK,
-} from "./plan.ts";
+import { listCopied, type Plan, PROTECT_LOCK } from "./plan.ts";
 import { recipeOf } from "./recipes.ts";
 import { listGuestServers, mustBeManaged, removeRecord } from "./record.ts";
 import { mustAgreeToRemoval } from "./server/create/consent.ts";
 import { mustNotBeKeptCopy } from "./server/kept_copy.ts";
-import { noteChangedAddress, type ServerPlan } from "./server/plan.ts";
+import { noteChangedAddress } from "./server/plan.ts";
 import { planGuestReturn } from "./server/proxmox/planning.ts";
 import { mustBeReadable } from "./server/unprotect.ts";
 import type { DONE, Task } from "./task.ts";
@@ -49,6 +43,7 @@ import {
 import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
 import { expectAnswers, LAST_CHECK } from "./units/clients.ts";
 import { describeReturnedFiles } from "../storage/protect.ts";
+import { isCopiedServer, isCreatedServer, isGuestServer } from "./server/plan_types.ts";
 
 type State = GuestState | { readonly plan: Plan; readonly position: Position };
 
@@ -136,14 +131,15 @@ function planFor(given: string, cluster: Cluster): Plan {
   if (plan === undefined) {
     const [guest] = listGuestServers(cluster.files, given);
     if (guest !== undefined) {
-      mustBeReadable(guest as ServerPlan);
-      return planGuestReturn(guest as ServerPlan, cluster);
+      mustBeReadable(guest);
+      assert(isGuestServer(guest), "Proxmox VE runs this server");
+      return planGuestReturn(guest, cluster);
     }
     mustNotBeKeptCopy(given, cluster);
     const names = plans.map(({ service }) => service.name).join(", ") || "none";
     throw refusal(`"${given}" is not among the services that pentad protect has set up: ${names}`);
   }
-  if (isCopiedServer(plan)) mustBeReadable(plan as ServerPlan);
+  if (isCopiedServer(plan)) mustBeReadable(plan);
   const { resource } = plan.service;
   const parts = partsOfService(cluster, resource);
   if (orphans.includes(plan)) return planRescue(plan, cluster);
@@ -158,7 +154,7 @@ function planFor(given: string, cluster: Cluster): Plan {
   const standby = source === plan.standby ? plan.source : plan.standby;
   const started = parts.filter((id) => isWanted(cluster, id));
   const found = { ...plan, service: { ...plan.service, notes: [] }, source, standby, started };
-  return isCopiedServer(plan) ? noteChangedAddress(found as ServerPlan, cluster) : found;
+  return isCopiedServer(found) ? noteChangedAddress(found, cluster) : found;
 }
 
 /** No node runs the service, so this one gets it. */

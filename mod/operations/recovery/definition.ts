@@ -19,8 +19,14 @@ import { resourceIn } from "../files/definitions.ts";
 import { listServiceEntries } from "../protect/cluster_file.ts";
 import { partsOfService } from "../protect/group/members.ts";
 import { readRequirements } from "../protect/outline.ts";
-import { isCopiedServer, isServer, type Plan } from "../protect/plan.ts";
-import { keepsLease, planTrialBoot, type ServerPlan } from "../protect/server/plan.ts";
+import { isServer, type Plan } from "../protect/plan.ts";
+import { keepsLease, planTrialBoot } from "../protect/server/plan.ts";
+import {
+  isCopiedServer,
+  NEW_SERVER_PLAN,
+  RESTORED_SERVER_PLAN,
+  SERVER_PLAN,
+} from "../protect/server/plan_types.ts";
 import { pickSettings } from "../snapshots/settings.ts";
 
 /** Returns the definition for a backup. The host that makes the backup adds what it sees itself. */
@@ -45,7 +51,9 @@ function describeServer(plan: Plan, files: Draft): ServerDefinition {
   const { service, request } = plan;
   const properties = Object.fromEntries(resourceIn({ files }, `server:${service.name}`) ?? []);
   const { ports = [], addresses = [] } = readServerExpectations(service, request) ?? {};
-  const { gateway, network } = Object(service.details);
+  const { network } = SERVER_PLAN.findDetails(plan);
+  const gateway = NEW_SERVER_PLAN.findDetails(plan).gateway ??
+    RESTORED_SERVER_PLAN.findDetails(plan).gateway;
   const gateways: readonly string[] = [properties.gateway ?? gateway ?? [], network?.gateways ?? []]
     .flat();
   const isOfSameFamily = (each: string) => each.includes(":") === properties.address?.includes(":");
@@ -74,9 +82,8 @@ function planTrial(plan: Plan, properties: Record<string, string>): ServerDefini
 
 /** Returns what a DHCP server gives the server; undefined if it asks none. */
 function findLeasedNetwork(plan: Plan): StaticNetwork | undefined {
-  if (!isCopiedServer(plan)) return Object(plan.service.details).leasedNetwork;
-  const copied = plan as ServerPlan;
-  return keepsLease(copied) ? planTrialBoot(copied).staticNetwork : undefined;
+  if (!isCopiedServer(plan)) return RESTORED_SERVER_PLAN.findDetails(plan).leasedNetwork;
+  return keepsLease(plan) ? planTrialBoot(plan).staticNetwork : undefined;
 }
 
 function describeProgram({ service, request }: Plan, files: Draft): ProgramDefinition {

@@ -2,43 +2,26 @@
 import { assert } from "../../base/assert.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { describeBackup } from "../../base/recovery/choice.ts";
-import type { ServerDefinition } from "../../base/recovery/definition.ts";
-import { type BackupParts, RESTORED_SERVER } from "../../base/recovery/verbs.ts";
-import type { StaticNetwork } from "../../base/server/boot.ts";
 import { formatBytes } from "../../base/size.ts";
 import { CHECKS_FILE, readChecks } from "../../ha/mod.ts";
 import { ask, type Asking } from "../calls.ts";
 import { editChecks } from "../checks/edit.ts";
 import type { Cluster } from "../operation.ts";
 import { type Member, rootOf } from "../protect/group/members.ts";
-import type { Plan } from "../protect/plan.ts";
 import { recipe } from "../protect/recipe.ts";
 import { planHostCheck, planResource } from "../protect/server/create/plan.ts";
 import { describeNewDisk, describeRemoval } from "../protect/server/create/plan_text.ts";
 import { listRemovalTasks, listTasksWithoutSource } from "../protect/server/create/tasks.ts";
+import { RESTORED_SERVER_PLAN, type RestoredServerPlan } from "../protect/server/plan_types.ts";
 import { NO_HANDOVER } from "../protect/server/recipe.ts";
 import { askDataWorker, DONE, hostTask, runJob, type Task } from "../protect/task.ts";
 import { readPendingConfig } from "./pending_access.ts";
 import type { Restoration } from "./restoration.ts";
 import { resumeBackups, tryRepository } from "./resumed_backups.ts";
 
-/** The manager finds `workload` and `network` where the plan of a copied server has them. */
-export interface RestoredServerDetails extends Pick<ServerDefinition, "gateway"> {
-  readonly backup: BackupParts & { readonly takenAt: number };
-  /** The time zone in which the plan names that backup. */
-  readonly zone: string;
-  readonly workload: { readonly ports: readonly string[] };
-  readonly network: { readonly addresses: readonly string[] };
-  /** What a DHCP server gave the original, and what its trials need instead. */
-  readonly leasedNetwork?: StaticNetwork | undefined;
-}
-
 const CHECKS_GO = "the health checks that name only this server are removed";
 
-type RestoredServerPlan = Plan<RestoredServerDetails>;
-
-export const RESTORED_SERVER_RECIPE = recipe<RestoredServerDetails>({
-  name: RESTORED_SERVER,
+export const RESTORED_SERVER_RECIPE = recipe(RESTORED_SERVER_PLAN, {
   recognizes: () => false,
   inspect() {
     throw new Error("Only a backup describes a restored server");

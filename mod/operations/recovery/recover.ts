@@ -16,9 +16,10 @@ import { PROTECT_LOCK, type ProtectRequest, type Service } from "../protect/plan
 import { outcomeSchema } from "../protect/plan_text.ts";
 import { beginInspection, PROTECT_STEPS } from "../protect/protect.ts";
 import { mustAllKnow } from "../protect/server/create/recipe.ts";
+import type { RestoredServerDetails } from "../protect/server/plan_types.ts";
 import { buildBackupShape, openBackup, PENDING_ACCESS_FILE } from "./pending_access.ts";
 import { explainProgramSteps } from "./program_steps.ts";
-import { mustBeSilent, type RestoredServerDetails } from "./recipe.ts";
+import { mustBeSilent } from "./recipe.ts";
 import { planRestoration, type Restoration } from "./restoration.ts";
 
 type Input = InputOf<ReturnType<typeof buildInputShape>>;

@@ -18,7 +18,7 @@ import {
   type Wait,
   waitOrFail,
 } from "../operation.ts";
-import type { Details } from "../protect/compose/details.ts";
+import { COMPOSE_PLAN } from "../protect/compose/details.ts";
 import { lookAtContainers } from "../protect/compose/survey.ts";
 import { partsOfService, rootOf, storageOf } from "../protect/group/members.ts";
 import { isServer, type Plan, PROTECT_LOCK } from "../protect/plan.ts";
@@ -40,7 +40,6 @@ import {
   describeRestore,
   formatUndo,
   hasFailed,
-  isCompose,
   isIgnored,
   listPaths,
   planRestore,
@@ -193,16 +192,18 @@ function* makePlan(request: RestoreRequest, cluster: Cluster): Asking<FirstStep<
 
 /** pentad does not stop what its administrator has started, and must not unmount that one's files. */
 function* mustNotRunByHand(plan: Plan, isHere: boolean, cluster: Cluster): Asking<void> {
-  const { name, resource, units, details } = plan.service;
+  const { name, resource, units } = plan.service;
   if (!partsOfService(cluster, resource).some((id) => isIgnored(cluster, id))) return;
   if (!isHere) throw cannotRestore(`${name} is unmanaged, and its disk is not mounted`);
   if (isServer(plan.request)) throw cannotRestore(`pentad ignores it; run pentad start ${name}`);
 
-  const runs = isCompose(plan)
-    ? (yield* lookAtContainers((details as Details).location)).some(({ pid }) => pid)
+  const runs = COMPOSE_PLAN.matches(plan)
+    ? (yield* lookAtContainers(plan.service.details.location)).some(({ pid }) => pid)
     : (yield* unitsOf(units)).some(({ isActive }) => isActive);
   if (!runs) return;
-  const tool = isCompose(plan) ? "its compose program" : `systemctl stop ${units.join(" ")}`;
+  const tool = COMPOSE_PLAN.matches(plan)
+    ? "its compose program"
+    : `systemctl stop ${units.join(" ")}`;
   const host = cluster.status.node?.name;
   throw cannotRestore(`${name} is unmanaged, and runs; first stop it on ${host}, with ${tool}`);
 }

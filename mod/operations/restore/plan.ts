@@ -12,7 +12,7 @@ import { describeRunningJobs } from "../../explain/services/running_jobs.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { resourceIn } from "../files/definitions.ts";
 import type { Cluster, Ground } from "../operation.ts";
-import { COMPOSE_RECIPE } from "../protect/compose/recipe.ts";
+import { COMPOSE_PLAN } from "../protect/compose/details.ts";
 import { isWanted, partsOfService, placeOf, rootOf, storageOf } from "../protect/group/members.ts";
 import { isServer, type Plan } from "../protect/plan.ts";
 
@@ -90,7 +90,7 @@ export function planRestore(
     snapshot,
     zone: request.time_zone,
     paths,
-    places: [...trees.map(({ place }) => place), ...isCompose(plan) ? [STORE] : []],
+    places: [...trees.map(({ place }) => place), ...COMPOSE_PLAN.matches(plan) ? [STORE] : []],
     laterPlaces: later.map(({ place }) => place),
     storage,
     paused,
@@ -106,10 +106,6 @@ function findHurried(paused: readonly string[], cluster: Ground): RestorePlan["h
   if (id === undefined) return null;
   const stopTimeout = resourceIn(cluster, id)?.get("stop_timeout") ?? null;
   return Number(stopTimeout ?? Infinity) <= SHUTDOWN_LIMIT_S ? null : { id, stopTimeout };
-}
-
-export function isCompose({ recipe }: Plan): boolean {
-  return recipe === COMPOSE_RECIPE.name;
 }
 
 /** True for a resource that pentad neither starts nor stops, such as a program that is unmanaged. */
@@ -143,7 +139,9 @@ function listTrees(plan: Plan): readonly Tree[] {
 /** A volume of a compose project has the path that `service paths` prints. */
 function locateVolumes(plan: Plan): readonly Tree[] {
   const place = `${STORE}/volumes`;
-  return isCompose(plan) ? [{ path: `${rootOf(plan)}/${place}`, place, isMounted: true }] : [];
+  return COMPOSE_PLAN.matches(plan)
+    ? [{ path: `${rootOf(plan)}/${place}`, place, isMounted: true }]
+    : [];
 }
 
 function isMountPoint(plan: Plan, { path }: RestoredPath): boolean {
@@ -227,7 +225,7 @@ function describeWhole(
   const lines = [`${name} loses everything that has been written since then`];
   for (const place of laterPlaces) lines.push(`/${place} was added later, and stays as it is`);
 
-  if (isCompose(plan)) lines.push("the project runs with the images that it had then");
+  if (COMPOSE_PLAN.matches(plan)) lines.push("the project runs with the images that it had then");
   else if (!isServer(plan.request)) lines.push("the packages on the hosts stay as they are");
   if (snapshots.some(({ origin }) => origin === "backup")) {
     lines.push("the backup that is running is cut off; the earlier backups stay");

@@ -14,8 +14,9 @@ import type { Asking } from "../calls.ts";
 import { placeOf } from "../disks/new_disk.ts";
 import { diskIn } from "../disks/stored.ts";
 import type { Ground } from "../operation.ts";
-import { addNotes, type DiskPlan, findPlace, isGuestServer, type Plan } from "../protect/plan.ts";
+import { addNotes, type DiskPlan, findPlace, type Plan } from "../protect/plan.ts";
 import { cannotProtect } from "../protect/recipe.ts";
+import { isGuestServer } from "../protect/server/plan_types.ts";
 import { describePolicy } from "./settings.ts";
 import { explainUnfitService, IN_PROXMOX, readSummary } from "./stored.ts";
 

@@ -14,13 +14,13 @@ import { readStorages } from "../protect/guests/guest.ts";
 import {
   addNotes,
   findPlace,
-  isGuestServer,
   listCopied,
   needsNewVolume,
   type Plan,
   sizeOfDevice,
 } from "../protect/plan.ts";
 import { recipeOf } from "../protect/recipes.ts";
+import { isGuestServer } from "../protect/server/plan_types.ts";
 import { compareEncryption, compareSectors, type StorageVerdict } from "./comparison.ts";
 import { findEnds } from "./disks.ts";
 import { GUEST_REMEDIES } from "./guests.ts";
@@ -107,7 +107,8 @@ function listPlaces(plan: Plan, ground: Ground): Places {
     return { [standby]: request.standby_device ?? findPlace(plan, standby) };
   }
 
-  const storage = readStorages(ground).get(Object(service.details).guest?.storage);
+  const storages = readStorages(ground);
+  const storage = isGuestServer(plan) ? storages.get(plan.service.details.guest.storage) : null;
   const pool = storage?.thinPool ? encodePoolStrictly(storage.thinPool) : null;
   return Object.fromEntries(
     [source, standby].map((node) => [node, pool ?? placeOf(findPlace(plan, node), true)]),

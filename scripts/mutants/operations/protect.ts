@@ -65,7 +65,7 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
   {
     name: "server: the kept copy of another machine is overwritten",
     file: "operations/protect/server/kept_copy.ts",
-    find: "!isSameMachine(disk.copyOf, describeOrigin(plan as ServerPlan))",
+    find: "!isSameMachine(disk.copyOf, describeOrigin(plan))",
     put: "false",
     shape: "tests/operations/protect/server_attempts_test.ts",
     only: "does not fit",

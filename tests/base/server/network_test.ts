@@ -15,7 +15,8 @@ import { listCarriedFiles } from "../../../mod/base/server/network/server_files.
 import { listGuestFiles } from "../../../mod/base/server/runtime_files.ts";
 import { NO_TRAITS } from "../../../mod/base/server/source/traits.ts";
 import type { SourceNetwork } from "../../../mod/base/server/source/verbs.ts";
-import { planBoot, type ServerPlan } from "../../../mod/operations/protect/server/plan.ts";
+import { planBoot } from "../../../mod/operations/protect/server/plan.ts";
+import type { ServerPlan } from "../../../mod/operations/protect/server/plan_types.ts";
 import { SURVEY } from "../../operations/protect/server_world.ts";
 import OUTPUTS from "./network_outputs.json" with { type: "json" };
 

@@ -4,7 +4,7 @@ import { firstOf } from "../../../base/text/first_of.ts";
 import type { Asking } from "../../calls.ts";
 import { findRealPaths } from "../directories.ts";
 import { cannotProtect } from "../recipe.ts";
-import type { Checksums } from "../plan.ts";
+import { type Checksums, planType } from "../plan.ts";
 import type { Facts } from "./facts.ts";
 import type { Location } from "./location.ts";
 import { type Layout, planProject, type ProjectPlan, type Wishes } from "./plan.ts";
@@ -24,6 +24,8 @@ export interface Details {
   /** The file system of each path that is on a file server. */
   readonly remote: Readonly<Record<string, string>>;
 }
+
+export const COMPOSE_PLAN = planType<Details>("compose");
 
 export interface Survey {
   readonly project: Project;

@@ -17,7 +17,7 @@ import { addEncryption, listFiles, type Plan, type ProtectRequest, type Service 
 import { mustPass } from "../preflight.ts";
 import { cannotProtect, nameFor, recipe } from "../recipe.ts";
 import { lookAtDistribution, lookForLines } from "../task.ts";
-import { type Details, detailsOf, type Survey, surveyProject } from "./details.ts";
+import { COMPOSE_PLAN, type Details, detailsOf, type Survey, surveyProject } from "./details.ts";
 import { COMPOSE_HANDOVER } from "./handover.ts";
 import { isMachineFile } from "./host_paths.ts";
 import { locate, type Location, lookAtPaths, projectWords } from "./location.ts";
@@ -41,8 +41,7 @@ const PROGRAMS: Readonly<Record<Program, string>> = {
   "podman-compose": "podman-compose",
 };
 
-export const COMPOSE_RECIPE = recipe<Details>({
-  name: "compose",
+export const COMPOSE_RECIPE = recipe(COMPOSE_PLAN, {
   recognizes: (service) => /^\/.*\.ya?ml$/.test(service),
   inspect,
   inspectHost,

@@ -28,10 +28,16 @@ import {
   runTasks,
   undoTasks,
 } from "../task_list.ts";
-import { type Details, detailsOf, findOutside, planOn, type Survey } from "./details.ts";
+import {
+  COMPOSE_PLAN,
+  type Details,
+  detailsOf,
+  findOutside,
+  planOn,
+  type Survey,
+} from "./details.ts";
 import { defaultFiles, type Location } from "./location.ts";
 import { checkExternals } from "./preflight.ts";
-import { COMPOSE_RECIPE } from "./recipe.ts";
 import { inspectImages, lookAtImages, lookAtProject } from "./survey.ts";
 import {
   adoptTask,
@@ -106,9 +112,8 @@ export const UPDATE = operation({
 });
 
 function planFor(id: string, cluster: Cluster): ComposePlan {
-  const plans = plansIn(cluster.files).filter(({ recipe, service }) =>
-    recipe === COMPOSE_RECIPE.name && isDefined(cluster, service.resource)
-  ) as readonly ComposePlan[];
+  const plans = plansIn(cluster.files).filter(COMPOSE_PLAN.matches)
+    .filter(({ service }) => isDefined(cluster, service.resource));
   const plan = plans.find((each) =>
     [each.service.name, each.service.resource, containerOf(each).id].includes(id)
   );

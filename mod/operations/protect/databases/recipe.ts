@@ -9,7 +9,7 @@ import type { Asking } from "../../calls.ts";
 import { databaseIn } from "../../databases/stored.ts";
 import type { Cluster } from "../../operation.ts";
 import type { Lack } from "../host_calls.ts";
-import type { Plan, ProtectRequest, Service } from "../plan.ts";
+import { type Plan, planType, type ProtectRequest, type Service } from "../plan.ts";
 import type { Preflight } from "../preflight.ts";
 import { cannotProtect, nameFor, type Recipe, recipe } from "../recipe.ts";
 import { hostTask, type Task } from "../task.ts";
@@ -27,8 +27,7 @@ import { planJobRelease } from "../../jobs/release.ts";
 
 export const DATABASE_RECIPES: readonly Recipe<unknown>[] = [POSTGRESQL, MARIADB, REDIS]
   .map((engine) =>
-    recipe<Facts>({
-      name: engine.engine,
+    recipe(planType<Facts>(engine.engine), {
       recognizes: (service) => engine.names.test(unitName(service)),
       inspect: (request, cluster) => inspect(engine, request, cluster),
       inspectHost: (plan, cluster) => inspectHost(engine, plan, cluster),

@@ -14,6 +14,7 @@ import {
   type Directory,
   originalOf,
   type Plan,
+  planType,
   type ProtectRequest,
   type Service,
 } from "../plan.ts";
@@ -59,8 +60,7 @@ const WRITE_DROP_IN = `mkdir -p "\${1%/*}"; printf '%s' "$2" > "$1"; sync -f "$1
 systemctl daemon-reload`;
 const REMOVE_DROP_IN = `rm -f -- "$1"; systemctl daemon-reload`;
 
-export const NFS_RECIPE = recipe<Details>({
-  name: "nfs",
+export const NFS_RECIPE = recipe(planType<Details>("nfs"), {
   recognizes: (service) => /^nfs(-kernel)?-server(\.service)?$/.test(service),
   inspect,
   inspectHost: (plan, { status }) =>

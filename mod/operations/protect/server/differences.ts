@@ -1,14 +1,17 @@
 /** Says what the administrator has accepted for a server, and what its plan has named as lost. Pure. @module */
 import type { ServerDifferences } from "../../../node/view.ts";
-import { isCopiedServer, isWaived, type Plan } from "../plan.ts";
+import { isWaived, type Plan } from "../plan.ts";
+import { isCopiedServer, SERVER_PLAN } from "./plan_types.ts";
 
 /** Returns null for any other service, and for a server that equals its source. */
-export function findDifferences({ recipe, request, service }: Plan): ServerDifferences | null {
-  if (!isCopiedServer({ recipe, request })) return null;
+export function findDifferences(plan: Plan): ServerDifferences | null {
+  if (!isCopiedServer(plan)) return null;
+  const { request, service } = plan;
+  const { differences, acceptedKeys } = SERVER_PLAN.findDetails(plan);
   // A plan of 0.4.0 has them only among its notes, which a change of the disk's size replaces.
-  const stored: unknown = Object(service.details).differences ?? service.notes;
+  const stored: unknown = differences ?? service.notes;
   const waived = request.waive ?? [];
-  const keys: unknown[] = [Object(service.details).acceptedKeys].flat();
+  const keys: unknown[] = [acceptedKeys].flat();
   const isRevoked = (line: string, key: unknown) =>
     line.startsWith("accepted: ") &&
     (typeof key === "string" ? !isWaived(key, request) : waived.length === 0);

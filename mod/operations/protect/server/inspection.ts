@@ -7,14 +7,15 @@ import type {
 import { firstOf } from "../../../base/text/first_of.ts";
 import { shellWord } from "../../../base/text/shell_word.ts";
 import { predates } from "../../../base/build/build.ts";
+import { CARRIED_FILE } from "../../../base/server/network/server_files.ts";
 import { groupId } from "../../../ha/mod.ts";
 import type { Asking } from "../../calls.ts";
 import type { Cluster } from "../../operation.ts";
 import { isWaived, type ProtectRequest, type Service } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
 import { askDataWorker } from "../task.ts";
-import { noteNewMac, noteUnusedConfiguration } from "./network_text.ts";
-import { nameSource, renewsLease, type ServerDetails, type ServerPlan } from "./plan.ts";
+import { nameSource, renewsLease } from "./plan.ts";
+import type { ServerDetails, ServerPlan } from "./plan_types.ts";
 import { chooseStorage, planGuest } from "./proxmox/planning.ts";
 import { readLogin, readServerName } from "./request.ts";
 import { checkNotifications, mustSpareAddress } from "./source_node.ts";
@@ -111,6 +112,23 @@ function* surveySource(
   mustHaveNoObstacle(survey, request);
   if (address !== undefined) yield* mustSpareAddress(address, survey.network);
   return survey;
+}
+
+/** Returns a note for the plan and for `status`, if an edit of the own configuration would do nothing. */
+function noteUnusedConfiguration({ isPortable }: SourceNetwork, isNode: boolean): string[] {
+  if (isPortable && !isNode) return [];
+  return [
+    `its own network configuration stays off; to change its routes or further addresses, edit its ${CARRIED_FILE}`,
+  ];
+}
+
+/** Returns a note for the plan and for `status`, if the server does not get the source's MAC. */
+function noteNewMac(network: SourceNetwork, request: ProtectRequest): string[] {
+  if (renewsLease(network, request) || network.setup?.needsMac) return [];
+  return [
+    `its MAC is new, so a licence or a filter that is bound to ${network.mac} stops working; ` +
+    "protect keeps the old one with --keep-mac",
+  ];
 }
 
 function insistOnMac(network: SourceNetwork): SourceNetwork {

@@ -31,10 +31,11 @@ import {
 } from "../group/disk_tasks.ts";
 import { growDisk } from "../group/extend.ts";
 import { stopAll, storageOf } from "../group/members.ts";
-import { type DiskPlan, isCopiedServer, isGuestServer, type Plan } from "../plan.ts";
+import type { DiskPlan, Plan } from "../plan.ts";
 import { plansIn } from "../record.ts";
 import { DONE, type Task, type TaskStep } from "../task.ts";
-import { describeOrigin, type ServerPlan } from "./plan.ts";
+import { describeOrigin } from "./plan.ts";
+import { isCopiedServer, isGuestServer, type ServerPlan } from "./plan_types.ts";
 import { planKeptGuest } from "./proxmox/kept_guest.ts";
 
 /** An older node knows neither the mark nor the tasks, and may take any step. */
@@ -46,7 +47,7 @@ export function planAttempt(plan: Plan, cluster: Cluster): Plan {
   const disk = findKeptCopy(name, cluster);
   if (disk === null) {
     if (!isCopiedServer(plan) || findOldNode(cluster)) return plan;
-    if (isGuestServer(plan)) return planKeptGuest(plan as ServerPlan, cluster);
+    if (isGuestServer(plan)) return planKeptGuest(plan, cluster);
     return { ...plan, attempt: { id: cluster.now } };
   }
 
@@ -148,7 +149,7 @@ function findOldNode({ status }: Ground): string | undefined {
 function findObstacle(plan: Plan, disk: KeptCopy): string | null {
   const { request, service: { name }, source, standby, link } = plan;
   if (!isCopiedServer(plan) || isGuestServer(plan)) return "choose another name";
-  if (!isSameMachine(disk.copyOf, describeOrigin(plan as ServerPlan))) {
+  if (!isSameMachine(disk.copyOf, describeOrigin(plan))) {
     return "this is another machine, so choose another name";
   }
   if (![source, standby].every((node) => disk.nodes.includes(node))) {

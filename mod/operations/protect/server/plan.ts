@@ -1,55 +1,17 @@
-/** The part of a plan that describes a whole server and its source. Pure. @module */
+/** What follows from the plan of a copied server: its boot, its network and its resource. Pure. @module */
 import { deriveMac, type ServerBoot, type StaticNetwork } from "../../../base/server/boot.ts";
-import type { RootVolume } from "../../../base/server/guest.ts";
 import {
   canRenewLease,
   type NetworkSetup,
   type ServerNetwork,
 } from "../../../base/server/network/setup.ts";
 import type { CopyOrigin } from "../../../base/server/kept_copy.ts";
-import type {
-  ServerFiles,
-  SourceLogin,
-  SourceNetwork,
-  Workload,
-} from "../../../base/server/source/verbs.ts";
+import type { ServerFiles, SourceNetwork } from "../../../base/server/source/verbs.ts";
 import { resourceIn } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { type Member, rootOf } from "../group/members.ts";
-import { isGuestServer, isWaived, type Plan, type ProtectRequest } from "../plan.ts";
-
-export interface ServerDetails {
-  readonly login: SourceLogin;
-  /** The node whose host is the source; null if the source is another machine. */
-  readonly sourceNode: string | null;
-  /** See `SourceSurvey`. */
-  readonly machineHash?: string | undefined;
-  readonly fileSystems: readonly string[];
-  readonly network: SourceNetwork;
-  readonly workload: Workload;
-  /** What the plan has named as lost, as sentences for `status`. 0.4.0 does not store this. */
-  readonly differences?: readonly string[];
-  /** The keys of the waived obstacles, with which `differences` begins. */
-  readonly acceptedKeys?: readonly string[];
-  /** During `unprotect`: the address of the resource, if that has been changed since `protect`. */
-  readonly changedAddress?: string;
-  /** Present if Proxmox VE runs the server. */
-  readonly guest?: GuestDetails;
-  /** During the last copy back: the version of the definitions with which the server has stopped. */
-  readonly stoppedAt?: number | undefined;
-}
-
-/** The container that a server becomes on hosts of Proxmox VE. */
-export interface GuestDetails extends RootVolume {
-  /** The options of `net0` that connect it. */
-  readonly bridge: string;
-  readonly hostname: string;
-  readonly memoryMib: number;
-  readonly devices: readonly string[];
-}
-
-/** As in any plan, `source` is the node that runs the service. The copied machine is in the details. */
-export type ServerPlan = Plan<ServerDetails>;
+import { isWaived, type Plan, type ProtectRequest } from "../plan.ts";
+import { isCopiedServer, isGuestServer, type ServerPlan } from "./plan_types.ts";
 
 /** Returns the name by which the user knows the source. */
 export function nameSource({ service: { details } }: ServerPlan): string {
@@ -65,6 +27,12 @@ export function describeOrigin(plan: ServerPlan): CopyOrigin {
 /** Returns the server's address, with its prefix length. */
 export function findServerAddress({ address, service }: ServerPlan): string {
   return address ?? service.details.network.addresses[0] ?? "";
+}
+
+/** True if a node has the address of its future server, and gives it up when it is parked. */
+export function handsAddressOver(plan: Plan): boolean {
+  if (!isCopiedServer(plan) || plan.address === null) return false;
+  return plan.service.details.network.addresses.includes(plan.address);
 }
 
 /** Returns the plan with the address that `ha set` may have given the server since. */

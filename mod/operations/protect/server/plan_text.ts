@@ -5,10 +5,16 @@ import { counted } from "../../../base/text/counted.ts";
 import { firstOf } from "../../../base/text/first_of.ts";
 import { rootOf } from "../group/members.ts";
 import { listLinkLines } from "../link.ts";
-import { isGuestServer, isWaived } from "../plan.ts";
-import { describeNetwork } from "./network_text.ts";
-import { findServerAddress, nameSource, planResource, type ServerPlan } from "./plan.ts";
-import { handsAddressOver } from "./source_node.ts";
+import { isWaived } from "../plan.ts";
+import {
+  findServerAddress,
+  handsAddressOver,
+  keepsLease,
+  nameSource,
+  planBoot,
+  planResource,
+} from "./plan.ts";
+import { isGuestServer, type ServerPlan } from "./plan_types.ts";
 
 const NAMED_MAX = 30;
 
@@ -98,6 +104,37 @@ function describeBackups(plan: ServerPlan): string {
     nameSource(plan)
   } stop being useful, because it keeps the files ` +
     `of today; afterwards, ${remedy}`;
+}
+
+function describeNetwork(plan: ServerPlan): string[] {
+  const source = nameSource(plan);
+  const { mac, network, staticNetwork } = planBoot(plan);
+  const keepsMac = mac === plan.service.details.network.mac;
+  const lines = [`clients reach the server at ${findServerAddress(plan)}, with the MAC ${mac}`];
+
+  if (keepsLease(plan)) {
+    lines.push(
+      `that is the MAC of ${source}, whose lease it renews; reserve the address at the DHCP server`,
+    );
+  } else if (keepsMac) {
+    const reason = plan.request.keep_mac
+      ? "so no switch or hypervisor may pin it to the port of that machine"
+      : "because its network configuration depends on it";
+    lines.push(`that is the MAC of ${source}, ${reason}`);
+  }
+  if (network?.hasRouter && !(keepsMac && network.mode === "own")) {
+    lines.push(
+      "it keeps its addresses from IPv6 autoconfiguration, but connects out from new ones",
+    );
+  }
+
+  if (staticNetwork !== undefined) lines.push("pentad sets that address");
+  if (network?.mode === "own") {
+    lines.push(
+      `addresses and routes that its own network configuration lacks go into its ${CARRIED_FILE}`,
+    );
+  }
+  return lines;
 }
 
 function describeBoot(plan: ServerPlan): string[] {

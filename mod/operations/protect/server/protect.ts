@@ -7,20 +7,14 @@ import type { Cluster } from "../../operation.ts";
 import { awaitStandby } from "../group/disk_tasks.ts";
 import { storageOf, untilStarted } from "../group/members.ts";
 import { recordService } from "../group/protect.ts";
-import { isGuestServer, isWaived } from "../plan.ts";
+import { isWaived } from "../plan.ts";
+import { cannotProtect } from "../recipe.ts";
 import { DONE, type Task } from "../task.ts";
 import { mustBeAsPlanned } from "./inspection.ts";
 import { provideDisk } from "./kept_copy.ts";
-import {
-  locateFiles,
-  nameSource,
-  planBoot,
-  planResource,
-  planTrialBoot,
-  type ServerPlan,
-} from "./plan.ts";
+import { locateFiles, nameSource, planBoot, planResource, planTrialBoot } from "./plan.ts";
+import { isGuestServer, type ServerPlan } from "./plan_types.ts";
 import { connectGuest, createGuest, enterHa, guardCopy } from "./proxmox/tasks.ts";
-import { mustReplicateElsewhere } from "./source_node.ts";
 import {
   callBesideDisk,
   callSource,
@@ -101,6 +95,12 @@ function enrollSource(plan: ServerPlan): Task {
       }
     },
   };
+}
+
+/** Throws if the disk would be replicated over the address that the server takes. */
+function mustReplicateElsewhere({ address, link }: ServerPlan): void {
+  const ip = Object.values(link?.hosts ?? {}).find((each) => address?.startsWith(`${each}/`));
+  if (ip !== undefined) throw cannotProtect(`the server takes ${ip}, so choose another --link`);
 }
 
 /** This is the last task that needs the first host, and root's own login on the source. */

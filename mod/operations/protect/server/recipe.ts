@@ -4,8 +4,9 @@ import { isServer } from "../plan.ts";
 import { recipe } from "../recipe.ts";
 import { askDataWorker } from "../task.ts";
 import { inspectSource } from "./inspection.ts";
-import { planBoot, type ServerDetails } from "./plan.ts";
+import { planBoot } from "./plan.ts";
 import { describeProtect, describeUnprotect } from "./plan_text.ts";
+import { isGuestServer, SERVER_PLAN } from "./plan_types.ts";
 import { listProtectTasks } from "./protect.ts";
 import { checkGuestHost } from "./proxmox/planning.ts";
 import { listUnprotectTasks } from "./unprotect.ts";
@@ -20,13 +21,12 @@ export const NO_HANDOVER = {
   manage: refuseHandover,
 };
 
-export const SERVER_RECIPE = recipe<ServerDetails>({
-  name: "server",
+export const SERVER_RECIPE = recipe(SERVER_PLAN, {
   recognizes: (service) => isServer({ service }),
   inspect: inspectSource,
   *inspectHost(plan) {
     const lacks = yield* askDataWorker("check-server-host", planBoot(plan));
-    return [...lacks, ...yield* checkGuestHost(plan)];
+    return isGuestServer(plan) ? [...lacks, ...yield* checkGuestHost(plan)] : lacks;
   },
   describeAll: (plan, direction) =>
     direction === "protect"

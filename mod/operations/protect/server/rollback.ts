@@ -7,7 +7,6 @@
  */
 import type { Asking } from "../../calls.ts";
 import { type Advance, type Cluster, UNDONE, type UndoStep } from "../../operation.ts";
-import { isGuestServer, type Plan } from "../plan.ts";
 import type { Task } from "../task.ts";
 import {
   isPastReturn,
@@ -17,7 +16,8 @@ import {
   runTasks,
   undoTasks,
 } from "../task_list.ts";
-import { nameSource, planResource, type ServerPlan } from "./plan.ts";
+import { nameSource, planResource } from "./plan.ts";
+import { isGuestServer, type ServerPlan } from "./plan_types.ts";
 import { planGuestReturn } from "./proxmox/planning.ts";
 import { isTaskFailure } from "./source_tasks.ts";
 import { listUnprotectTasks } from "./unprotect.ts";
@@ -32,10 +32,10 @@ export interface Rollback {
 }
 
 /** Returns the first state of the way back. */
-export function beginRollback(failed: Plan, cluster: Cluster): Advance<Rollback, never> {
-  const { id } = planResource(failed as ServerPlan);
-  const present = isGuestServer(failed) ? planGuestReturn(failed as ServerPlan, cluster) : failed;
-  const plan = { ...present as ServerPlan, started: [id] };
+export function beginRollback(failed: ServerPlan, cluster: Cluster): Advance<Rollback, never> {
+  const { id } = planResource(failed);
+  const present = isGuestServer(failed) ? planGuestReturn(failed, cluster) : failed;
+  const plan = { ...present, started: [id] };
   cluster.note(
     `clients may have written to ${id}, so ${nameSource(plan)} gets its present files back`,
   );

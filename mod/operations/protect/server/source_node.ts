@@ -5,17 +5,11 @@ import { isInNetwork, parseNetwork } from "../../../base/cluster/own_network.ts"
 import { ask, type Asking } from "../../calls.ts";
 import type { Draft } from "../../draft.ts";
 import { NOTIFICATIONS_FILE, readTargets } from "../../files/notification_targets.ts";
-import { isCopiedServer, type Plan } from "../plan.ts";
+import type { Plan } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
-import type { ServerPlan } from "./plan.ts";
+import { isCopiedServer } from "./plan_types.ts";
 
 const LOOPBACK = /^(localhost\b|127\.|\[?::1\]?$)/;
-
-/** True if a node has the address of its future server, and gives it up when it is parked. */
-export function handsAddressOver(plan: Plan): boolean {
-  if (!isCopiedServer(plan) || plan.address === null) return false;
-  return (plan as ServerPlan).service.details.network.addresses.includes(plan.address);
-}
 
 /** Throws if the cluster reaches a node at a secondary address that its server is to take. */
 export function* mustSpareAddress(address: string, { addresses }: SourceNetwork): Asking<void> {
@@ -52,15 +46,9 @@ export function checkNotifications(files: Draft, { ports }: Workload): Obstacle[
   }));
 }
 
-/** Throws if the disk would be replicated over the address that the server takes. */
-export function mustReplicateElsewhere({ address, link }: Plan): void {
-  const ip = Object.values(link?.hosts ?? {}).find((each) => address?.startsWith(`${each}/`));
-  if (ip !== undefined) throw cannotProtect(`the server takes ${ip}, so choose another --link`);
-}
-
 /** Throws if one of these hosts is parked, so that a service's units would not start there. */
 export function mustBeUnparked(hosts: readonly string[], plans: readonly Plan[]): void {
-  for (const { service } of plans.filter(isCopiedServer) as ServerPlan[]) {
+  for (const { service } of plans.filter(isCopiedServer)) {
     const node = hosts.find((each) => each === service.details.sourceNode);
     if (node === undefined) continue;
     throw cannotProtect(

@@ -14,9 +14,9 @@ import { diskIn } from "../../disks/stored.ts";
 import { type Cluster, OverdueError } from "../../operation.ts";
 import { confineDisk } from "../group/disk_tasks.ts";
 import { storageOf, untilStarted } from "../group/members.ts";
-import { isGuestServer } from "../plan.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../task.ts";
-import { locateFiles, nameSource, type ServerPlan } from "./plan.ts";
+import { locateFiles, nameSource } from "./plan.ts";
+import { isGuestServer, type ServerPlan } from "./plan_types.ts";
 import { findGuestHost, mustBeOnHost } from "./proxmox/tasks.ts";
 
 /** For so long, a source that does not answer is tried again, where the other side could serve. */

@@ -11,13 +11,14 @@ import { remountDisk, removeDisk } from "../group/disk_tasks.ts";
 import { isWanted, stopAll, storageOf, untilGone } from "../group/members.ts";
 import { dropMembers } from "../group/protect.ts";
 import { mustBeAsMade } from "../group/unprotect.ts";
-import { isGuestServer } from "../plan.ts";
+import type { Plan } from "../plan.ts";
 import { listGuestServers, plansIn, PROTECTED_FILE, removeRecord, writeRecord } from "../record.ts";
 import { askDataWorker, DONE, type Task, type TaskStep } from "../task.ts";
 import { taken } from "../task_list.ts";
 import { keepDisk } from "./kept_copy.ts";
-import { locateFiles, nameSource, planBoot, planResource, type ServerPlan } from "./plan.ts";
+import { locateFiles, nameSource, planBoot, planResource } from "./plan.ts";
 import { describeSalvage } from "./plan_text.ts";
+import { isGuestServer, SERVER_PLAN, type ServerPlan } from "./plan_types.ts";
 import { mustBeReturnable } from "./proxmox/definition.ts";
 import { forgetSource, mustBeOnHost, retireGuest } from "./proxmox/tasks.ts";
 import {
@@ -62,7 +63,7 @@ export function listUnprotectTasks(plan: ServerPlan, isRollback = false): Task[]
 }
 
 /** Throws unless a stored plan can lead the way back. It may be years old. */
-export function mustBeReadable(plan: ServerPlan): void {
+export function mustBeReadable(plan: Plan): void {
   const damage = findPlanDamage(plan.service.details, plan.version);
   if (damage === null) return;
   const file = isGuestServer(plan) ? locateWayBack(plan.service.name, "plan") : PROTECTED_FILE;
@@ -216,7 +217,5 @@ function recordStop(plan: ServerPlan, stoppedAt: number | undefined, cluster: Cl
 function findRecord(plan: ServerPlan, { files }: Cluster): ServerPlan | undefined {
   const { name } = plan.service;
   const plans = isGuestServer(plan) ? listGuestServers(files, name) : plansIn(files);
-  return plans.find((each) => each.service.name === name) as
-    | ServerPlan
-    | undefined;
+  return plans.filter(SERVER_PLAN.matches).find((each) => each.service.name === name);
 }

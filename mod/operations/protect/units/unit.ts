@@ -5,7 +5,7 @@ import { handOverGroup } from "../group/handover.ts";
 import { addressOf, type Member } from "../group/members.ts";
 import { type GroupRecipe, protectAsGroup } from "../group/protect.ts";
 import { unprotectGroup } from "../group/unprotect.ts";
-import { applyChange, type Plan, readUnitLayout } from "../plan.ts";
+import { applyChange, type Plan, planType, readUnitLayout } from "../plan.ts";
 import { recipe } from "../recipe.ts";
 import { planLastCheck } from "./clients.ts";
 import { type Details, discover } from "./discovery.ts";
@@ -15,8 +15,7 @@ import { copySettings } from "./settings_files.ts";
 
 const SLUG_MAX = 24;
 
-export const UNIT_RECIPE = recipe<Details>({
-  name: "unit",
+export const UNIT_RECIPE = recipe(planType<Details>("unit"), {
   recognizes: (service) => !service.includes("/"),
   inspect: (request, cluster) => discover(request, null, cluster),
   inspectAgain: discover,

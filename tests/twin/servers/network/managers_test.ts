@@ -3,11 +3,8 @@ import assert from "node:assert/strict";
 import { enterCommand, serverLinks, serverUnit } from "../../../../mod/base/server/boot.ts";
 import { CARRIED_FILE } from "../../../../mod/base/server/network/server_files.ts";
 import { shellWord } from "../../../../mod/base/text/shell_word.ts";
-import {
-  planBoot,
-  planTrialBoot,
-  type ServerPlan,
-} from "../../../../mod/operations/protect/server/plan.ts";
+import { planBoot, planTrialBoot } from "../../../../mod/operations/protect/server/plan.ts";
+import type { ServerPlan } from "../../../../mod/operations/protect/server/plan_types.ts";
 import { must, until } from "../../../../scripts/lab/shell.ts";
 import { isSkipped } from "../../../support/skip.ts";
 import { findMissing } from "../../bed/bed.ts";

@@ -1,9 +1,9 @@
 /** A server without a source has no plain form, so `unprotect` can only end it. That needs `--remove`. Pure. @module */
 import { ProblemError } from "../../../../base/problem/problem.ts";
-import { RESTORED_SERVER } from "../../../../base/recovery/verbs.ts";
 import { usage } from "../../../disks/stored.ts";
 import { rootOf } from "../../group/members.ts";
-import { isCreatedServer, type Plan } from "../../plan.ts";
+import type { Plan } from "../../plan.ts";
+import { isCreatedServer, RESTORED_SERVER_PLAN } from "../plan_types.ts";
 
 /** Throws unless `--remove` is given for such a server, and for nothing else. A guest has no plan. */
 export function mustAgreeToRemoval(plan: Plan | null, isRemoval: boolean): void {
@@ -18,7 +18,9 @@ export function mustAgreeToRemoval(plan: Plan | null, isRemoval: boolean): void 
   if (isRemoval) return;
 
   const { name } = plan.service;
-  const origin = plan.recipe === RESTORED_SERVER ? "restored from a backup" : "made with --create";
+  const origin = RESTORED_SERVER_PLAN.matches(plan)
+    ? "restored from a backup"
+    : "made with --create";
   throw new ProblemError(
     "ha.cannot-unprotect",
     `${name} was ${origin}, so there is no machine to which it could return\n` +

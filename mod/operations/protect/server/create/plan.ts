@@ -1,4 +1,4 @@
-/** The part of a plan that describes a new server. Pure. @module */
+/** What follows from the plan of a new server. Pure. @module */
 import { deriveMac, type ServerBoot } from "../../../../base/server/boot.ts";
 import {
   NEW_INTERFACE,
@@ -8,12 +8,7 @@ import {
 import { type Member, rootOf } from "../../group/members.ts";
 import type { Plan } from "../../plan.ts";
 import { planConfinement } from "../plan.ts";
-
-/** What the server has got on its first day. Its administrator may have changed any of it since. */
-export type NewServerDetails = NewServerSettings;
-
-/** As in any plan, `source` is the node that runs the service first. */
-export type NewServerPlan = Plan<NewServerDetails>;
+import type { NewServerPlan } from "../plan_types.ts";
 
 /** Returns what the data worker is told about the server. */
 export function planRequest({ service, address }: NewServerPlan): NewServerRequest {
@@ -28,7 +23,7 @@ export function planResource(plan: Plan): Member {
 }
 
 /** Nobody answers at the new address, so the hosts try a second MAC on the router. */
-export function planHostCheck(plan: Plan<Pick<NewServerDetails, "gateway">>): ServerBoot {
+export function planHostCheck(plan: Plan<Pick<NewServerSettings, "gateway">>): ServerBoot {
   const { gateway } = plan.service.details;
   const isInSubnet = gateway !== null && !gateway.startsWith("fe80:");
   return isInSubnet ? { ...planBoot(plan), address: gateway } : planBoot(plan);

@@ -5,7 +5,8 @@ import { counted } from "../../../../base/text/counted.ts";
 import { firstOf } from "../../../../base/text/first_of.ts";
 import { listLinkLines } from "../../link.ts";
 import type { Plan } from "../../plan.ts";
-import { type NewServerPlan, planBoot } from "./plan.ts";
+import type { NewServerPlan } from "../plan_types.ts";
+import { planBoot } from "./plan.ts";
 
 const KEYS_NAMED_MAX = 10;
 

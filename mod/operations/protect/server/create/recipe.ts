@@ -1,6 +1,6 @@
 /** The recipe for a new Debian server, which has no source: `protect server:NAME --create`. Pure. @module */
 import { predates } from "../../../../base/build/build.ts";
-import { CREATED_SERVER } from "../../../../base/server/create/verbs.ts";
+import type { NewServerSettings } from "../../../../base/server/create/verbs.ts";
 import { groupId } from "../../../../ha/mod.ts";
 import type { Asking } from "../../../calls.ts";
 import type { Cluster } from "../../../operation.ts";
@@ -8,9 +8,10 @@ import { GIB } from "../../directories.ts";
 import type { ProtectRequest, Service } from "../../plan.ts";
 import { cannotProtect, recipe } from "../../recipe.ts";
 import { askDataWorker } from "../../task.ts";
+import { NEW_SERVER_PLAN } from "../plan_types.ts";
 import { NO_HANDOVER } from "../recipe.ts";
 import { readServerName } from "../request.ts";
-import { type NewServerDetails, planHostCheck } from "./plan.ts";
+import { planHostCheck } from "./plan.ts";
 import { describeCreation, describeRemoval } from "./plan_text.ts";
 import { listCreationTasks, listRemovalTasks } from "./tasks.ts";
 
@@ -20,8 +21,7 @@ const DEFAULT_SIZE = 8 * GIB;
 /** What the installation needs at its peak, with the packages' archives and apt's lists. */
 const INSTALLATION = { extraBytes: 700e6, extraFiles: 15_000 };
 
-export const CREATED_SERVER_RECIPE = recipe<NewServerDetails>({
-  name: CREATED_SERVER,
+export const CREATED_SERVER_RECIPE = recipe(NEW_SERVER_PLAN, {
   // Only the option --create chooses it.
   recognizes: () => false,
   inspect: inspectHostAsTemplate,
@@ -45,7 +45,7 @@ export function mustAllKnow({ nodes }: Cluster["status"], what: string): void {
 function* inspectHostAsTemplate(
   request: ProtectRequest,
   { status }: Cluster,
-): Asking<Service<NewServerDetails>> {
+): Asking<Service<NewServerSettings>> {
   const name = readServerName(request);
   if (status.serves_proxmox) {
     throw cannotProtect(

@@ -32,7 +32,8 @@ import { mustHaveOwnMembers } from "../../group/unprotect.ts";
 import type { Plan } from "../../plan.ts";
 import { removeRecord } from "../../record.ts";
 import { DONE, hostTask, runJob, type Task } from "../../task.ts";
-import { type NewServerPlan, planRequest, planResource } from "./plan.ts";
+import type { NewServerPlan } from "../plan_types.ts";
+import { planRequest, planResource } from "./plan.ts";
 
 /** What differs between the servers that have no source. */
 export interface ServerOrigin {

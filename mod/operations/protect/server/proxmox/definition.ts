@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { assert } from "../../../../base/assert.ts";
 import { ProblemError } from "../../../../base/problem/problem.ts";
 import { findSetting, isUnused, listDrives } from "../../../../base/proxmox/drives.ts";
 import { GUEST_LIMITS } from "../../../../base/server/limits.ts";
@@ -15,7 +14,8 @@ import { fileText } from "../../../../ha/mod.ts";
 import { resourceIn } from "../../../files/definitions.ts";
 import type { Ground } from "../../../operation.ts";
 import { listVolumes } from "../../../volumes/stored.ts";
-import { type GuestDetails, planBoot, type ServerPlan } from "../plan.ts";
+import { planBoot } from "../plan.ts";
+import type { GuestServerPlan } from "../plan_types.ts";
 
 const FIRST_VMID = 100;
 const GUEST_KINDS = ["vm", "ct"] as const;
@@ -31,16 +31,13 @@ export interface Definition {
   readonly text: string;
 }
 
-/** Returns the container of a plan that has one. */
-export function requireGuest({ service: { details: { guest } } }: ServerPlan): GuestDetails {
-  assert(guest !== undefined, "Proxmox VE runs this server");
-  return guest;
-}
-
 /** Returns the definition with the plan's VMID, on whichever node it is. */
-export function findDefinition(plan: ServerPlan, { files, status }: Ground): Definition | null {
+export function findDefinition(
+  plan: GuestServerPlan,
+  { files, status }: Ground,
+): Definition | null {
   for (const { name: node } of status.nodes) {
-    const path = definitionPath(node, requireGuest(plan).vmid, "ct");
+    const path = definitionPath(node, plan.service.details.guest.vmid, "ct");
     const bytes = files.read(path);
     if (bytes !== null) return { node, path, text: fileText(bytes).text };
   }
@@ -64,8 +61,8 @@ export function findFreeVmid(cluster: Ground, lowest = readLowestVmid(cluster)):
 }
 
 /** Returns the definition during the copy. With the type `unmanaged`, Proxmox VE edits no file inside. */
-export function renderLocked(plan: ServerPlan): string {
-  const { storage, volume, hostname, memoryMib, devices } = requireGuest(plan);
+export function renderLocked(plan: GuestServerPlan): string {
+  const { storage, volume, hostname, memoryMib, devices } = plan.service.details.guest;
   const { privileged } = plan.request;
   const features = [
     "nesting=1",
@@ -95,9 +92,10 @@ export function renderLocked(plan: ServerPlan): string {
 }
 
 /** Returns the definition with which the container serves. */
-export function renderServing(plan: ServerPlan): string {
+export function renderServing(plan: GuestServerPlan): string {
   const { innerInterface, mac } = planBoot(plan);
-  const net = `name=${innerInterface},${requireGuest(plan).bridge},hwaddr=${mac.toUpperCase()}`;
+  const net =
+    `name=${innerInterface},${plan.service.details.guest.bridge},hwaddr=${mac.toUpperCase()}`;
   return renderLocked(plan).replace(COPYING, "").replace(
     /^lock: .*/m,
     () => `net0: ${net},type=veth`,
@@ -111,12 +109,12 @@ export function renderReturned({ text }: Definition): string {
 }
 
 /** Returns the definition of a container that has never served, and is kept for the next attempt. */
-export function renderKept(plan: ServerPlan): string {
+export function renderKept(plan: GuestServerPlan): string {
   return renderLocked(plan).replace(COPYING, KEPT).replace(/^lock: .*/m, "lock: disk");
 }
 
 /** Returns the size of the root volume in bytes, rounded up to a MiB. */
-export function measureRoot({ disk }: ServerPlan): number {
+export function measureRoot({ disk }: GuestServerPlan): number {
   return MIB * Math.ceil((disk?.size ?? 0) / MIB);
 }
 
@@ -126,7 +124,7 @@ export function isUnfinished(definition: Definition | null): boolean {
 }
 
 /** Throws if somebody has unlocked the container during the copy, or has asked HA to start it. */
-export function mustBeUntouched(plan: ServerPlan, cluster: Ground): void {
+export function mustBeUntouched(plan: GuestServerPlan, cluster: Ground): void {
   const { resource } = plan.service;
   const definition = findDefinition(plan, cluster);
   const isLocked = isUnfinished(definition) &&
@@ -140,7 +138,7 @@ export function mustBeUntouched(plan: ServerPlan, cluster: Ground): void {
 }
 
 /** Throws unless the way back can stop the container, and would copy all of its files. */
-export function mustBeReturnable(plan: ServerPlan, cluster: Ground): void {
+export function mustBeReturnable(plan: GuestServerPlan, cluster: Ground): void {
   const { resource: id } = plan.service;
   const refusal = (why: string) => new ProblemError("ha.cannot-unprotect", `${id} ${why}`);
   const text = findDefinition(plan, cluster)?.text;

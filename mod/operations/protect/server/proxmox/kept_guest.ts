@@ -16,14 +16,15 @@ import { findLeastSize } from "../../../abilities/places.ts";
 import { resourceIn } from "../../../files/definitions.ts";
 import type { Cluster, Ground } from "../../../operation.ts";
 import { addNotes, type DiskPlan } from "../../plan.ts";
-import { describeOrigin, type ServerPlan } from "../plan.ts";
-import { type Definition, findDefinition, renderLocked, requireGuest } from "./definition.ts";
+import { describeOrigin } from "../plan.ts";
+import type { GuestServerPlan } from "../plan_types.ts";
+import { type Definition, findDefinition, renderLocked } from "./definition.ts";
 
 const KEPT_FORMAT = TREE_FILES.keptGuests.version;
 
 /** Writes the definition of a container whose files the source has, and remembers it. */
-export function keepGuest(plan: ServerPlan, definition: Definition, cluster: Cluster): void {
-  const { vmid } = requireGuest(plan);
+export function keepGuest(plan: GuestServerPlan, definition: Definition, cluster: Cluster): void {
+  const { vmid } = plan.service.details.guest;
   const origin = describeOrigin(plan);
   const kept = { version: KEPT_FORMAT, vmid, origin, hash: hash(definition.text) };
   cluster.files.write(locateKept(plan), `${JSON.stringify(kept)}\n`);
@@ -31,9 +32,9 @@ export function keepGuest(plan: ServerPlan, definition: Definition, cluster: Clu
 }
 
 /** Writes the definition of a container that no longer serves, and says how to delete it. */
-export function leaveGuest(plan: ServerPlan, definition: Definition, cluster: Cluster): void {
+export function leaveGuest(plan: GuestServerPlan, definition: Definition, cluster: Cluster): void {
   const { node, path, text } = definition;
-  const { vmid } = requireGuest(plan);
+  const { vmid } = plan.service.details.guest;
   cluster.files.write(path, text);
   cluster.note(
     `${node} keeps ${plan.service.resource} (${formatBytes(readRootSize(text))}), locked and ` +
@@ -42,7 +43,7 @@ export function leaveGuest(plan: ServerPlan, definition: Definition, cluster: Cl
 }
 
 /** Returns the plan with the kept container if that fits, or else with a note about it. */
-export function planKeptGuest(plan: ServerPlan, cluster: Cluster): ServerPlan {
+export function planKeptGuest(plan: GuestServerPlan, cluster: Cluster): GuestServerPlan {
   const attempt = { id: cluster.now };
   const { vmid, origin } = readKept(plan, cluster);
   if (!Number.isSafeInteger(vmid) || !isCopyOrigin(origin)) return { ...plan, attempt };
@@ -61,29 +62,29 @@ export function planKeptGuest(plan: ServerPlan, cluster: Cluster): ServerPlan {
   const note =
     `ct:${vmid} keeps an earlier copy, which has another source, host, size, storage or ` +
     `privileges; to delete it, run ${formatRemoval(vmid)} on ${definition.node}`;
-  return addNotes({ ...plan, attempt }, [note]) as ServerPlan;
+  return addNotes({ ...plan, attempt }, [note]);
 }
 
 /** Returns the plan's container if it is a kept copy that nobody has touched. */
-export function findKeptGuest(plan: ServerPlan, cluster: Ground): Definition | null {
+export function findKeptGuest(plan: GuestServerPlan, cluster: Ground): Definition | null {
   const definition = findDefinition(plan, cluster);
   if (definition === null || resourceIn(cluster, plan.service.resource) !== null) return null;
   return hash(definition.text) === readKept(plan, cluster).hash ? definition : null;
 }
 
 /** Returns the path of the file that remembers a server's kept container. */
-export function locateKept({ service }: ServerPlan): string {
+export function locateKept({ service }: GuestServerPlan): string {
   return locateFile(TREE_FILES.keptGuests, service.name);
 }
 
 /** A file that is damaged, or of another version, only means that nothing is reused. */
-function readKept(plan: ServerPlan, { files }: Ground) {
+function readKept(plan: GuestServerPlan, { files }: Ground) {
   const kept = Object(parseJson(files.text(locateKept(plan))));
   return kept.version === KEPT_FORMAT ? kept : {};
 }
 
-function renumber(plan: ServerPlan, vmid: number): ServerPlan {
-  const guest = { ...requireGuest(plan), vmid, volume: `vm-${vmid}-disk-0` };
+function renumber(plan: GuestServerPlan, vmid: number): GuestServerPlan {
+  const guest = { ...plan.service.details.guest, vmid, volume: `vm-${vmid}-disk-0` };
   const details = { ...plan.service.details, guest };
   return { ...plan, service: { ...plan.service, resource: `ct:${vmid}`, details } };
 }

@@ -14,7 +14,8 @@ import type { Lack } from "../../host_calls.ts";
 import type { ProtectRequest } from "../../plan.ts";
 import { cannotProtect } from "../../recipe.ts";
 import { askDataWorker } from "../../task.ts";
-import { type GuestDetails, planBoot, type ServerPlan } from "../plan.ts";
+import { planBoot } from "../plan.ts";
+import type { GuestDetails, GuestServerPlan } from "../plan_types.ts";
 import { findDefinition, findFreeVmid } from "./definition.ts";
 
 /** An unprivileged container has no higher user or group ID. */
@@ -83,9 +84,8 @@ export function* planGuest(
 }
 
 /** Returns what this host lacks for the container. A copy that filled the pool would halt every guest. */
-export function* checkGuestHost(plan: ServerPlan): Asking<Lack[]> {
+export function* checkGuestHost(plan: GuestServerPlan): Asking<Lack[]> {
   const { details: { guest }, extraBytes: bytes = 0 } = plan.service;
-  if (guest === undefined) return [];
   const { storage, bridge } = guest;
   const { address } = planBoot(plan);
   const lacks = [];
@@ -103,7 +103,7 @@ export function* checkGuestHost(plan: ServerPlan): Asking<Lack[]> {
 }
 
 /** Returns the plan of the way back, which stays on the host that has the container now. */
-export function planGuestReturn(plan: ServerPlan, cluster: Cluster): ServerPlan {
+export function planGuestReturn(plan: GuestServerPlan, cluster: Cluster): GuestServerPlan {
   const source = findDefinition(plan, cluster)?.node ?? plan.source;
   const standby = source === plan.standby ? plan.source : plan.standby;
   const started = [plan.service.resource].filter((id) => isWanted(cluster, id));

@@ -14,10 +14,10 @@ import {
   setResource,
 } from "../../../files/definitions.ts";
 import { type Cluster, waitOrFail } from "../../../operation.ts";
-import { isGuestServer } from "../../plan.ts";
 import { writeRecord } from "../../record.ts";
 import { DONE, runJob, type Task, type TaskStep } from "../../task.ts";
-import { locateFiles, type ServerPlan } from "../plan.ts";
+import { locateFiles } from "../plan.ts";
+import { type GuestServerPlan, isGuestServer, type ServerPlan } from "../plan_types.ts";
 import {
   type Definition,
   findDefinition,
@@ -29,12 +29,11 @@ import {
   renderLocked,
   renderReturned,
   renderServing,
-  requireGuest,
 } from "./definition.ts";
 import { findKeptGuest, keepGuest, leaveGuest, locateKept } from "./kept_guest.ts";
 
 /** Returns the host that has the container, or the other one while that is away. */
-export function findGuestHost(plan: ServerPlan, cluster: Cluster): string {
+export function findGuestHost(plan: GuestServerPlan, cluster: Cluster): string {
   const present = cluster.status.nodes.filter(({ state }) => isThere(state)).map(({ name }) =>
     name
   );
@@ -43,7 +42,7 @@ export function findGuestHost(plan: ServerPlan, cluster: Cluster): string {
 }
 
 /** Returns the definition. Throws unless it and the operation are still on the plan's host. */
-export function mustBeOnHost(plan: ServerPlan, cluster: Cluster): Definition {
+export function mustBeOnHost(plan: GuestServerPlan, cluster: Cluster): Definition {
   const { source, service: { resource } } = plan;
   const definition = findDefinition(plan, cluster);
   if (definition?.node === source && cluster.status.node?.name === source) return definition;
@@ -51,9 +50,9 @@ export function mustBeOnHost(plan: ServerPlan, cluster: Cluster): Definition {
 }
 
 /** Returns the tasks that create the container with an empty root, or take over the kept one. */
-export function createGuest(plan: ServerPlan): Task[] {
+export function createGuest(plan: GuestServerPlan): Task[] {
   const { resource } = plan.service;
-  const { storage, volume } = requireGuest(plan);
+  const { storage, volume } = plan.service.details.guest;
   const isKept = plan.attempt?.keptSize !== undefined;
   const request = { ...describeRoot(plan), bytes: measureRoot(plan), isKept };
   const name = `${isKept ? "reusing" : "creating"} ${storage}:${volume}`;
@@ -79,13 +78,13 @@ export function createGuest(plan: ServerPlan): Task[] {
   return [...tasks, { name: `preparing ${resource}`, findNode, run: () => DONE, undo }];
 }
 
-function describeRoot(plan: ServerPlan): RootVolume & { root: string } {
-  const { vmid, storage, volume } = requireGuest(plan);
+function describeRoot(plan: GuestServerPlan): RootVolume & { root: string } {
+  const { vmid, storage, volume } = plan.service.details.guest;
   return { vmid, storage, volume, root: locateFiles(plan).root };
 }
 
-function defineGuest(plan: ServerPlan, isKept: boolean, cluster: Cluster): TaskStep {
-  const { vmid } = requireGuest(plan);
+function defineGuest(plan: GuestServerPlan, isKept: boolean, cluster: Cluster): TaskStep {
+  const { vmid } = plan.service.details.guest;
   const isFree = isKept
     ? findKeptGuest(plan, cluster)?.node === plan.source
     : findFreeVmid(cluster, vmid) === vmid;
@@ -99,7 +98,7 @@ function defineGuest(plan: ServerPlan, isKept: boolean, cluster: Cluster): TaskS
 }
 
 /** Ends a container that has never served. One that somebody has unlocked is not kept. */
-function* endGuest(plan: ServerPlan, mayKeep: boolean, cluster: Cluster): Asking<TaskStep> {
+function* endGuest(plan: GuestServerPlan, mayKeep: boolean, cluster: Cluster): Asking<TaskStep> {
   const { resource } = plan.service;
   const definition = findDefinition(plan, cluster);
   if (definition === null || !isUnfinished(definition)) return DONE;
@@ -130,7 +129,7 @@ export function guardCopy(plan: ServerPlan, task: Task): Task {
 }
 
 /** A guest that has only just been added is not taken over, so this comes before the pause. */
-export function enterHa(plan: ServerPlan): Task {
+export function enterHa(plan: GuestServerPlan): Task {
   const { resource } = plan.service;
   return {
     name: `adding ${resource} to HA`,
@@ -150,7 +149,7 @@ export function enterHa(plan: ServerPlan): Task {
 }
 
 /** One transaction unlocks the container, connects it, orders its start, and ends this task. */
-export function connectGuest(plan: ServerPlan): Task {
+export function connectGuest(plan: GuestServerPlan): Task {
   return {
     name: "defining the server",
     isPointOfNoReturn: true,
@@ -166,7 +165,7 @@ export function connectGuest(plan: ServerPlan): Task {
 }
 
 /** Takes a stopped container out of service for good. It keeps its files and snapshots. */
-export function retireGuest(plan: ServerPlan, isRollback: boolean, cluster: Cluster): void {
+export function retireGuest(plan: GuestServerPlan, isRollback: boolean, cluster: Cluster): void {
   const { resource } = plan.service;
   const definition = mustBeOnHost(plan, cluster);
   const lock = findSetting(definition.text, "lock");
@@ -179,7 +178,7 @@ export function retireGuest(plan: ServerPlan, isRollback: boolean, cluster: Clus
 }
 
 /** Removes the plan, and the key to the source. */
-export function forgetSource({ service }: ServerPlan, { files }: Cluster): TaskStep {
+export function forgetSource({ service }: GuestServerPlan, { files }: Cluster): TaskStep {
   for (const path of listWayBack(service.name)) files.remove(path);
   return DONE;
 }
