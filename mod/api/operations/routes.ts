@@ -15,6 +15,8 @@ import { beginOperation, cancelOperation, mustExist } from "./begin.ts";
 import { documentOf, type OperationDocument, operationSchema } from "./document.ts";
 import { resolveDiskName } from "../volumes/disk_names.ts";
 
+export type { ProtectRequest } from "../../operations/protect/plan.ts";
+
 const DRY_RUN = { description: "Only check the request, and say what it would change" };
 const TIMEOUT = {
   description: "How long a step may wait for other nodes before the operation fails",

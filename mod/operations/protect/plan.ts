@@ -8,6 +8,7 @@ import type { Restoration } from "../recovery/restoration.ts";
 import type { Link } from "../links/choice.ts";
 import type { EncryptionFinding } from "../../base/replication/storage_traits.ts";
 import { ANYWHERE } from "../../base/cluster/disk_place.ts";
+import type { ServerOptions } from "./server/options.ts";
 
 /** The first version that understands a service of several units, and a change. */
 export const SEVERAL_UNITS = "0.3.0";
@@ -17,19 +18,9 @@ export const PROTECT_LOCK = "protect";
 
 export type Recovery = "death" | "storage";
 
-export interface ProtectRequest extends SnapshotSettings {
+export interface ProtectRequest extends SnapshotSettings, ServerOptions {
   /** A unit, or the absolute path of a file. */
   readonly service: string;
-  /** For a whole server: the SSH login of the machine that is copied; by default, this node's host. */
-  readonly source?: string | undefined;
-  /** For a whole server: true if it is a new Debian system, and no copy. */
-  readonly create?: boolean | undefined;
-  /** For such a server: Debian's code name; by default, that of this node's host. */
-  readonly release?: string | undefined;
-  /** For a whole server: true if it gets no user namespace. */
-  readonly privileged?: boolean | undefined;
-  /** For a whole server: true if it takes over the MAC address of its source. */
-  readonly keep_mac?: boolean | undefined;
   /** Further units, which move with it. */
   readonly with?: readonly string[] | undefined;
   /** The timers and the files of cron that follow it. */

@@ -4,13 +4,11 @@ import { isStablePath } from "../../base/cluster/disk_facts.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { GUEST_ID } from "../../base/proxmox/drives.ts";
 import { isAccountNeed } from "../../base/requirements/record.ts";
-import { DEBIAN_RELEASES } from "../../base/server/create/verbs.ts";
 import { tryPlan } from "../abilities/protect.ts";
 import type { Asking } from "../calls.ts";
 import { placeText } from "../disks/definition.ts";
 import { diskName, membersOf, nodeName } from "../disks/stored.ts";
 import {
-  type Advance,
   type Cluster,
   type Finish,
   type FirstStep,
@@ -18,7 +16,6 @@ import {
   type Step,
   UNDONE,
   type UndoStep,
-  type Wait,
   waitOrFail,
 } from "../operation.ts";
 import { linkText } from "../links/choice.ts";
@@ -48,17 +45,19 @@ import { cannotProtect } from "./recipe.ts";
 import { recipeOf } from "./recipes.ts";
 import { listGuestServers, removeRecord, writeRecord } from "./record.ts";
 import { planAttempt } from "./server/kept_copy.ts";
+import { buildServerOptions } from "./server/options.ts";
 import { isCopiedServer } from "./server/plan_types.ts";
 import { checkServerOptions, mustAskForSame } from "./server/request.ts";
 import { beginRollback, type Rollback, rollBack } from "./server/rollback.ts";
 import { survey } from "./survey.ts";
 import { DONE, type Task } from "./task.ts";
 import {
+  advance,
   checkTasks,
   handOver,
   isPastReturn,
-  type Move,
-  moveTo,
+  type ListStep,
+  moveToFirst,
   type Position,
   runTasks,
   undoTasks,
@@ -106,21 +105,7 @@ export const PROTECT = operation({
       service: z.string().min(1).max(PATH_MAX).meta({
         description: "Such as a systemd unit, server:office, or vm:100",
       }),
-      privileged: z.boolean().optional().meta({
-        description: "For server:NAME: true if root in the server is root on its host",
-      }),
-      keep_mac: z.boolean().optional().meta({
-        description: "For server:NAME: true if the server takes over the MAC address of its source",
-      }),
-      source: LINE.min(1).max(300).optional().meta({
-        description: "For a server: the machine to copy, such as root@office",
-      }),
-      create: z.boolean().optional().meta({
-        description: "For server:NAME: install a new Debian server, and copy no machine",
-      }),
-      release: z.enum(DEBIAN_RELEASES).optional().meta({
-        description: "For a new server: its release of Debian; default: that of this host",
-      }),
+      ...buildServerOptions(),
       with: z.array(z.string().min(1).max(256)).max(16).optional().meta({
         description: "Further units, which move with it",
       }),
@@ -375,21 +360,13 @@ function beginTasks(state: Inspecting, cluster: Cluster): FirstStep<State, Outco
   // Until now, the state has had no room for a second copy of thousands of owners.
   const bundles = state.needs.requirements?.filter((need) => need.kind === "bundle") ?? [];
   const owners = [...plan.owners ?? [], ...bundles.filter(isAccountNeed)];
-  return { ...advance({ ...plan, owners }, moveTo(tasks[0] as Task)), preview: result };
+  return { ...advance({ plan: { ...plan, owners } }, moveToFirst(tasks)), preview: result };
 }
 
-function settle(
-  plan: Plan,
-  step: Move | Wait | typeof DONE,
-  { files }: Cluster,
-): Step<State, Outcome> {
+function settle(plan: Plan, step: ListStep, { files }: Cluster): Step<State, Outcome> {
   if ("wait" in step) return step;
   if ("isDone" in step || isPastReturn(tasksOf(plan), step.position)) writeRecord(files, plan);
-  return "isDone" in step ? { result: outcome(plan), did: "done" } : advance(plan, step);
-}
-
-function advance(plan: Plan, { position, ...rest }: Move): Advance<State, Outcome> {
-  return { ...rest, state: { plan, position } };
+  return "isDone" in step ? { result: outcome(plan), did: "done" } : advance({ plan }, step);
 }
 
 function tasksOf(plan: Plan): readonly Task[] {

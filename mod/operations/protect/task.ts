@@ -19,8 +19,14 @@ import { type Cluster, type Stepping, type Wait, waitOrFail } from "../operation
 import type { HostCommand, HostJob, ScriptResult } from "./host_calls.ts";
 import type { Plan } from "./plan.ts";
 
-export const DONE = { isDone: true } as const;
-export type TaskStep = Wait | typeof DONE;
+/** A task has ended. `output` is what it has found out, which its operation may store. */
+export interface Done<Output = undefined> {
+  readonly isDone: true;
+  readonly output: Output;
+}
+
+export const DONE: Done = { isDone: true, output: undefined };
+export type TaskStep<Output = undefined> = Wait | Done<Output>;
 
 export { NOTE, TRY_AGAIN };
 const ERROR_LINES = 3;
@@ -31,9 +37,9 @@ const ERROR_CHARACTERS_MAX = 600;
  * `run` has not begun. Unlike a step, either may write and then wait: it is called again once that
  * has been committed.
  */
-export interface Task {
-  /** Shown as the progress. Stored, and unique in its list. */
-  readonly name: string;
+export interface Task<Name extends string = string, Output = undefined> {
+  /** Shown as the progress, and unique in its list. Stored, so every version must spell it alike. */
+  readonly name: Name;
   /** The node whose daemon takes the task; by default, any. */
   readonly node?: string;
   /** Like `node`, for a task whose undo must not wait for that node. */
@@ -46,7 +52,7 @@ export interface Task {
   check?(cluster: Cluster): void;
   /** Throws if the task can no longer succeed. Called before each `run`, and while its node is away. */
   guard?(cluster: Cluster): void;
-  run(cluster: Cluster): Stepping<TaskStep>;
+  run(cluster: Cluster): Stepping<TaskStep<Output>>;
   /** Takes the place of `run` if the task's node is away, or has left the cluster. */
   defer?(cluster: Cluster): void;
   /** `mayHaveServed` is true if the point of no return had begun. */
@@ -110,15 +116,16 @@ export function findOwnProblem({ err }: Pick<ScriptResult, "err">): ProblemError
   return problem && new ProblemError(problem.code, problem.why.slice(0, ERROR_CHARACTERS_MAX));
 }
 
-interface HostWork {
-  readonly name: string;
+interface HostWork<Name> {
+  readonly name: Name;
   readonly node: string;
   readonly run: HostCommand;
   readonly undo?: HostCommand;
 }
 
 /** A task that consists of one job. Even without an `undo`, undoing it ends that job. */
-export function hostTask(plan: Plan, { name, node, run, undo }: HostWork): Task {
+export function hostTask<Name extends string>(plan: Plan, work: HostWork<Name>): Task<Name> {
+  const { name, node, run, undo } = work;
   const back = undo ?? { script: ":", args: [] };
   return {
     name,

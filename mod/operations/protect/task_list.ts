@@ -1,9 +1,11 @@
 /** Takes a list of tasks forwards, or backwards to undo them, each on its node. Pure. @module */
+import { assert } from "../../base/assert.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { Draft } from "../draft.ts";
 import {
+  type Advance,
   type Cluster,
   OverdueError,
   type Stepping,
@@ -21,16 +23,20 @@ export interface Position {
 }
 
 /** The operation goes on at `position`, on `node` if there is one. */
-export interface Move {
+export interface Move<Output = undefined> {
   readonly position: Position;
   readonly progress: string;
   readonly node?: string;
+  /** Of the task that has just ended. */
+  readonly output?: Output;
 }
 
-type ListStep = Move | Wait | typeof DONE;
+export type ListStep<Output = undefined> = Move<Output> | TaskStep<Output | undefined>;
+
+type Tasks<Output = unknown> = readonly Task<string, Output>[];
 
 /** Throws if one of the tasks would be refused. */
-export function checkTasks(tasks: readonly Task[], cluster: Cluster): void {
+export function checkTasks(tasks: Tasks, cluster: Cluster): void {
   const { files } = cluster;
   const scratch = new Draft({
     entry: (path) => files.read(path) === null ? null : { version: 1 },
@@ -40,23 +46,36 @@ export function checkTasks(tasks: readonly Task[], cluster: Cluster): void {
   for (const task of tasks) task.check?.({ ...cluster, files: scratch, note: () => {} });
 }
 
-export function moveTo({ name }: Task, undoing?: Position["undoing"]): Move {
+export function moveTo({ name }: Pick<Task, "name">, undoing?: Position["undoing"]): Move<never> {
   if (undoing === undefined) return { position: { task: name }, progress: name };
   return { position: { task: name, undoing }, progress: `undoing "${name}"` };
 }
 
-/** True once nothing is undone any more. */
-export function isPastReturn(tasks: readonly Task[], position: Position): boolean {
-  return tasks.slice(0, indexOf(tasks, position)).some((task) => task.isPointOfNoReturn);
+export function moveToFirst([first]: Tasks): Move<never> {
+  assert(first !== undefined, "A list has a task");
+  return moveTo(first);
 }
 
-export function* runTasks(
-  tasks: readonly Task[],
+/** Returns the step of an operation that stores `state` with its new position. */
+export function advance<State>(
+  state: State,
+  { position, progress, node }: Move<unknown>,
+): Advance<State & { readonly position: Position }, never> {
+  return { progress, ...node !== undefined && { node }, state: { ...state, position } };
+}
+
+/** True once nothing is undone any more. */
+export function isPastReturn(tasks: Tasks, position: Position): boolean {
+  return tasks.slice(0, findTask(tasks, position).at).some((task) => task.isPointOfNoReturn);
+}
+
+export function* runTasks<Output>(
+  tasks: Tasks<Output>,
   position: Position,
   cluster: Cluster,
-): Asking<ListStep> {
-  const at = indexOf(tasks, position);
-  const [task, next] = [tasks[at] as Task, tasks[at + 1]];
+): Asking<ListStep<Output>> {
+  const { task, at } = findTask(tasks, position);
+  const next = tasks[at + 1];
   task.guard?.(cluster);
   if (
     task.defer &&
@@ -72,17 +91,16 @@ export function* runTasks(
   }
   const step = yield* taken(task.run(cluster));
   if ("wait" in step) return hasWritten(cluster) ? moveTo(task) : step;
-  return next === undefined ? DONE : moveTo(next);
+  return next === undefined ? step : { ...moveTo(next), output: step.output };
 }
 
 /** Undoes the current task and those before it, or else completes a list that has gone too far. */
-export function* undoTasks(
-  tasks: readonly Task[],
+export function* undoTasks<Output>(
+  tasks: Tasks<Output>,
   position: Position,
   cluster: Cluster,
-): Asking<ListStep | typeof UNDONE> {
-  const at = indexOf(tasks, position);
-  const task = tasks[at] as Task;
+): Asking<ListStep<Output> | typeof UNDONE> {
+  const { task, at } = findTask(tasks, position);
   const { undoing } = position;
   if (undoing === undefined) return yield* turnAround(tasks, position, cluster);
   if (task.undo !== undefined) {
@@ -96,13 +114,12 @@ export function* undoTasks(
   return previous === undefined ? UNDONE : moveTo(previous, undoing);
 }
 
-function* turnAround(
-  tasks: readonly Task[],
+function* turnAround<Output>(
+  tasks: Tasks<Output>,
   position: Position,
   cluster: Cluster,
-): Asking<ListStep> {
-  const at = indexOf(tasks, position);
-  const task = tasks[at] as Task;
+): Asking<ListStep<Output>> {
+  const { task, at } = findTask(tasks, position);
   const isPast = isPastReturn(tasks, position);
   if (!isPast && !task.isPointOfNoReturn) return moveTo(task, { mayHaveServed: false });
   try {
@@ -131,7 +148,10 @@ export function handOver(
   return isThere(state) ? { node } : { wait: `waiting for ${node}, which is ${state}` };
 }
 
-function follow({ follows, findNode }: Task, cluster: Cluster): ReturnType<typeof handOver> {
+function follow(
+  { follows, findNode }: Tasks[number],
+  cluster: Cluster,
+): ReturnType<typeof handOver> {
   if (follows === undefined) return handOver(findNode?.(cluster), cluster);
   const { state, node } = cluster.status.resources.find(({ id }) => id === follows) ?? {};
   return state === "started" && node
@@ -139,16 +159,18 @@ function follow({ follows, findNode }: Task, cluster: Cluster): ReturnType<typeo
     : { wait: `waiting for ${follows} to start` };
 }
 
-function indexOf(tasks: readonly Task[], { task }: Position): number {
-  const at = tasks.findIndex(({ name }) => name === task);
-  if (at >= 0) return at;
-  throw new ProblemError("ha.task-failed", `this version of pentad has no task "${task}"`);
+/** The only way from a stored name to a task. */
+function findTask<Output>(tasks: Tasks<Output>, position: Position) {
+  const at = tasks.findIndex(({ name }) => name === position.task);
+  const task = tasks[at];
+  if (task !== undefined) return { task, at };
+  throw new ProblemError("ha.task-failed", `this version of pentad has no task "${position.task}"`);
 }
 
 function hasWritten({ files }: Cluster): boolean {
   return files.changed().length > 0;
 }
 
-export function* taken(step: Stepping<TaskStep>): Asking<TaskStep> {
+export function* taken<Output>(step: Stepping<TaskStep<Output>>): Asking<TaskStep<Output>> {
   return Symbol.iterator in step ? yield* step : step;
 }

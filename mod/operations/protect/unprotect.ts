@@ -7,14 +7,7 @@ import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { mustBeArmed } from "../cluster/ha_mode.ts";
 import { diskIn } from "../disks/stored.ts";
-import {
-  type Cluster,
-  type FirstStep,
-  operation,
-  type Step,
-  type UndoStep,
-  type Wait,
-} from "../operation.ts";
+import { type Cluster, type FirstStep, operation, type Step, type UndoStep } from "../operation.ts";
 import { describeVolumes, measureTrees } from "./directories.ts";
 import { isWanted, partsOfService, rootOf } from "./group/members.ts";
 import { advanceGuest, beginGuest, type GuestState, undoGuest } from "./guests/steps.ts";
@@ -30,12 +23,13 @@ import { mustNotBeKeptCopy } from "./server/kept_copy.ts";
 import { noteChangedAddress } from "./server/plan.ts";
 import { planGuestReturn } from "./server/proxmox/planning.ts";
 import { mustBeReadable } from "./server/unprotect.ts";
-import type { DONE, Task } from "./task.ts";
+import type { Task } from "./task.ts";
 import {
+  advance,
   checkTasks,
   isPastReturn,
-  type Move,
-  moveTo,
+  type ListStep,
+  moveToFirst,
   type Position,
   runTasks,
   undoTasks,
@@ -99,8 +93,7 @@ export const UNPROTECT = operation({
     if (isPlanOnly) return { result: preview };
     if (agreed === undefined) preview.plan.forEach((line) => cluster.note(line));
     else if (agreed !== preview.plan_id) throw refusal("it has moved since the plan was shown");
-    const { position, progress } = moveTo(tasks[0] as Task);
-    return { state: { plan, position }, progress, preview };
+    return { ...advance({ plan }, moveToFirst(tasks)), preview };
   },
   steps: {
     *next(state, cluster): Asking<Step<State, Outcome>> {
@@ -192,18 +185,12 @@ function* inspect(plan: Plan, cluster: Cluster): Asking<Plan> {
 }
 
 /** The record goes as soon as there is no way back: a second run would bring back old data. */
-function settle(
-  plan: Plan,
-  step: Move | Wait | typeof DONE,
-  { files }: Cluster,
-): Step<State, Outcome> {
+function settle(plan: Plan, step: ListStep, { files }: Cluster): Step<State, Outcome> {
   if ("wait" in step) return step;
   if ("isDone" in step || isPastReturn(tasksOf(plan), step.position)) {
     removeRecord(files, plan, null);
   }
-  if ("isDone" in step) return { result: outcome(plan), did: "done" };
-  const { position, ...rest } = step;
-  return { ...rest, state: { plan, position } };
+  return "isDone" in step ? { result: outcome(plan), did: "done" } : advance({ plan }, step);
 }
 
 function tasksOf(plan: Plan): readonly Task[] {

@@ -11,13 +11,19 @@ import { type Member, rootOf } from "../protect/group/members.ts";
 import { recipe } from "../protect/recipe.ts";
 import { planHostCheck, planResource } from "../protect/server/create/plan.ts";
 import { describeNewDisk, describeRemoval } from "../protect/server/create/plan_text.ts";
-import { listRemovalTasks, listTasksWithoutSource } from "../protect/server/create/tasks.ts";
+import {
+  listRemovalTasks,
+  listTasksWithoutSource,
+  type SourcelessTask,
+} from "../protect/server/create/tasks.ts";
 import { RESTORED_SERVER_PLAN, type RestoredServerPlan } from "../protect/server/plan_types.ts";
 import { NO_HANDOVER } from "../protect/server/recipe.ts";
 import { askDataWorker, DONE, hostTask, runJob, type Task } from "../protect/task.ts";
 import { readPendingConfig } from "./pending_access.ts";
 import type { Restoration } from "./restoration.ts";
 import { resumeBackups, tryRepository } from "./resumed_backups.ts";
+
+type RecoveryTask = SourcelessTask<"restoring the files" | `trying the repository from ${string}`>;
 
 const CHECKS_GO = "the health checks that name only this server are removed";
 
@@ -46,27 +52,18 @@ export function* mustBeSilent(name: string, node: string, address: string): Aski
   throw new ProblemError("backup.cannot-restore", why);
 }
 
-function listRecoveryTasks(plan: RestoredServerPlan): Task[] {
-  const { source: node, address, service: { name } } = plan;
-  const probe: Task = {
-    name: "checking the address",
-    runsOn: node,
-    *run() {
-      yield* mustBeSilent(name, node, address ?? "");
-      return DONE;
-    },
-  };
+function listRecoveryTasks(plan: RestoredServerPlan): RecoveryTask[] {
   const defineMore = (cluster: Cluster) => {
     editChecks(cluster, restorationOf(plan).checks.map((check) => ({ edit: "add", ...check })));
     resumeBackups(plan, cluster);
   };
   const resource = planRestoredResource(plan);
   const fill = [restoreFiles(plan), tryRepository(plan)];
-  return listTasksWithoutSource(plan, { fill, probe, resource, defineMore });
+  return listTasksWithoutSource(plan, { fill, probe: mustBeSilent, resource, defineMore });
 }
 
 /** The checks have come with the server, and their names must be free for its next restore. */
-function removeChecks({ service: { name } }: RestoredServerPlan): Task {
+function removeChecks({ service: { name } }: RestoredServerPlan): Task<"removing its checks"> {
   const remove = (cluster: Cluster) => {
     const own = [...readChecks(cluster.files.text(CHECKS_FILE)).values.values()].filter((check) => {
       const subjects = [...check.resources, ...check.groups];
@@ -79,7 +76,7 @@ function removeChecks({ service: { name } }: RestoredServerPlan): Task {
   return { name: "removing its checks", check: remove, run: remove };
 }
 
-function restoreFiles(plan: RestoredServerPlan): Task {
+function restoreFiles(plan: RestoredServerPlan): RecoveryTask {
   const name = "restoring the files";
   const { backup } = plan.service.details;
   const request = { backup, root: rootOf(plan), traits: restorationOf(plan).traits };

@@ -15,7 +15,9 @@ import { hasPool } from "../snapshots/stored.ts";
 import { PENDING_ACCESS_FILE, readPendingConfig } from "./pending_access.ts";
 
 /** The first host has read the repository by now. The standby's trial adds its ID to the pending access. */
-export function tryRepository({ standby: node }: Plan): Task {
+export function tryRepository(
+  { standby: node }: Plan,
+): Task<`trying the repository from ${string}`> {
   return {
     name: `trying the repository from ${node}`,
     runsOn: node,

@@ -15,7 +15,6 @@ import {
   type Step,
   UNDONE,
   type UndoStep,
-  type Wait,
   waitOrFail,
 } from "../operation.ts";
 import { COMPOSE_PLAN } from "../protect/compose/details.ts";
@@ -24,12 +23,14 @@ import { partsOfService, rootOf, storageOf } from "../protect/group/members.ts";
 import { isServer, type Plan, PROTECT_LOCK } from "../protect/plan.ts";
 import { isTaskFailure } from "../protect/server/source_tasks.ts";
 import { unitsOf } from "../protect/survey.ts";
-import { askDataWorker, type DONE, type Task } from "../protect/task.ts";
+import { askDataWorker } from "../protect/task.ts";
 import {
+  advance,
   handOver,
   isPastReturn,
+  type ListStep,
   type Move,
-  moveTo,
+  moveToFirst,
   type Position,
   runTasks,
   undoTasks,
@@ -187,7 +188,7 @@ function* makePlan(request: RestoreRequest, cluster: Cluster): Asking<FirstStep<
   const run = { plan, lines, outcome: {} };
   if (request.plan_only) return { result: describeResult(run), did: "planned" };
   for (const line of request.agreed ? [] : lines) cluster.note(line);
-  return advance(run, moveTo(listTasks(plan, {})[0] as Task));
+  return proceed(run, moveToFirst(listTasks(plan, {})));
 }
 
 /** pentad does not stop what its administrator has started, and must not unmount that one's files. */
@@ -226,16 +227,16 @@ function* undo(state: State, cluster: Cluster): Asking<UndoStep<State, Restored>
 }
 
 /** Takes the current task. From the replacement on, no failure may leave the service stopped. */
-function* goOn(before: Run, cluster: Cluster): Asking<Step<State, Restored>> {
-  const run = { ...before, outcome: { ...before.outcome } };
+function* goOn(run: Run, cluster: Cluster): Asking<Step<State, Restored>> {
   const { plan, position, outcome } = run;
   try {
     const step = yield* runTasks(listTasks(plan, outcome), position, cluster);
-    const { replaced } = outcome;
-    if (typeof replaced === "number" && before.outcome.replaced === undefined) {
-      cluster.note(`the replaced state is snapshot ${replaced}`);
+    if ("wait" in step) return step;
+
+    if (typeof step.output?.replaced === "number" && outcome.replaced === undefined) {
+      cluster.note(`the replaced state is snapshot ${step.output.replaced}`);
     }
-    return settle(run, step);
+    return settle({ ...run, outcome: { ...outcome, ...step.output } }, step);
   } catch (error) {
     if (!isTaskFailure(error)) throw error;
     if (isCommitted(run)) {
@@ -244,12 +245,10 @@ function* goOn(before: Run, cluster: Cluster): Asking<Step<State, Restored>> {
     }
     if (!isCommitting(run)) throw error;
 
-    outcome.fault = error.problem;
-    const tasks = listTasks(plan, outcome);
-    return advance(
-      run,
-      moveTo(tasks[tasks.findIndex((each) => each.isPointOfNoReturn) + 1] as Task),
-    );
+    const failed = { ...run, outcome: { ...outcome, fault: error.problem } };
+    const tasks = listTasks(plan, failed.outcome);
+    const rest = tasks.slice(tasks.findIndex((each) => each.isPointOfNoReturn) + 1);
+    return proceed(failed, moveToFirst(rest));
   }
 }
 
@@ -261,18 +260,15 @@ function isCommitted({ plan, outcome, position }: Run): boolean {
   return isPastReturn(listTasks(plan, outcome), position);
 }
 
-function settle(run: Run, step: Move | Wait | typeof DONE): Step<State, Restored> {
+function settle(run: Run, step: ListStep<unknown>): Step<State, Restored> {
   if ("wait" in step) return step;
-  if (!("isDone" in step)) return advance(run, step);
+  if (!("isDone" in step)) return proceed(run, step);
   if (typeof run.outcome.replaced !== "number") return giveUp(run);
   return { result: describeResult(run), did: "done" };
 }
 
-function advance(
-  run: Omit<Run, "position">,
-  { position, ...move }: Move,
-): Advance<State, Restored> {
-  return { ...move, state: { ...run, position }, preview: describeResult(run) };
+function proceed(run: Omit<Run, "position">, move: Move<unknown>): Advance<State, Restored> {
+  return { ...advance(run, move), preview: describeResult(run) };
 }
 
 /** Says what is the case, and the way back. `later` is what has failed after the replacement. */

@@ -23,43 +23,67 @@ import { cannotRestore, readState, type RestorePlan, SHUTDOWN_LIMIT_S } from "./
 /** A higher exit status means that a signal has ended the worker, as a move of the disk does. */
 const EXIT_MAX = 127;
 
-/** What the task that replaces the files has come to. The tasks fill it in. */
+/** What the task that replaces the files has come to. */
 export interface Outcome {
   /** The snapshot that holds what was replaced. Null if a look has shown that nothing was. */
-  replaced?: number | null;
+  readonly replaced?: number | null;
   /** Why that task has failed. It may have done its work nevertheless. */
-  fault?: Problem;
+  readonly fault?: Problem;
 }
 
-/** A verb with the name of its task. With `outcome`, the verb reports a snapshot. */
-type NamedCall = WorkerCall & { readonly name: string; readonly outcome?: Outcome };
+type TaskName =
+  | "waiting for its jobs"
+  | "stopping the service"
+  | "mounting the disk"
+  | "copying the files"
+  | "returning to the snapshot"
+  | "putting the files in place"
+  | "unmounting the disk"
+  | "starting the service"
+  | "looking at the disk"
+  | "deleting the replaced files"
+  | "listing the snapshots"
+  | "waiting for the service";
 
-export function listTasks(plan: RestorePlan, outcome: Outcome): readonly Task[] {
+/** The output of the tasks that replace the files, or find out whether that has happened. */
+export type Replacement = Required<Pick<Outcome, "replaced">>;
+
+export type RestoreTask<Output = Replacement | undefined> = Task<TaskName, Output>;
+
+/** A verb with the name of its job. */
+type NamedCall<Name = string> = WorkerCall & { readonly name: Name };
+
+export function listTasks(plan: RestorePlan, outcome: Outcome): readonly RestoreTask[] {
   const { name, paused, paths, storage, isFailing } = plan;
-  const pause: readonly Task[] = paused.length === 0 ? [] : [
+  const pause: readonly RestoreTask[] = paused.length === 0 ? [] : [
     {
       name: "waiting for its jobs",
       run: (cluster) => awaitJobs(cluster, { service: name }) ?? DONE,
     },
     { name: "stopping the service", run: (cluster) => stop(plan, cluster) },
   ];
-  const mount: Task = { name: "mounting the disk", run: (cluster) => mountDisk(plan, cluster) };
+  const mount: RestoreTask = {
+    name: "mounting the disk",
+    run: (cluster) => mountDisk(plan, cluster),
+  };
   const copy = paths.length === 0 ? [] : [copyPaths(plan)];
   const preparation = isFailing ? [...pause, mount, ...copy] : [mount, ...copy, ...pause];
-  const [first, ...rest] = preparation as [Task, ...Task[]];
+  const undo = (cluster: Cluster) => resumeService(plan, cluster);
 
-  const unmount: Task = {
+  const unmount: RestoreTask = {
     name: "unmounting the disk",
     run: (cluster) => stopAll(cluster, [storage[1], ...paused]),
   };
-  const restart: Task = { name: "starting the service", run: (cluster) => start(plan, cluster) };
+  const restart: RestoreTask = {
+    name: "starting the service",
+    run: (cluster) => start(plan, cluster),
+  };
   const replacement = paths.length === 0
-    ? [returnDisk(plan, outcome), unmount, restart, ...lookAfterFault(plan, outcome)]
-    : [placePaths(plan, outcome), restart, deleteReplaced(plan)];
+    ? [returnDisk(plan), unmount, restart, ...lookAfterFault(plan, outcome)]
+    : [placePaths(plan), restart, deleteReplaced(plan)];
 
   return [
-    { ...first, undo: (cluster) => resumeService(plan, cluster) },
-    ...rest,
+    ...preparation.map((task, at) => at === 0 ? { ...task, undo } : task),
     ...replacement,
     publishList(plan),
     { name: "waiting for the service", run: (cluster) => awaitResumption(plan, cluster) },
@@ -127,11 +151,11 @@ function mustBeWanted(storage: readonly string[], cluster: Cluster): void {
 }
 
 /** Returns a task of whichever host has the disk mounted, which may change at any moment. */
-function besideDisk(
+function besideDisk<Output>(
   { storage }: RestorePlan,
-  name: string,
-  work: (cluster: Cluster) => Asking<TaskStep>,
-): Task {
+  name: TaskName,
+  work: (cluster: Cluster) => Asking<TaskStep<Output>>,
+): RestoreTask<Output> {
   const [, files] = storage;
   return {
     name,
@@ -144,55 +168,60 @@ function besideDisk(
   };
 }
 
-/** Like `runJob`. It repeats a verb that was killed, and records the snapshot that a verb reports. */
-function* runVerb(
+/** Like `runJob`. It repeats a verb that was killed, and its output is what the verb has reported. */
+function* awaitVerb(
   { name: service }: RestorePlan,
-  { name, outcome, ...call }: NamedCall,
+  { name, ...call }: NamedCall,
   cluster: Cluster,
-): Asking<TaskStep> {
+): Asking<TaskStep<string>> {
   const state = yield* ask("runOnHost", { ...call, name: `${service}: ${name}` });
   if ("progress" in state) return { wait: [name, state.progress].filter(Boolean).join(": ") };
   if (state.code === TRY_AGAIN || state.code > EXIT_MAX) {
     return waitOrFail(cluster, `${name}: ${errorOf(state)}`);
   }
   if (state.code !== 0) throw findOwnProblem(state) ?? cannotRestore(errorOf(state));
-  if (outcome === undefined) return DONE;
+  return { ...DONE, output: state.err };
+}
 
-  const report = state.err.split("\n").findLast((line) => line.startsWith(REPLACED_PREFIX));
-  if (report === undefined) throw cannotRestore(`${name}: the worker has named no snapshot`);
-  outcome.replaced = Number(report.slice(REPLACED_PREFIX.length));
-  return DONE;
+function* runVerb(plan: RestorePlan, call: NamedCall, cluster: Cluster): Asking<TaskStep> {
+  const step = yield* awaitVerb(plan, call, cluster);
+  return "wait" in step ? step : DONE;
 }
 
 /** Returns the task that replaces the files. */
-function commit(plan: RestorePlan, call: NamedCall): Task {
-  const task = besideDisk(plan, call.name, function* (cluster) {
+function commit(plan: RestorePlan, call: NamedCall<TaskName>): RestoreTask<Replacement> {
+  const task = besideDisk<Replacement>(plan, call.name, function* (cluster) {
     // Somebody may have started the service since the previous task.
     const stopped = stopAll(cluster, plan.paused);
-    return "wait" in stopped ? stopped : yield* runVerb(plan, call, cluster);
+    const step = "wait" in stopped ? stopped : yield* awaitVerb(plan, call, cluster);
+    if ("wait" in step) return step;
+
+    const report = step.output.split("\n").findLast((line) => line.startsWith(REPLACED_PREFIX));
+    if (report === undefined) throw cannotRestore(`${call.name}: the worker has named no snapshot`);
+    return { ...DONE, output: { replaced: Number(report.slice(REPLACED_PREFIX.length)) } };
   });
   return { ...task, isPointOfNoReturn: true };
 }
 
-function returnDisk(plan: RestorePlan, outcome: Outcome): Task {
+function returnDisk(plan: RestorePlan): RestoreTask {
   const { root, token, snapshot: { id }, places, laterPlaces } = plan;
   const name = "returning to the snapshot";
   const request = { root, token, id, places, laterPlaces };
-  return commit(plan, { name, verb: "return-to-snapshot", request, outcome });
+  return commit(plan, { name, verb: "return-to-snapshot", request });
 }
 
 /** A worker may fail after its commit. None outlives an unmount, so the next mount shows what counts. */
-function lookAfterFault(plan: RestorePlan, outcome: Outcome): readonly Task[] {
+function lookAfterFault(plan: RestorePlan, outcome: Outcome): readonly RestoreTask[] {
   if (outcome.fault === undefined) return [];
   const { root, token } = plan;
-  return [besideDisk(plan, "looking at the disk", function* () {
-    outcome.replaced = yield* askDataWorker("find-return", { root, token });
-    return DONE;
+  return [besideDisk<Replacement>(plan, "looking at the disk", function* () {
+    const replaced = yield* askDataWorker("find-return", { root, token });
+    return { ...DONE, output: { replaced } };
   })];
 }
 
 /** The undo of a service that is stopped finds its snapshot only in that list. */
-function publishList(plan: RestorePlan): Task {
+function publishList(plan: RestorePlan): RestoreTask {
   const call = { kind: "snapshots", name: plan.name, call: { kind: "refresh" } } as const;
   return besideDisk(plan, "listing the snapshots", function* ({ status }) {
     yield* callPatiently(status.node?.name ?? "", call);
@@ -200,7 +229,7 @@ function publishList(plan: RestorePlan): Task {
   });
 }
 
-function copyPaths(plan: RestorePlan): Task {
+function copyPaths(plan: RestorePlan): RestoreTask {
   const { root, token, snapshot: { id, origin }, paths, paused } = plan;
   const name = "copying the files";
   // Only so can a restore be undone that has brought a deleted file back.
@@ -210,13 +239,13 @@ function copyPaths(plan: RestorePlan): Task {
   return { ...besideDisk(plan, name, work), undo: (cluster) => dropStaged(plan, cluster) };
 }
 
-function placePaths(plan: RestorePlan, outcome: Outcome): Task {
+function placePaths(plan: RestorePlan): RestoreTask {
   const { root, token, paths } = plan;
   const name = "putting the files in place";
-  return commit(plan, { name, verb: "place-paths", request: { root, token, paths }, outcome });
+  return commit(plan, { name, verb: "place-paths", request: { root, token, paths } });
 }
 
-function deleteReplaced(plan: RestorePlan): Task {
+function deleteReplaced(plan: RestorePlan): RestoreTask {
   return besideDisk(plan, "deleting the replaced files", (cluster) => dropStaged(plan, cluster));
 }
 

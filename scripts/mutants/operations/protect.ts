@@ -19,7 +19,7 @@ export const PROTECT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new server: a fault of its first boot deletes its disk",
-    file: "operations/protect/server/create/tasks.ts",
+    file: "operations/protect/server/protect.ts",
     find: '"defining the server",\n    isPointOfNoReturn: true,',
     put: '"defining the server",',
     shape: "tests/operations/protect/new_server_test.ts",

@@ -17,8 +17,8 @@ export const BACKUP_RECOVERY_MUTANTS: readonly Mutant[] = [
     ...PLAYED,
     name: "recover: the address is not probed again after the files",
     file: "operations/recovery/recipe.ts",
-    find: 'yield* mustBeSilent(name, node, address ?? "");',
-    put: "",
+    find: "probe: mustBeSilent,",
+    put: "*probe() {},",
     only: "beside the original",
   },
   {

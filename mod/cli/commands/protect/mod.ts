@@ -1,6 +1,7 @@
 /** `pentad protect` and `pentad unprotect`. @module */
 import { resolve } from "node:path";
 import { Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
+import type { ProtectRequest } from "../../../api/operations/routes.ts";
 import { EXIT, ProblemError } from "../../../base/problem/problem.ts";
 import { GUEST_ID } from "../../../base/proxmox/drives.ts";
 import { DEBIAN_RELEASES } from "../../../base/server/create/verbs.ts";
@@ -186,7 +187,10 @@ function callOf(path: string, input: Readonly<Record<string, unknown>>): Operati
   return { method: "POST", path, input, printsJson: true, checkMs: CHECK_MS };
 }
 
-function callToProtect(input: Readonly<Record<string, unknown>>): OperationCall {
+/** An option that is no field of the API fails the type check here. */
+function callToProtect<Input extends Partial<ProtectRequest>>(
+  input: Input & Record<Exclude<keyof Input, keyof ProtectRequest | "revoke">, never>,
+): OperationCall {
   const { service, create, source, address } = input;
   const isCopy = String(service).startsWith("server:") && !create &&
     (source ?? address) !== undefined;

@@ -12,7 +12,6 @@ import {
   operation,
   type Step,
   UNDONE,
-  type Wait,
   waitOrFail,
 } from "../../operation.ts";
 import { isDefined, isWanted, mountsOf, stopAll, untilStarted } from "../group/members.ts";
@@ -20,10 +19,11 @@ import { type Plan, PROTECT_LOCK } from "../plan.ts";
 import { mustBeManaged, plansIn, writeRecord } from "../record.ts";
 import { DONE, look, runJob, type Task } from "../task.ts";
 import {
+  advance,
   handOver,
   isPastReturn,
-  type Move,
-  moveTo,
+  type ListStep,
+  moveToFirst,
   type Position,
   runTasks,
   undoTasks,
@@ -149,7 +149,7 @@ function* next(state: State, cluster: Cluster): Asking<Step<State, Updated>> {
   const [lack] = yield* checkExternals(details.location, planned.service.details.layout.external);
   if (lack !== undefined) throw cannotUpdate(`${lack.what}; ${lack.remedy} on both hosts`);
   noteChanges(details, planned.service.details, cluster);
-  return settle(planned, moveTo(tasksOf(planned)[0] as Task));
+  return settle(planned, moveToFirst(tasksOf(planned)));
 }
 
 /** Finds out which files the project has now, and which of its images a registry may have. */
@@ -282,14 +282,10 @@ function* apply(
   }
 }
 
-function settle(
-  plan: ComposePlan,
-  step: Move | Wait | typeof DONE,
-): Step<State, Updated> {
+function settle(plan: ComposePlan, step: ListStep): Step<State, Updated> {
   if ("wait" in step) return step;
   if ("isDone" in step) return { result: resultOf(plan), did: "done" };
-  const { position, ...rest } = step;
-  return { ...rest, state: { phase: "applying", plan, position } };
+  return advance({ phase: "applying" as const, plan }, step);
 }
 
 function resultOf(plan: ComposePlan): Updated {

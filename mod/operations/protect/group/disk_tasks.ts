@@ -46,15 +46,27 @@ import {
   isWanted,
   rootOf,
   stopAll,
+  type StorageIds,
   storageOf,
   untilStarted,
 } from "./members.ts";
+
+export type DiskTask = Task<
+  | `choosing a volume on ${string}`
+  | "creating the disk"
+  | "starting the disk"
+  | "creating the file system"
+  | "mounting the disk"
+  | `copying the disk to ${string}`
+>;
+
+export type RemountTask = Task<"defining the disk again" | `starting ${StorageIds[number]}`>;
 
 /** A volume's first synchronization begins during the pause, and must not slow the service's start. */
 const PAUSED_TUNING = { "c-max-rate": "250k" };
 
 /** After these, the file system is mounted on the source, and cannot leave it. */
-export function makeDisk(plan: Plan, disk: DiskPlan): readonly Task[] {
+export function makeDisk(plan: Plan, disk: DiskPlan): readonly DiskTask[] {
   const [resource, files] = storageOf(plan);
   return [
     {
@@ -80,7 +92,7 @@ function awaitOwnVolume(plan: Plan, cluster: Cluster): TaskStep | null {
   return isBehind ? { wait } : null;
 }
 
-function formatTask(plan: Plan, disk: DiskPlan): Task {
+function formatTask(plan: Plan, disk: DiskPlan): DiskTask {
   const { source, service: { name } } = plan;
   const inodes = countInodes(disk);
   return {
@@ -104,7 +116,7 @@ function formatTask(plan: Plan, disk: DiskPlan): Task {
 }
 
 /** Mounts the disk of a service whose resources have been removed by hand. */
-export function remountDisk(plan: Plan): readonly Task[] {
+export function remountDisk(plan: Plan): readonly [RemountTask, ...RemountTask[]] {
   const define = (cluster: Cluster) => {
     if (!hasOwnDisk(plan, cluster)) {
       // The removal of a resource leaves its rule.
@@ -116,7 +128,7 @@ export function remountDisk(plan: Plan): readonly Task[] {
   };
   return [
     { name: "defining the disk again", check: define, run: define },
-    ...storageOf(plan).map((id): Task => ({
+    ...storageOf(plan).map((id): RemountTask => ({
       name: `starting ${id}`,
       run: (cluster) => startOnSource(plan, id, cluster),
     })),
@@ -124,7 +136,7 @@ export function remountDisk(plan: Plan): readonly Task[] {
 }
 
 /** Its undo deletes a node's volume, unless the service may have written to it. */
-export function volumeTask(plan: Plan, node: string): Task {
+export function volumeTask(plan: Plan, node: string): DiskTask {
   const volume = plan.hosts[node]?.volume ?? null;
   return {
     name: `choosing a volume on ${node}`,
@@ -246,7 +258,7 @@ export function confineDisk({ service }: Plan, nodes: readonly string[], cluster
 }
 
 /** Waits for the first synchronization, however long that takes. */
-export function awaitStandby({ service: { name }, source, standby }: Plan): Task {
+export function awaitStandby({ service: { name }, source, standby }: Plan): DiskTask {
   return {
     name: `copying the disk to ${standby}`,
     node: source,

@@ -27,8 +27,10 @@ import { readRecovery, setRecovery } from "./recovery.ts";
 import { failIfMoved, undoBesideDisk } from "./takeover.ts";
 import { planJobWait } from "../../jobs/waiting.ts";
 
+export type GrowthTask = Task<"growing the disk" | "growing the file system">;
+
 /** The service keeps running. A disk that has grown stays so, also if the change is taken back. */
-export function growDisk(plan: Plan): readonly Task[] {
+export function growDisk(plan: Plan): readonly GrowthTask[] {
   const { source: node, service: { name } } = plan;
   const resizing = "growing the file system";
   return failIfMoved(plan, [growDevice(plan), {
@@ -42,7 +44,7 @@ export function growDisk(plan: Plan): readonly Task[] {
   }]);
 }
 
-export function growDevice({ source: node, disk: planned, service: { name } }: Plan): Task {
+export function growDevice({ source: node, disk: planned, service: { name } }: Plan): GrowthTask {
   const size = planned === null ? 0 : sizeOfDevice(planned);
   const growth = { name, size, formerSize: null, isOrdered: false };
   return {

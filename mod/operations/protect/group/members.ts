@@ -30,8 +30,10 @@ export function placeOf({ path }: Directory): string {
   return path.slice(1);
 }
 
+export type StorageIds = readonly [disk: `disk:${string}`, files: `ocf:${string}`];
+
 /** The disk and its file system, which are the first members of the group. */
-export function storageOf({ service: { name } }: Plan): readonly [disk: string, files: string] {
+export function storageOf({ service: { name } }: Plan): StorageIds & readonly string[] {
   return [`disk:${name}`, `ocf:${name}-files`];
 }
 

@@ -15,7 +15,7 @@ import { storageOf } from "./members.ts";
 const FOLLOWS_SINCE = "0.4.0";
 
 /** Makes the tasks fail once another host has mounted the disk. */
-export function failIfMoved(plan: Plan, tasks: readonly Task[]): Task[] {
+export function failIfMoved<Each extends Task>(plan: Plan, tasks: readonly Each[]): Each[] {
   const { source, service: { name, resource, directories } } = plan;
   // On the new host, the same command would add that host's directories.
   const remedy = plan.before !== undefined && directories.length > 0

@@ -13,16 +13,15 @@ import {
   type Step,
   UNDONE,
   type UndoStep,
-  type Wait,
   waitOrFail,
 } from "../../operation.ts";
 import type { Outcome } from "../plan_text.ts";
-import type { DONE, Task } from "../task.ts";
 import {
+  advance,
   checkTasks,
   handOver,
-  type Move,
-  moveTo,
+  type ListStep,
+  moveToFirst,
   type Position,
   runTasks,
   undoTasks,
@@ -230,20 +229,14 @@ function* beginTasks(state: Inspecting, cluster: Cluster): Asking<FirstStep<Gues
   else if (agreed !== result.plan_id) {
     throw buildRefusal(guest, "the guest has changed since the plan was shown");
   }
-  const { position, progress } = moveTo(tasks[0] as Task);
-  return { state: { ...plan, position }, progress, preview: result };
+  return { ...advance(plan, moveToFirst(tasks)), preview: result };
 }
 
-function settle(
-  plan: GuestPlan,
-  step: Move | Wait | typeof DONE,
-  cluster: Cluster,
-): Step<GuestState, Outcome> {
+function settle(plan: GuestPlan, step: ListStep, cluster: Cluster): Step<GuestState, Outcome> {
   if ("wait" in step) return step;
   if ("isDone" in step) {
     noteStrayVolumes(plan.guest, cluster);
     return { result: describePlan(plan), did: "done" };
   }
-  const { position, ...rest } = step;
-  return { ...rest, state: { ...plan, position } };
+  return advance(plan, step);
 }

@@ -26,8 +26,15 @@ import {
 } from "../../operation.ts";
 import { askInspector } from "../outline.ts";
 import { PROTECT_LOCK } from "../plan.ts";
-import { DONE, type Task, type TaskStep } from "../task.ts";
-import { type Move, moveTo, type Position, runTasks, undoTasks } from "../task_list.ts";
+import { DONE, type Task } from "../task.ts";
+import {
+  advance,
+  type ListStep,
+  moveToFirst,
+  type Position,
+  runTasks,
+  undoTasks,
+} from "../task_list.ts";
 
 const FIRST_VERSION = "0.4.0";
 const ARCHIVE_FILE = TREE_FILES.pendingFetch.path;
@@ -66,8 +73,7 @@ export const FETCH = operation({
 
     const preview = describe(request);
     for (const line of preview.plan) cluster.note(line);
-    const { position, progress } = moveTo(listTasks(request)[0] as Task);
-    return { state: { ...request, position }, progress, preview };
+    return { ...advance(request, moveToFirst(listTasks(request))), preview };
   },
   steps: {
     *next(state, cluster): Asking<Step<State, Result>> {
@@ -144,9 +150,7 @@ function* nameHost<Answer>(node: string, call: Asking<Answer>): Asking<Answer> {
   }
 }
 
-function settle(state: State, step: Move | TaskStep): Step<State, Result> {
+function settle(state: State, step: ListStep): Step<State, Result> {
   if ("wait" in step) return step;
-  if ("isDone" in step) return { result: describe(state), did: "done" };
-  const { position, ...rest } = step;
-  return { ...rest, state: { ...state, position } };
+  return "isDone" in step ? { result: describe(state), did: "done" } : advance(state, step);
 }

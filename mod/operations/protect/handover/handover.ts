@@ -6,12 +6,12 @@ import { isThere } from "../../../node/votes.ts";
 import type { Asking } from "../../calls.ts";
 import { mustBeArmed } from "../../cluster/ha_mode.ts";
 import { resourceIn, ruleIn } from "../../files/definitions.ts";
-import type { Cluster, Ground, Step, Wait } from "../../operation.ts";
+import type { Cluster, Ground, Step } from "../../operation.ts";
 import type { Lack } from "../host_calls.ts";
 import { listLivePlans } from "../outline.ts";
 import type { Plan, Service, Unmanaged } from "../plan.ts";
-import type { DONE, Task } from "../task.ts";
-import type { Move, Position } from "../task_list.ts";
+import type { Task } from "../task.ts";
+import { advance, type ListStep, type Position } from "../task_list.ts";
 
 /** An older daemon would start and kill the administrator's database server. */
 const FIRST_VERSION = "0.3.0";
@@ -141,10 +141,9 @@ export function beginTransfer(
 /** Turns a step of the task list into one of the operation. */
 export function settleStep<State extends { readonly transfer: Transfer }>(
   state: State,
-  step: Move | Wait | typeof DONE,
+  step: ListStep,
 ): Step<State & { readonly position: Position }, Result> {
   if ("wait" in step) return step;
   if ("isDone" in step) return { result: describeResult(state.transfer.plan), did: "done" };
-  const { position, ...rest } = step;
-  return { ...rest, state: { ...state, position } };
+  return advance(state, step);
 }

@@ -16,7 +16,15 @@ import { checkNeeds, findNeeds, type Needs } from "../needs.ts";
 import { PROTECT_LOCK } from "../plan.ts";
 import { recipeOf } from "../recipes.ts";
 import type { Task } from "../task.ts";
-import { checkTasks, handOver, moveTo, type Position, runTasks, undoTasks } from "../task_list.ts";
+import {
+  advance,
+  checkTasks,
+  handOver,
+  moveToFirst,
+  type Position,
+  runTasks,
+  undoTasks,
+} from "../task_list.ts";
 import {
   beginTransfer,
   buildResultSchema,
@@ -128,7 +136,7 @@ function mustLackNothing(node: string, lacks: readonly Lack[]): void {
 function beginTasks(transfer: Transfer, cluster: Cluster): Step<State, Result> {
   const tasks = listTasks(transfer);
   checkTasks(tasks, cluster);
-  return settleStep({ transfer }, moveTo(tasks[0] as Task));
+  return advance({ transfer }, moveToFirst(tasks));
 }
 
 function listTasks(transfer: Transfer): readonly Task[] {

@@ -14,7 +14,14 @@ import {
 import { type Plan, PROTECT_LOCK } from "../plan.ts";
 import { recipeOf } from "../recipes.ts";
 import { DONE, type Task } from "../task.ts";
-import { checkTasks, moveTo, type Position, runTasks, undoTasks } from "../task_list.ts";
+import {
+  advance,
+  checkTasks,
+  moveToFirst,
+  type Position,
+  runTasks,
+  undoTasks,
+} from "../task_list.ts";
 import {
   beginTransfer,
   buildResultSchema,
@@ -83,12 +90,8 @@ export const UNMANAGE = operation({
     const tasks = listTasks({ transfer, options });
     checkTasks(tasks, cluster);
     noteRunningJobs(cluster, { service: plan.service.name });
-    const { position, progress } = moveTo(tasks[0] as Task);
-    return {
-      state: { transfer, options, position },
-      progress,
-      preview: describeResult(transfer.plan),
-    };
+    const preview = describeResult(transfer.plan);
+    return { ...advance({ transfer, options }, moveToFirst(tasks)), preview };
   },
   steps: {
     *next(state, cluster): Asking<Step<State, Result>> {

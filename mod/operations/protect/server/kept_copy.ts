@@ -22,14 +22,16 @@ import { diskExists, diskIn, partsOf, readDisk, writeDisk } from "../../disks/st
 import { resourceIn } from "../../files/definitions.ts";
 import { type Cluster, type Ground, waitOrFail } from "../../operation.ts";
 import {
+  type DiskTask,
   dropStorage,
   hasOwnDisk,
   makeDisk,
   remountDisk,
+  type RemountTask,
   removeDisk,
   volumeTask,
 } from "../group/disk_tasks.ts";
-import { growDisk } from "../group/extend.ts";
+import { growDisk, type GrowthTask } from "../group/extend.ts";
 import { stopAll, storageOf } from "../group/members.ts";
 import type { DiskPlan, Plan } from "../plan.ts";
 import { plansIn } from "../record.ts";
@@ -37,6 +39,8 @@ import { DONE, type Task, type TaskStep } from "../task.ts";
 import { describeOrigin } from "./plan.ts";
 import { isCopiedServer, isGuestServer, type ServerPlan } from "./plan_types.ts";
 import { planKeptGuest } from "./proxmox/kept_guest.ts";
+
+export type ProvisionTask = DiskTask | RemountTask | GrowthTask | Task<"reusing the kept copy">;
 
 /** An older node knows neither the mark nor the tasks, and may take any step. */
 const FIRST_VERSION = "0.5.0";
@@ -67,19 +71,20 @@ export function planAttempt(plan: Plan, cluster: Cluster): Plan {
 }
 
 /** Returns the tasks after which the disk is mounted. Their undo keeps it, once it has a file system. */
-export function provideDisk(plan: ServerPlan, disk: DiskPlan): readonly Task[] {
+export function provideDisk(plan: ServerPlan, disk: DiskPlan): readonly ProvisionTask[] {
   const { attempt, source, standby } = plan;
   if (attempt === undefined) return makeDisk(plan, disk);
   const undo = (cluster: Cluster) => keepDisk(plan, cluster);
 
   if (attempt.keptSize === undefined) {
-    const tasks = makeDisk(plan, disk);
+    const tasks = makeDisk(plan, disk)
+      .map((task) => task.name === "mounting the disk" ? { ...task, undo } : task);
     const cleanups = [standby, source].map((node) => deleteIfRemoved(plan, node));
-    return [...cleanups, ...tasks.slice(0, -1), { ...tasks.at(-1) as Task, undo }];
+    return [...cleanups, ...tasks];
   }
 
-  const [define, ...starts] = remountDisk(plan) as [Task, ...Task[]];
-  const reuse: Task = {
+  const [define, ...starts] = remountDisk(plan);
+  const reuse: ProvisionTask = {
     ...define,
     name: "reusing the kept copy",
     run: (cluster) => takeMark(plan, cluster) ?? define.run(cluster),
@@ -189,7 +194,7 @@ function takeMark({ service: { name }, source }: ServerPlan, cluster: Cluster): 
 }
 
 /** Deletes the volume of a disk that was never complete. A kept disk needs no visit to the node. */
-function deleteIfRemoved(plan: ServerPlan, node: string): Task {
+function deleteIfRemoved(plan: ServerPlan, node: string): DiskTask {
   const { node: _, ...task } = volumeTask(plan, node);
   const findNode = ({ files, status }: Cluster) =>
     diskExists(files, plan.service.name) ? status.node?.name ?? node : node;

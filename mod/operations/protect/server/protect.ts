@@ -5,16 +5,16 @@ import type { CopyPass } from "../../../base/shell/data_verbs.ts";
 import { defineResource, editGroup } from "../../files/definitions.ts";
 import type { Cluster } from "../../operation.ts";
 import { awaitStandby } from "../group/disk_tasks.ts";
-import { storageOf, untilStarted } from "../group/members.ts";
+import { type Member, storageOf, untilStarted } from "../group/members.ts";
 import { recordService } from "../group/protect.ts";
-import { isWaived } from "../plan.ts";
+import { isWaived, type Plan } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
 import { DONE, type Task } from "../task.ts";
 import { mustBeAsPlanned } from "./inspection.ts";
-import { provideDisk } from "./kept_copy.ts";
+import { provideDisk, type ProvisionTask } from "./kept_copy.ts";
 import { locateFiles, nameSource, planBoot, planResource, planTrialBoot } from "./plan.ts";
 import { isGuestServer, type ServerPlan } from "./plan_types.ts";
-import { connectGuest, createGuest, enterHa, guardCopy } from "./proxmox/tasks.ts";
+import { connectGuest, createGuest, enterHa, guardCopy, type GuestTask } from "./proxmox/tasks.ts";
 import {
   callBesideDisk,
   callSource,
@@ -25,12 +25,28 @@ import {
   unpark,
 } from "./source_tasks.ts";
 
+export type ProtectTask = Task<
+  | ProvisionTask["name"]
+  | GuestTask["name"]
+  | `preparing ${string}`
+  | "copying the files"
+  | `moving the disk to ${string}`
+  | "trying the copy"
+  | "copying what has changed"
+  | `inspecting ${string} again`
+  | `parking ${string}`
+  | "copying the last changes"
+  | "defining the server"
+  | "starting the server"
+  | "comparing its units and ports"
+>;
+
 /** Returns the tasks of `protect`. A failure after the point of no return leads to `rollback.ts`. */
-export function listProtectTasks(plan: ServerPlan): Task[] {
+export function listProtectTasks(plan: ServerPlan): ProtectTask[] {
   assert(plan.disk !== null, "A server has a disk");
   const files = locateFiles(plan);
   const source = nameSource(plan);
-  const copy = (name: string, pass: CopyPass) =>
+  const copy = (name: ProtectTask["name"], pass: CopyPass) =>
     guardCopy(
       plan,
       callSource(plan, name, { verb: "copy-from-source", request: { ...files, pass } }),
@@ -54,7 +70,7 @@ export function listProtectTasks(plan: ServerPlan): Task[] {
     ...isGuest ? [enterHa(plan)] : [],
     { ...park, undo: (cluster) => unpark(plan, cluster) },
     copy("copying the last changes", "last"),
-    isGuest ? connectGuest(plan) : defineServer(plan),
+    isGuest ? connectGuest(plan) : defineServer(plan, planResource(plan)),
     {
       name: "starting the server",
       run: (cluster) => untilStarted(cluster, [planResource(plan).id]),
@@ -66,7 +82,7 @@ export function listProtectTasks(plan: ServerPlan): Task[] {
   ];
 }
 
-function tryCopy(plan: ServerPlan, comparison: Comparison): Task[] {
+function tryCopy(plan: ServerPlan, comparison: Comparison): ProtectTask[] {
   const trial = callBesideDisk(plan, "trying the copy", {
     verb: "try-server",
     request: { ...comparison, boot: planTrialBoot(plan) },
@@ -77,7 +93,7 @@ function tryCopy(plan: ServerPlan, comparison: Comparison): Task[] {
 }
 
 /** The source serves by the time that this is undone, so the undo does not insist. */
-function enrollSource(plan: ServerPlan): Task {
+function enrollSource(plan: ServerPlan): ProtectTask {
   const source = nameSource(plan);
   const { login } = plan.service.details;
   const address = plan.address ?? undefined;
@@ -104,7 +120,7 @@ function mustReplicateElsewhere({ address, link }: ServerPlan): void {
 }
 
 /** This is the last task that needs the first host, and root's own login on the source. */
-function preparePause(plan: ServerPlan): Task {
+function preparePause(plan: ServerPlan): ProtectTask {
   return {
     name: `inspecting ${nameSource(plan)} again`,
     runsOn: plan.source,
@@ -115,12 +131,19 @@ function preparePause(plan: ServerPlan): Task {
   };
 }
 
-/** This task never waits, so the resource appears in the transaction that passes the point of no return. */
-function defineServer(plan: ServerPlan): Task {
-  const { id, properties } = planResource(plan);
+/**
+ * This task never waits, so the resource appears in the transaction that passes the point of no return.
+ * `defineMore` writes what must appear together with it.
+ */
+export function defineServer(
+  plan: Plan,
+  { id, properties }: Member,
+  defineMore?: (cluster: Cluster) => void,
+): Task<"defining the server"> {
   const define = (cluster: Cluster) => {
     defineResource(cluster, id, { ...properties, state: "started" });
     editGroup(cluster, { edit: "set", name: plan.service.name, members: [...storageOf(plan), id] });
+    defineMore?.(cluster);
   };
   return {
     name: "defining the server",

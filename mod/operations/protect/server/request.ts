@@ -5,18 +5,30 @@ import { checkName, usage } from "../../disks/stored.ts";
 import { IN_PROXMOX } from "../../snapshots/stored.ts";
 import { isServer, type Plan, type ProtectRequest } from "../plan.ts";
 import { cannotProtect } from "../recipe.ts";
+import { listServerOptions } from "./options.ts";
 
 /** A host cannot begin with a dash, so ssh never takes it for an option. */
 const LOGIN = /^(?:root@)?(?:(\w[\w.-]*)|\[([\da-f:]+)\])(?::([1-9]\d{0,4}))?$/i;
 const PORT_MAX = 65_535;
-const SERVER_OPTIONS = ["privileged", "source", "create", "release"] as const;
+/** A repeated command cannot change these for a server that Proxmox VE runs. */
+const FIXED_OPTIONS = [
+  "privileged",
+  "source",
+  "create",
+  "release",
+  "address",
+  "size",
+  "place",
+  "standby",
+  "link",
+] as const;
 
 /** Throws if an option is not for a server, or only for one. */
 export function checkServerOptions(request: ProtectRequest): void {
   if (!isServer(request)) {
-    const option = request.keep_mac ? "keep-mac" : SERVER_OPTIONS.find((key) => request[key]);
+    const option = listServerOptions().find((key) => request[key]);
     if (option === undefined) return;
-    throw usage(`--${option} is for a whole machine, so call the service server:NAME`);
+    throw usage(`${flagOf(option)} is for a whole machine, so call the service server:NAME`);
   }
   checkCreation(request);
   if (request.keep_mac && request.source === undefined) {
@@ -52,12 +64,15 @@ function checkCreation({ create, release, source, address }: ProtectRequest): vo
 /** Throws if a repeated command would change a server that Proxmox VE runs. */
 export function mustAskForSame({ request: first, service }: Plan, request: ProtectRequest): void {
   if (request.snapshots) throw cannotProtect(`it has become ${service.resource}; ${IN_PROXMOX}`);
-  const other = ([...SERVER_OPTIONS, "address", "size", "place", "standby", "link"] as const)
-    .find((key) => request[key] && request[key] !== first[key]);
+  const other = FIXED_OPTIONS.find((key) => request[key] && request[key] !== first[key]);
   if (other === undefined) return;
-  const why = `${first.service} has become ${service.resource}, without this --${other}; ` +
+  const why = `${first.service} has become ${service.resource}, without this ${flagOf(other)}; ` +
     "change it in Proxmox VE, or choose another name";
   throw new ProblemError("ha.exists", why);
+}
+
+function flagOf(option: keyof ProtectRequest): string {
+  return `--${option.replaceAll("_", "-")}`;
 }
 
 /** Returns the NAME of `server:NAME`. */

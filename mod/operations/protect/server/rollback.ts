@@ -7,11 +7,11 @@
  */
 import type { Asking } from "../../calls.ts";
 import { type Advance, type Cluster, UNDONE, type UndoStep } from "../../operation.ts";
-import type { Task } from "../task.ts";
 import {
+  advance,
   isPastReturn,
-  type Move,
   moveTo,
+  moveToFirst,
   type Position,
   runTasks,
   undoTasks,
@@ -39,7 +39,7 @@ export function beginRollback(failed: ServerPlan, cluster: Cluster): Advance<Rol
   cluster.note(
     `clients may have written to ${id}, so ${nameSource(plan)} gets its present files back`,
   );
-  return advance({ isRollback: true, plan }, moveTo(listUnprotectTasks(plan)[0] as Task));
+  return advance({ isRollback: true as const, plan }, moveToFirst(listUnprotectTasks(plan)));
 }
 
 /** Takes one step of the way back. */
@@ -60,17 +60,7 @@ export function* rollBack(state: Rollback, cluster: Cluster): Asking<UndoStep<Ro
     return "position" in step ? advance(state, step) : UNDONE;
   } catch (error) {
     if (!isTaskFailure(error) || isPastReturn(tasks, position)) throw error;
-    const failed = tasks.find(({ name }) => name === position.task) as Task;
-    return advance(
-      { ...state, failure: error.problem.why },
-      moveTo(failed, { mayHaveServed: true }),
-    );
+    const back = moveTo({ name: position.task }, { mayHaveServed: true });
+    return advance({ ...state, failure: error.problem.why }, back);
   }
-}
-
-function advance(
-  state: Omit<Rollback, "position">,
-  { position, ...rest }: Move,
-): Advance<Rollback, never> {
-  return { ...rest, state: { ...state, position } };
 }

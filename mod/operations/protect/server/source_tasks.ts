@@ -37,7 +37,11 @@ export function followFiles(plan: ServerPlan): Pick<Task, "follows" | "findNode"
 }
 
 /** Returns a task that calls the data worker on the host with the disk. Its undo ends that call. */
-export function callBesideDisk(plan: ServerPlan, name: string, call: WorkerCall): Task {
+export function callBesideDisk<Name extends string>(
+  plan: ServerPlan,
+  name: Name,
+  call: WorkerCall,
+): Task<Name> {
   return {
     name,
     ...followFiles(plan),
@@ -47,7 +51,11 @@ export function callBesideDisk(plan: ServerPlan, name: string, call: WorkerCall)
 }
 
 /** Like {@link callBesideDisk}, for a call that acts on the source. Only a node reaches its own host. */
-export function callSource(plan: ServerPlan, name: string, call: WorkerCall): Task {
+export function callSource<Name extends string>(
+  plan: ServerPlan,
+  name: Name,
+  call: WorkerCall,
+): Task<Name> {
   const task = callBesideDisk(plan, name, call);
   return {
     ...task,
@@ -65,7 +73,7 @@ export function limitPatience(cluster: Cluster): Cluster {
 }
 
 /** Returns a task that brings the disk to `node`, and keeps it there until {@link releaseDisk}. */
-export function moveDisk(plan: ServerPlan, node: string): Task {
+export function moveDisk(plan: ServerPlan, node: string): Task<`moving the disk to ${string}`> {
   return {
     name: `moving the disk to ${node}`,
     run(cluster) {

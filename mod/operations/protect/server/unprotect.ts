@@ -7,7 +7,7 @@ import { RESOURCES_FILE } from "../../../ha/mod.ts";
 import { diskIn } from "../../disks/stored.ts";
 import { resourceIn, setResource } from "../../files/definitions.ts";
 import { type Cluster, OverdueError, waitOrFail } from "../../operation.ts";
-import { remountDisk, removeDisk } from "../group/disk_tasks.ts";
+import { remountDisk, type RemountTask, removeDisk } from "../group/disk_tasks.ts";
 import { isWanted, stopAll, storageOf, untilGone } from "../group/members.ts";
 import { dropMembers } from "../group/protect.ts";
 import { mustBeAsMade } from "../group/unprotect.ts";
@@ -31,11 +31,27 @@ import {
   unpark,
 } from "./source_tasks.ts";
 
+export type UnprotectTask = Task<
+  | "checking the server"
+  | RemountTask["name"]
+  | `moving the disk to ${string}`
+  | "releasing the disk"
+  | "copying the files back"
+  | "copying back what has changed"
+  | "stopping the server"
+  | "copying the last changes back"
+  | "removing the server"
+  | `unparking ${string}`
+  | "removing the key"
+  | "removing the disk"
+>;
+
 /** Returns the tasks of `unprotect`, which are also the only way back from a failed `protect`. */
-export function listUnprotectTasks(plan: ServerPlan, isRollback = false): Task[] {
+export function listUnprotectTasks(plan: ServerPlan, isRollback = false): UnprotectTask[] {
   const { sourceNode } = plan.service.details;
   const { id } = planResource(plan);
-  const copy = (name: string, pass: CopyPass) => copyBack(plan, name, { pass, isRollback });
+  const copy = (name: UnprotectTask["name"], pass: CopyPass) =>
+    copyBack(plan, name, { pass, isRollback });
   const catchUp = copy("copying back what has changed", "live");
   // Only a command that has failed is likely to be repeated.
   const endDisk = (cluster: Cluster) =>
@@ -71,7 +87,7 @@ export function mustBeReadable(plan: Plan): void {
 }
 
 /** The server stops if it is confined to a node that cannot run it, so this never waits for one. */
-function moveToSource(plan: ServerPlan, node: string): Task {
+function moveToSource(plan: ServerPlan, node: string): UnprotectTask {
   const task = moveDisk(plan, node);
   const mustBeReady = ({ status, files }: Cluster) => {
     const state = status.nodes.find(({ name }) => name === node)?.state ?? "no member";
@@ -105,7 +121,7 @@ function mustBeAlone(own: readonly string[], { status }: Cluster): void {
 }
 
 /** Each retry of a server that cannot start would take the disk to the other host, and end the copy. */
-function endRetries(plan: ServerPlan): Task {
+function endRetries(plan: ServerPlan): UnprotectTask {
   const { id } = planResource(plan);
   return {
     name: "checking the server",
@@ -115,15 +131,15 @@ function endRetries(plan: ServerPlan): Task {
       if (hasFailed && isWanted(cluster, id)) setResource(cluster, id, { state: "stopped" });
       return DONE;
     },
-    undo: (cluster) => restartServer(plan, cluster),
+    undo: (cluster) => restartServer(plan, id, cluster),
   };
 }
 
 function copyBack(
   plan: ServerPlan,
-  name: string,
+  name: UnprotectTask["name"],
   kind: { pass: CopyPass; isRollback: boolean },
-): Task {
+): UnprotectTask {
   const request = { ...locateFiles(plan), ...kind };
   const task = callSource(plan, name, { verb: "copy-to-source", request });
   return {
@@ -141,7 +157,7 @@ function copyBack(
   };
 }
 
-function stopServer(plan: ServerPlan): Task {
+function stopServer(plan: ServerPlan): UnprotectTask {
   const { id } = planResource(plan);
   return {
     name: "stopping the server",
@@ -166,13 +182,13 @@ function stopServer(plan: ServerPlan): Task {
     },
     undo(cluster) {
       recordStop(plan, undefined, cluster);
-      return restartServer(plan, cluster);
+      return restartServer(plan, id, cluster);
     },
   };
 }
 
-function restartServer(plan: ServerPlan, cluster: Cluster): TaskStep {
-  const { id } = planResource(plan);
+/** Lets a server run again, if it ran when the operation began. */
+export function restartServer(plan: Plan, id: string, cluster: Cluster): TaskStep {
   if (plan.started?.includes(id) && resourceIn(cluster, id) !== null) {
     setResource(cluster, id, { state: "started" });
   }
@@ -180,7 +196,7 @@ function restartServer(plan: ServerPlan, cluster: Cluster): TaskStep {
 }
 
 /** It compares versions, because a server that was started and stopped again looks untouched. */
-function removeServer(plan: ServerPlan, isRollback: boolean): Task {
+function removeServer(plan: ServerPlan, isRollback: boolean): UnprotectTask {
   const { id } = planResource(plan);
   return {
     name: "removing the server",

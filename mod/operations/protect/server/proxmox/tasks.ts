@@ -32,6 +32,13 @@ import {
 } from "./definition.ts";
 import { findKeptGuest, keepGuest, leaveGuest, locateKept } from "./kept_guest.ts";
 
+export type GuestTask = Task<
+  | `${"creating" | "reusing"} ${string}:${string}`
+  | `preparing ct:${number}`
+  | `adding ct:${number} to HA`
+  | "defining the server"
+>;
+
 /** Returns the host that has the container, or the other one while that is away. */
 export function findGuestHost(plan: GuestServerPlan, cluster: Cluster): string {
   const present = cluster.status.nodes.filter(({ state }) => isThere(state)).map(({ name }) =>
@@ -50,15 +57,15 @@ export function mustBeOnHost(plan: GuestServerPlan, cluster: Cluster): Definitio
 }
 
 /** Returns the tasks that create the container with an empty root, or take over the kept one. */
-export function createGuest(plan: GuestServerPlan): Task[] {
+export function createGuest(plan: GuestServerPlan): GuestTask[] {
   const { resource } = plan.service;
   const { storage, volume } = plan.service.details.guest;
   const isKept = plan.attempt?.keptSize !== undefined;
   const request = { ...describeRoot(plan), bytes: measureRoot(plan), isKept };
-  const name = `${isKept ? "reusing" : "creating"} ${storage}:${volume}`;
+  const name = `${isKept ? "reusing" : "creating"} ${storage}:${volume}` as const;
   const findNode = (cluster: Cluster) => findDefinition(plan, cluster)?.node ?? plan.source;
 
-  const tasks: Task[] = [{
+  const tasks: GuestTask[] = [{
     name: `creating ${resource}`,
     run: (cluster) => defineGuest(plan, isKept, cluster),
     undo: (cluster) => forgetSource(plan, cluster),
@@ -117,7 +124,7 @@ function* endGuest(plan: GuestServerPlan, mayKeep: boolean, cluster: Cluster): A
 }
 
 /** Makes a task that writes to a container's root fail as soon as anybody else may do so. */
-export function guardCopy(plan: ServerPlan, task: Task): Task {
+export function guardCopy<Name extends string>(plan: ServerPlan, task: Task<Name>): Task<Name> {
   if (!isGuestServer(plan)) return task;
   return {
     ...task,
@@ -129,7 +136,7 @@ export function guardCopy(plan: ServerPlan, task: Task): Task {
 }
 
 /** A guest that has only just been added is not taken over, so this comes before the pause. */
-export function enterHa(plan: GuestServerPlan): Task {
+export function enterHa(plan: GuestServerPlan): GuestTask {
   const { resource } = plan.service;
   return {
     name: `adding ${resource} to HA`,
@@ -149,7 +156,7 @@ export function enterHa(plan: GuestServerPlan): Task {
 }
 
 /** One transaction unlocks the container, connects it, orders its start, and ends this task. */
-export function connectGuest(plan: GuestServerPlan): Task {
+export function connectGuest(plan: GuestServerPlan): GuestTask {
   return {
     name: "defining the server",
     isPointOfNoReturn: true,
