@@ -1,6 +1,6 @@
 /**
- * The long tests do not all fit into CI's time. These two lists divide them once and for all commits,
- * so that an author can run exactly what CI will run.
+ * The long tests do not all fit into the first tier, or into CI's time. These lists divide them once and
+ * for all commits, so that an author can run exactly what CI will run.
  *
  * @module
  */
@@ -84,6 +84,22 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("twin/states", "walk"),
   ...nameTests("cli", "install_cut"),
   ...nameTests("host", "compose/compose", "compose/engines", "copy/power_cut"),
+];
+
+/**
+ * The beginnings of the paths of the unit tests that the slow tier runs. Most of them try many cases,
+ * and together they take about three times as long as all other unit tests.
+ */
+export const LONG_UNIT_TESTS: readonly string[] = [
+  "tests/operations/",
+  ...nameTests("ha", "rest", "swarm", "load/balancer", "pause/stories", "files/large"),
+  ...nameTests("ha", "manager/strays"),
+  ...nameTests("heartbeat", "unheard", "vouch", "hostile"),
+  ...nameTests("config", "resync_random", "transport/session", "transport/channel"),
+  ...nameTests("config/fuse", "atomic", "protocol/lock_write"),
+  ...nameTests("storage", "register_again", "copies/scheduled"),
+  ...nameTests("linear", "recorded"),
+  ...nameTests("replay", "replay"),
 ];
 
 /** Tells whether a test file is too long to share a step with others. */

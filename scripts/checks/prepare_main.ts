@@ -13,7 +13,7 @@ import { runStep, TYPES_STEP } from "./steps.ts";
 const [file] = Deno.args;
 if (file === undefined) throw new Error("Name the file to build");
 
-// Deno records only a check that passes, so the first tier still finds and reports a type error.
+// Deno records only a check that passes, so the slow tier still finds and reports a type error.
 await Promise.all([runStep(TYPES_STEP), buildAll(file)]);
 
 async function buildAll(file: string): Promise<void> {

@@ -38,46 +38,59 @@ export function reportOf(
   const retried = results.flatMap(({ step, retried }) =>
     retried.map((name) => `${step.name}: ${name}`)
   );
-  const refused = strict ? results.flatMap(avoidableSkips) : [];
+  const refused = strict ? nameSteps(results, avoidableSkips) : [];
   const passed = sum((result) => result.passed);
   const failed = sum((result) => result.failed) + refused.length;
   // A test that leaves out one of its cases prints a reason, but is not ignored.
   const skipped = uncovered.length +
-    sum((result) => Math.max(result.skipped, reasonsOf(result).length));
+    sum((result) => Math.max(result.skipped, listSkipReasons(result).length));
   const lines = [
     ...omitted.map((step) => `sat out  ${step}`),
     ...uncovered.map((why) => `skipped  ${why}`),
     ...results.flatMap(skipLines),
     ...retried.map((test) => `retried  ${test}`),
-    ...[...results.flatMap(failureLines), ...refused].map((line) => `FAILED   ${line}`),
+    ...[...nameSteps(results, failureLines), ...refused].map((line) => `FAILED   ${line}`),
     `${retried.length} retried after a timeout of the set-up`,
     `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`,
   ];
   return { lines, failed };
 }
 
-function reasonsOf({ output }: StepResult): string[] {
+/** Returns each cause for which a step fails a strict run. */
+export function listStrictFailures(result: StepResult): string[] {
+  return [...failureLines(result), ...avoidableSkips(result)];
+}
+
+function nameSteps(
+  results: readonly StepResult[],
+  list: (result: StepResult) => string[],
+): string[] {
+  return results.flatMap((result) => list(result).map((line) => `${result.step.name}: ${line}`));
+}
+
+/** Returns the reason for each of a step's skips. */
+export function listSkipReasons({ output }: StepResult): string[] {
   const reasons = readSkips(output);
   return reasons.length === 0 && readIgnored(output).length > 0 ? ["no reason given"] : reasons;
 }
 
 function skipLines(result: StepResult): string[] {
   return [
-    ...reasonsOf(result).map((why) => `skipped  ${result.step.name}: ${why}`),
+    ...listSkipReasons(result).map((why) => `skipped  ${result.step.name}: ${why}`),
     ...readIgnored(result.output).map((name) => `           ${name}`),
   ];
 }
 
 function avoidableSkips(result: StepResult): string[] {
-  return reasonsOf(result).filter((why) => !MACHINE_LIMITS.some((limit) => limit.test(why)))
-    .map((why) => `${result.step.name}: --strict allows no such skip: ${why}`);
+  return listSkipReasons(result).filter((why) => !MACHINE_LIMITS.some((limit) => limit.test(why)))
+    .map((why) => `--strict allows no such skip: ${why}`);
 }
 
 /** Returns a line for each failed test of a step, with the first line of its error. */
-function failureLines({ step, failed, failures, timeout }: StepResult): string[] {
+function failureLines({ failed, failures, timeout }: StepResult): string[] {
   if (failed === 0) return [];
   const causes = failures.map(({ name, error }) => `${name}: ${error.slice(0, ERROR_LENGTH_MAX)}`);
   if (timeout !== null) causes.push(timeout);
   if (causes.length === 0) causes.push("its output is above");
-  return causes.map((cause) => `${step.name}: ${cause}`);
+  return causes;
 }

@@ -1,4 +1,5 @@
 /** Runs the steps of `deno task test`: all of them, however long that takes. @module */
+import { laneOf } from "./lanes.ts";
 import { reportOf, type ReportOptions } from "./report.ts";
 import { lookAgain } from "./retry_flaky.ts";
 import { PROCESSORS, runStep, type Step, type StepResult } from "./steps.ts";
@@ -37,10 +38,7 @@ async function runAll(
   logs: string,
 ): Promise<StepResult[]> {
   const results: StepResult[] = [];
-  const computing = steps.filter((step) => step.computes);
-  const waiting = steps.filter((step) => step.waits);
-  const heavy = steps.filter((step) => step.heavy);
-  const clocked = steps.filter((step) => !step.computes && !step.waits && !step.heavy);
+  const { computing = [], waiting = [], heavy = [], clocked = [] } = Object.groupBy(steps, laneOf);
   async function drain(next: () => Step | undefined): Promise<void> {
     for (let step = next(); step !== undefined; step = next()) {
       const result = await runStep(step, logs);

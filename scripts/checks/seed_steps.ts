@@ -9,6 +9,19 @@ interface Series {
   readonly count: number;
 }
 
+/** Each of these takes a few seconds. */
+const SHORT_SERIES: readonly Series[] = [
+  { name: "early takeovers of replicated disks", command: "sim/copies.ts --recovery", count: 10 },
+  { name: "databases", command: "sim/databases.ts", count: 15 },
+  { name: "addresses that expire", command: "sim/addresses.ts", count: 14 },
+];
+
+/** These are the first seeds of two steps of {@link listPairSeries}. */
+const PAIR_SAMPLES: readonly Series[] = [
+  { name: "orders in which a pair loses its parts", command: "sim/pairs.ts --orders", count: 15 },
+  { name: "pairs", command: "sim/pairs.ts", count: 20 },
+];
+
 const FURTHER_SERIES: readonly Series[] = [
   { name: "shared disks", command: "sim/disks.ts", count: 30 },
   { name: "the witness moves", command: "sim/disks.ts --moves", count: 20 },
@@ -16,13 +29,8 @@ const FURTHER_SERIES: readonly Series[] = [
   { name: "replicated disks", command: "sim/copies.ts", count: 60 },
   { name: "accidents with replicated disks", command: "sim/copies.ts --accidents", count: 15 },
   { name: "reboots with replicated disks", command: "sim/copies.ts --reboots", count: 10 },
-  { name: "early takeovers of replicated disks", command: "sim/copies.ts --recovery", count: 10 },
-  { name: "databases", command: "sim/databases.ts", count: 15 },
-  { name: "orders in which a pair loses its parts", command: "sim/pairs.ts --orders", count: 15 },
-  { name: "pairs", command: "sim/pairs.ts", count: 20 },
   { name: "live migrations of volumes", command: "sim/volumes.ts", count: 500 },
   { name: "health checks", command: "sim/checks.ts", count: 10 },
-  { name: "addresses that expire", command: "sim/addresses.ts", count: 14 },
   { name: "crowds, on 3 nodes and on 2 and witness", command: "sim.ts --usual --crowd", count: 20 },
   // On five nodes, a node may be reachable from only some of the others.
   { name: "crowds on 5 nodes", command: "sim.ts --crowd --nodes 5", count: 10 },
@@ -40,6 +48,16 @@ const PAIR_SERIES = { parts: 6, count: 500 };
 /** Simulates `count` seeds on three nodes, and as many on a pair with a witness. */
 export function usualSeeds(first: number, count: number): Step {
   return stepOf({ name: "3 nodes, and 2 and witness", command: "sim.ts --usual", count }, first);
+}
+
+/** The simulations of the first tier. */
+export function listShortSeeds(first: number): Step[] {
+  return SHORT_SERIES.map((series) => stepOf(series, first));
+}
+
+/** Simulates a few pairs that lose their parts. */
+export function listPairSamples(first: number): Step[] {
+  return PAIR_SAMPLES.map((series) => stepOf(series, first));
 }
 
 /** Simulates all other kinds of clusters. */

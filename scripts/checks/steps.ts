@@ -1,6 +1,7 @@
 /** Runs the steps of `ok` and `test`, and counts what passed. @module */
 
 import { processorTime } from "../lab/processor_time.ts";
+import { LONG_UNIT_TESTS } from "./long_tests.ts";
 import { runInGroup } from "./process_group.ts";
 import {
   type Failure,
@@ -63,6 +64,9 @@ export interface StepResult extends Summary {
   readonly step: Step;
   /** Everything that the step printed. */
   readonly output: string;
+  readonly seconds: number;
+  /** The processor time of the step, and of the processes that it has waited for. */
+  readonly processorSeconds: number;
   readonly failures: readonly Failure[];
   /** Where the step was when it reached its time limit; null if it ended by itself. */
   readonly timeout: string | null;
@@ -93,7 +97,7 @@ export async function runStep(step: Step, logs?: string): Promise<StepResult> {
   // The kernel adds a child's time when the child has exited, so the difference is this step's.
   const before = counted;
   counted = processorTime(Deno.pid).ended;
-  const busy = (counted - before).toFixed(0);
+  const processorSeconds = counted - before;
   const output = Deno.readTextFileSync(log);
   const timeout = timedOut ? describeTimeout(output, log) : null;
   if (logs === undefined) Deno.removeSync(log);
@@ -101,14 +105,14 @@ export async function runStep(step: Step, logs?: string): Promise<StepResult> {
   const counts = countsOf(step, success, output);
   const ok = counts.failed === 0;
   if (!ok || step.show) console.log(output.trimEnd());
-  console.log(
-    `${ok ? "ok    " : "FAILED"} ${step.name} (${seconds.toFixed(1)} s, processor ${busy} s)`,
-  );
+  const times = `${seconds.toFixed(1)} s, processor ${processorSeconds.toFixed(0)} s`;
+  console.log(`${ok ? "ok    " : "FAILED"} ${step.name} (${times})`);
   if (timeout !== null) console.log(`       ${timeout}`);
   if (ok && seconds > SLOW_SECONDS) {
     for (const slow of slowest(output)) console.log(`       ${slow}`);
   }
-  return { ...counts, step, output, failures: readFailures(output), timeout, retried: [] };
+  const failures = readFailures(output);
+  return { ...counts, step, output, seconds, processorSeconds, failures, timeout, retried: [] };
 }
 
 function countsOf(step: Step, success: boolean, output: string): Summary {
@@ -171,10 +175,11 @@ export function usesMachine(file: string): boolean {
 }
 
 /** All other tests. New directories are included automatically, so no test is forgotten. */
-const { units = [], scenarios = [], simulations = [], tools = [] } = Object.groupBy(
+const { units = [], longUnits = [], scenarios = [], simulations = [], tools = [] } = Object.groupBy(
   testsIn("tests").filter((file) => !usesMachine(file)),
   (file) => {
     if (file === "tests/sim/scenario_test.ts") return "scenarios";
+    if (LONG_UNIT_TESTS.some((start) => file.startsWith(start))) return "longUnits";
     if (file.startsWith("tests/sim/")) return "simulations";
     return file.startsWith("tests/scripts/") ? "tools" : "units";
   },
@@ -182,12 +187,11 @@ const { units = [], scenarios = [], simulations = [], tools = [] } = Object.grou
 
 /** The tests that need nothing from the machine, by tier. These steps can run at the same time. */
 export const UNIT_STEPS: Readonly<Record<"first" | "slow", readonly Step[]>> = {
-  first: [
-    ...partsOf("unit tests", units, 4).map((part) => loadedStep(part)),
-    loadedStep({ name: "scenarios", files: scenarios }, FAST_CRYPTO),
-  ],
+  first: partsOf("unit tests", units, 2).map((part) => loadedStep(part)),
   slow: [
+    ...partsOf("long unit tests", longUnits, 2).map((part) => loadedStep(part)),
     ...partsOf("simulated clusters", simulations, 2).map((part) => loadedStep(part, FAST_CRYPTO)),
+    loadedStep({ name: "scenarios", files: scenarios }, FAST_CRYPTO),
     loadedStep({ name: "tests/scripts", files: tools }),
   ],
 };

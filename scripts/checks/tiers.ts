@@ -7,7 +7,7 @@
 import { BUILT_VARIABLE, UNPACKING } from "../build/build_file.ts";
 import { isLongTest, SERIES_ONLY } from "./long_tests.ts";
 import type { MutantKind } from "./mutant_sample.ts";
-import { furtherSeeds, usualSeeds } from "./seed_steps.ts";
+import { furtherSeeds, listPairSamples, listShortSeeds, usualSeeds } from "./seed_steps.ts";
 import {
   loadedStep,
   MACHINE_FOLDERS,
@@ -15,6 +15,7 @@ import {
   type Step,
   testsIn,
   testStep,
+  TYPES_STEP,
   UNIT_STEPS,
   usesMachine,
 } from "./steps.ts";
@@ -39,8 +40,11 @@ const MUTANT_PART_MINUTES = 240;
  * far below its time limit on a busy machine too, so the limit ends only a step that hangs.
  */
 const FILES_MAX = { daemon: 5, other: 12 };
-/** The tests of whole daemons that belong to the first tier. */
-const FIRST_DAEMONS = ["cluster", "ha"].map((name) => `tests/daemon/${name}_test.ts`);
+/** The tests and scripts would add more than half to its time, so the slow tier checks their types. */
+const PRODUCT_TYPES_STEP: Step = {
+  name: "types of the product",
+  arguments: ["check", "main.ts", "mod"],
+};
 /** In one process, these tests share their lab hosts. */
 const TRIO = ["witness", "fencing", "copies"].map((name) => `tests/lab/${name}_test.ts`);
 /**
@@ -94,28 +98,32 @@ export function buildStep({ folder }: TierOptions): Step {
   return { name: "build", arguments: words };
 }
 
-/** `deno task test`: the checks, the cores, the scenarios, a few whole daemons, and the demo. */
-export function fastTier(options: TierOptions): Step[] {
+/**
+ * `deno task test`: the checks, the cores, some simulations, and the demo's real failover. The demo runs
+ * from the sources, so this tier needs no build.
+ */
+export function fastTier({ seed }: TierOptions): Step[] {
+  const checks = STATIC_STEPS.map((step) => step === TYPES_STEP ? PRODUCT_TYPES_STEP : step);
   return [
-    ...[...STATIC_STEPS, ...UNIT_STEPS.first].map(computing),
-    ...[
-      ...daemonSteps(FIRST_DAEMONS, options),
-      { name: "demo", arguments: ["task", "demo"], show: true },
-    ].map((step) => withRealClocks(step, options)),
+    ...[...checks, ...UNIT_STEPS.first, ...listShortSeeds(seed)].map(computing),
+    { name: "demo", arguments: ["task", "demo"], show: true },
   ];
 }
 
-/** `deno task test --slow`: all other tests, including those that it leaves to the series. */
-export function slowTier(options: TierOptions, mutants: "sample" | "all" = "sample"): Step[] {
+/**
+ * `deno task test --slow`: all other tests, including those that it leaves to the series. For the
+ * series, it has every mutant, and no sample of what the series plays in full.
+ */
+export function slowTier(options: TierOptions, { isSeries = false } = {}): Step[] {
   const { seed, seeds } = options;
-  const named = [...FIRST_DAEMONS, ...WAITING];
-  const daemons = findTests(MACHINE_FOLDERS.daemons).filter((file) => !named.includes(file));
+  const daemons = findTests(MACHINE_FOLDERS.daemons).filter((file) => !WAITING.includes(file));
   const heavy = findTests([...HEAVY_LABS, ...MACHINE_FOLDERS.twin]);
-  const simulations = [usualSeeds(seed, seeds), ...furtherSeeds(seed)];
+  const samples = isSeries ? [] : listPairSamples(seed);
+  const simulations = [usualSeeds(seed, seeds), ...furtherSeeds(seed), ...samples];
   const mutantSteps = (kind: MutantKind) =>
-    mutants === "all" ? allMutants(kind) : [sampledMutants(kind, seed)];
+    isSeries ? allMutants(kind) : [sampledMutants(kind, seed)];
   return [
-    ...[...UNIT_STEPS.slow, ...mutantSteps("computing"), ...simulations]
+    ...[TYPES_STEP, ...UNIT_STEPS.slow, ...mutantSteps("computing"), ...simulations]
       .map(computing),
     ...[
       ...heavy.map((file) => inLab({ ...testStep(file, file), heavy: true })),

@@ -12,6 +12,8 @@ const RESULT: StepResult = {
   failed: 1,
   skipped: 0,
   output: "",
+  seconds: 1,
+  processorSeconds: 1,
   failures: [SLOW],
   timeout: null,
   retried: [],

@@ -3,13 +3,12 @@ import assert from "node:assert/strict";
 import manifest from "../../../deno.json" with { type: "json" };
 import { listSources } from "../../../scripts/checks/imports.ts";
 import { kindOf, partOf, sampleOf } from "../../../scripts/checks/mutant_sample.ts";
-import { LONG_TESTS, SERIES_ONLY } from "../../../scripts/checks/long_tests.ts";
-import { listSeries, SERVER_STORIES } from "../../../scripts/checks/series.ts";
+import { LONG_TESTS, LONG_UNIT_TESTS, SERIES_ONLY } from "../../../scripts/checks/long_tests.ts";
+import { listSeries } from "../../../scripts/checks/series/steps.ts";
 import { fastTier, slowTier, WAITING } from "../../../scripts/checks/tiers.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { MUTANTS } from "../../../scripts/mutants/list.ts";
 import fastCrypto from "../../../scripts/sim/fast_crypto.json" with { type: "json" };
-import { STORIES } from "../../lab/booted/servers/stories.ts";
 
 const OPTIONS = { seed: 4711, seeds: 40, folder: "/nowhere" };
 const STEPS = [...fastTier(OPTIONS), ...slowTier(OPTIONS)];
@@ -34,10 +33,23 @@ Deno.test("each long test is listed once, and is one step", () => {
   assert.deepEqual(steps.sort(), listed.sort());
 });
 
-Deno.test("the series has every step of both tiers, but not their samples of mutants", () => {
+Deno.test("the first tier needs no executable, and leaves the long unit tests to the second", () => {
+  assert.deepEqual(fastTier(OPTIONS).filter(({ env }) => env !== undefined), []);
+  const slow = slowTier(OPTIONS).flatMap((step) => step.arguments);
+  for (const start of LONG_UNIT_TESTS) {
+    assert.ok(slow.some((file) => file.startsWith(start)), start);
+  }
+});
+
+Deno.test("the series has every step of both tiers, but no sample of what it plays in full", () => {
   const series = new Set(listSeries(OPTIONS).map(({ name }) => name));
   const absent = STEPS.map(({ name }) => name).filter((name) => !series.has(name));
-  assert.deepEqual(absent, ["mutants: computing", "mutants: clocks"]);
+  assert.deepEqual(absent, [
+    "mutants: computing",
+    "15 seeds: orders in which a pair loses its parts",
+    "20 seeds: pairs",
+    "mutants: clocks",
+  ]);
 });
 
 Deno.test("the series has each mutant in exactly one step", () => {
@@ -48,10 +60,6 @@ Deno.test("the series has each mutant in exactly one step", () => {
   });
   assert.equal(played.length, MUTANTS.length);
   assert.deepEqual(new Set(played), new Set(MUTANTS));
-});
-
-Deno.test("the series has every story of whole servers", () => {
-  assert.deepEqual(SERVER_STORIES, Object.keys(STORIES));
 });
 
 Deno.test("the slow tier has the same steps with any seed, among them README's and the upgrade", async () => {

@@ -1,14 +1,16 @@
 /** The run before a release, which has everything that CI has no time for. @module */
-import { listPairSeries } from "./seed_steps.ts";
-import { type Step, testStep } from "./steps.ts";
-import { fastTier, slowTier, type TierOptions, withRealClocks } from "./tiers.ts";
+import { listPairSeries } from "../seed_steps.ts";
+import { type Step, testStep } from "../steps.ts";
+import { fastTier, slowTier, type TierOptions, withRealClocks } from "../tiers.ts";
 
 /** The number of plans that the twin draws. */
 const TWIN_PLANS = 5;
-/** How often each scene is played on booted hosts. */
-const SCENE_ROUNDS = 3;
+/** The scenes that differ in the second and third round. All others are the same, and are played once. */
+export const VARYING_SCENES: readonly string[] = ["site-shutdown", "site-power-cut", "wrong-clock"];
 /** The stories of whole servers; a test compares this list with `stories.ts`, which is slow to load. */
 export const SERVER_STORIES: readonly string[] = ["debian-12", "source-cuts", "host-cuts", "node"];
+/** These share one server, which takes long to fill. A test compares this list with their script. */
+export const RESTORE_STORIES: readonly string[] = ["ransomware", "cuts", "manual"];
 
 /** These belong to no tier. They are divided, because `--resume` repeats a failed step as a whole. */
 const LONGEST: readonly Step[] = [
@@ -16,10 +18,10 @@ const LONGEST: readonly Step[] = [
     .map((name) => labScriptStep(name)),
   labScriptStep("booted/recovery/stories"),
   ...SERVER_STORIES.map((story) => labScriptStep("booted/servers/stories", "--only", story)),
-  ...Array.from(
-    { length: SCENE_ROUNDS },
-    (_, at) => labScriptStep("booted/scenes", "--round", String(at + 1)),
-  ),
+  labScriptStep("booted/restore/stories", "--only", RESTORE_STORIES.join()),
+  labScriptStep("booted/scenes"),
+  labScriptStep("booted/scenes", "--round", "2", "--times", "2", "--only", VARYING_SCENES.join()),
+  scriptStep("tests/daemon/databases/protect_faults_main.ts"),
   {
     ...testStep("nginx and NFS on one pair", "tests/lab/protect/services_test.ts"),
     env: { PENTAD_LAB_SERVICES: "nginx nfs-server" },
@@ -41,10 +43,13 @@ export function listSeries(options: TierOptions): Step[] {
   const pairs = listPairSeries(options.seed)
     .map((step) => ({ ...step, minutesMax: 240, computes: true, show: true }));
 
-  return [...fastTier(options), ...slowTier(options, "all"), ...longest, ...pairs];
+  return [...fastTier(options), ...slowTier(options, { isSeries: true }), ...longest, ...pairs];
 }
 
 function labScriptStep(name: string, ...flags: readonly string[]): Step {
-  const words = [`tests/lab/${name}_main.ts`, ...flags];
+  return scriptStep(`tests/lab/${name}_main.ts`, ...flags);
+}
+
+function scriptStep(...words: readonly string[]): Step {
   return { name: words.join(" "), arguments: ["run", "-A", "--no-check", ...words] };
 }
