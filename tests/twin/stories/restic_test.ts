@@ -152,7 +152,10 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
       `echo new > /given/new; ${RESTIC} key passwd --new-password-file /given/new`,
     );
     await expectFailure(bed, "run", "backup.wrong-password");
-    await bed.expectTrue("nodeA", "grep -q backup.wrong-password /given/notified");
+    // A warning must last a minute, and waits two more if one of an earlier step has just been sent.
+    await until("the pager is told", COMMAND_LIMIT_S, async () => {
+      return (await bed.run("nodeA", "grep -q backup.wrong-password /given/notified")).code === 0;
+    });
     await show(bed, "nodeA", "cat /given/notified; mv /given/new /given/password");
     await bed.shell("nodeB", "pentad backup set shop --password-file /given/password");
     await bed.shell("nodeA", "pentad backup run shop");
