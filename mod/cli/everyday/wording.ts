@@ -10,6 +10,7 @@ import {
   type NamedService,
   summarizeService,
 } from "../../explain/services/names.ts";
+import { isBeingSetUp } from "../../explain/services/under_way.ts";
 
 /** What the everyday commands show of a service; also their JSON. */
 export interface ServiceSummary {
@@ -39,7 +40,7 @@ const LEAVING: readonly string[] = ["moving", "failing over"];
 export function viewService(service: NamedService, status: StatusDocument): ServiceSummary {
   const whole = summarizeService(service, status);
   const members = listMembers(service, status);
-  const state = isHeld(service, status) ? "held" : nameWait(service, nameState(whole), status);
+  const state = nameServiceState(service, whole, status);
   // A group has no node of its own until one of its members runs.
   const node = nodesOf(whole) ?? members.find((each) => each.node !== null)?.node ?? null;
   const endpoint = members.find(({ id }) => /^(ip|server):/.test(id))?.endpoint;
@@ -80,8 +81,18 @@ export function nameProtection(state: string, protection: Protection | null): st
 }
 
 export function gradeState(state: string): Grade {
-  if (state === "held" || state === "failing over") return "warn";
+  if (["held", "failing over", "being set up"].includes(state)) return "warn";
   return gradeOf(Object.keys(STATE_WORDS).find((key) => STATE_WORDS[key] === state) ?? state);
+}
+
+function nameServiceState(
+  service: NamedService,
+  whole: ResourceStatus,
+  status: StatusDocument,
+): string {
+  if (isHeld(service, status)) return "held";
+  if (isBeingSetUp({ ...whole, id: service.id }, status)) return "being set up";
+  return nameWait(service, nameState(whole), status);
 }
 
 /** A start or a failover that needs an administrator is not under way. */

@@ -1,6 +1,7 @@
 /**
  * `protect` pins a service to its host, and starts its resources one by one. The verdict would call
- * that a rule of the administrator's, or an outage, so the status names the operation instead. Pure.
+ * that a rule of the administrator's, or an outage, or it would call the service protected while only
+ * its disk is. So the status names the operation instead. Pure.
  *
  * @module
  */
@@ -24,6 +25,7 @@ export function markProtecting(
     if (!names.includes(name)) return false;
     if (code === "ha.pinned") return true;
     const isNew = services.every((each) => each.name !== name);
+    if (code === "ha.protected") return isNew;
     return isNew && code === "ha.not-running" && UNSTARTED.includes(cause);
   };
 
@@ -38,6 +40,14 @@ export function markProtecting(
     };
     return { ...resource, protection };
   });
+}
+
+/** True while the first `protect` of a service is under way. Its resources may be only a part of it. */
+export function isBeingSetUp(
+  { id, protection }: Pick<ResourceStatus, "id" | "protection">,
+  { services = [] }: Pick<StatusDocument, "services">,
+): boolean {
+  return protection?.cause === PROTECTING && services.every(({ resource }) => resource !== id);
 }
 
 /** True if a resource only waits for its turn in a `protect`. The one before it has its own warning. */

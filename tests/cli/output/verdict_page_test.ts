@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { EXIT } from "../../../mod/base/problem/problem.ts";
 import type { ServiceFinding } from "../../../mod/base/requirements/record.ts";
 import { markProtecting, warningsOf } from "../../../mod/explain/mod.ts";
-import type { Protection, ServiceStatus } from "../../../mod/node/view.ts";
+import type { Protection, ServiceStatus, StatusDocument } from "../../../mod/node/view.ts";
 import { NOT_READY, PINNED, PROTECTED, UNKNOWN, withVerdict } from "../../api/fakes/verdicts.ts";
 import { done, withDaemon } from "../world.ts";
 import { Pair } from "../../operations/interrupted/pair.ts";
@@ -131,6 +131,17 @@ Deno.test("protect's own steps are neither a pin nor an outage, but a failure is
     assert.equal(resources[0]?.protection?.cause, cause);
     assert.equal(warningsOf({ ...status, resources }).length, cause === "protecting" ? 0 : 1);
   }
+});
+
+Deno.test("a new service is neither running nor protected before protect has finished", async () => {
+  await withDaemon(async ({ node, cli }) => {
+    const describe = async (status: StatusDocument) => {
+      node.document = { ...status, resources: markProtecting(status, ["web"]) };
+      return (await cli(["list"])).out.split("\n")[1]?.split("\t").filter((_, at) => at % 3 === 2);
+    };
+    assert.deepEqual(await describe(withVerdict(PROTECTED)), ["being set up", "unknown"]);
+    assert.deepEqual(await describe(withService(PROTECTED)), ["running", "yes"]);
+  });
 });
 
 Deno.test("a resource that waits for its turn in a protect is no warning", () => {
