@@ -61,7 +61,10 @@ export class LabDisk {
   /** Replaces the disk by a new one, and mounts it. */
   async create(kind: "pool" | "plain", deviceBytes = sizeDeviceFor(VOLUME_BYTES)): Promise<void> {
     await this.killAll();
-    await shell(`drbdsetup down r0; losetup -D; rm -f /disk/0; truncate -s 400M /disk/0
+    await shell("drbdsetup down r0; losetup -D");
+    // The kernel detaches a loop device only once its last user has closed it.
+    await shell("timeout 60 sh -c 'while [ -e /sys/block/loop0/loop ]; do sleep 0.1; done'");
+    await shell(`rm -f /disk/0; truncate -s 400M /disk/0
       losetup /dev/loop0 /disk/0; drbdmeta --force 0 v08 /dev/loop0 internal create-md
       drbdsetup new-resource r0; drbdsetup new-minor r0 0 0
       drbdsetup attach 0 /dev/loop0 /dev/loop0 internal
