@@ -25,6 +25,7 @@ export interface SftpTarget {
   readonly port: number;
 }
 
+const PLAIN_WORDS = /^[a-z ]{1,16}$/i;
 const SFTP_LOGIN = String.raw`(?<user>\w[\w.@-]*@)?(?<host>\w[\w.-]*|\[[\da-fA-F:]+\])`;
 const SFTP_FORMS = [
   new RegExp(String.raw`^sftp://${SFTP_LOGIN}(?::(?<port>\d{1,5}))?/.`),
@@ -52,5 +53,7 @@ export function listRepositorySecrets({ password, variables = {} }: RepositoryAc
   const secrets = Object.entries(variables).filter(([name]) =>
     /KEY|PASS|SECRET|TOKEN|SAS/.test(name)
   );
-  return [password, ...secrets.map(([, value]) => value)];
+  const values = secrets.map(([, value]) => value);
+  // restic never prints its password. A plain word occurs by chance, and the gap would give it away.
+  return PLAIN_WORDS.test(password) ? values : [password, ...values];
 }
