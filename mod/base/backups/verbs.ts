@@ -17,6 +17,13 @@ export interface OpenedRepository {
   readonly hostKeys: string;
 }
 
+/** A file that shows whether two hosts have the same directory. */
+export interface DirectoryProbe {
+  readonly directory: string;
+  /** Makes the file's name unique. */
+  readonly token: string;
+}
+
 export interface TaskResult {
   /** The backup that was made or tried. */
   readonly backup?: ListedBackup;
@@ -36,6 +43,10 @@ export interface BackupVerbs {
   "open-repository"(
     request: { access: RepositoryAccess; mayCreate: boolean },
   ): Outcome<OpenedRepository>;
+  /** Leaves an empty file in the directory, or in the nearest one above it that exists. */
+  "leave-probe"(request: DirectoryProbe): Outcome<Record<never, never>>;
+  /** Removes that file, if this host sees it. */
+  "take-probe"(request: DirectoryProbe): Outcome<{ readonly isFound: boolean }>;
   /** `place` is the directory of the disk at `root` that becomes `/` of the backup. */
   "make-backup"(
     request: TaskRequest & { root: string; place: string; definition: ServiceDefinition },

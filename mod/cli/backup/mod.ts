@@ -5,11 +5,13 @@ import {
   InvalidArgumentError,
 } from "@commander-js/extra-typings";
 import { INTERVAL_S, KEPT_MAX, TIME_OF_DAY } from "../../base/backups/config.ts";
+import { findTaskRemedy } from "../../base/backups/remedies.ts";
 import { parseSize } from "../../base/size.ts";
 import type { Cli } from "../cli.ts";
 import { DRY_RUN_HELP, runOperation } from "../client/operation.ts";
 import { duration, wholeNumber } from "../options.ts";
 import { ProgressBar } from "../output/progress_bar.ts";
+import { withNamedRemedies } from "./remedies.ts";
 import { ENV_FILE_HELP, PASSWORD_FILE_HELP, withRepositoryLogin } from "./repository_login.ts";
 import { locateBackups, printBackups, printOverview, printSettings } from "./show.ts";
 
@@ -22,19 +24,24 @@ export function backupCommand(cli: Cli): CommandUnknownOpts {
   const list = new Command("list").alias("ls")
     .description("list the backups of a service, or the last one of each service")
     .argument("[name]", NAME_HELP)
-    .action((name) => name === undefined ? printOverview(cli) : printBackups(cli, name));
+    .action(
+      withNamedRemedies((name) =>
+        name === undefined ? printOverview(cli) : printBackups(cli, name)
+      ),
+    );
   const show = new Command("show")
     .description("show where and when a service is backed up")
     .argument("<name>", NAME_HELP)
-    .action((name) => printSettings(cli, name));
+    .action(withNamedRemedies((name) => printSettings(cli, name)));
   const unset = new Command("unset")
     .description("end the backups of a service, and forget the password; the repository stays")
     .argument("<name>", NAME_HELP)
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (name, { dryRun }) => {
+    .action(withNamedRemedies(async (name, { dryRun }) => {
       await runOperation(cli, { method: "DELETE", path: locateBackups(name), dryRun });
-      if (!dryRun) cli.print.note(`${name} is no longer backed up; its repository stays as it is`);
-    });
+      const deed = dryRun ? "would no longer be" : "is no longer";
+      cli.print.note(`${name} ${deed} backed up; its repository stays as it is`);
+    }));
   const run = taskCommand(cli, "run", "back a service up now, and wait for the result");
   const trial = taskCommand(
     cli,
@@ -73,7 +80,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
     )
     .option("--without-standby", "accept that a host which is away does not try the repository")
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (name, options) => {
+    .action(withNamedRemedies(async (name, options) => {
       const { every, bandwidth, trialEvery, dryRun } = options;
       const settings = {
         every_s: every && every / 1000,
@@ -99,7 +106,7 @@ function setCommand(cli: Cli): CommandUnknownOpts {
       if (password !== undefined) printPassword(cli, password);
       if (dryRun || options.repository === undefined) return;
       cli.print.note(`pentad now backs ${name} up; to watch that, run pentad backup run ${name}`);
-    });
+    }));
 }
 
 interface SetResult {
@@ -129,7 +136,7 @@ function taskCommand(cli: Cli, word: "run" | "trial", description: string): Comm
     .description(description)
     .argument("<name>", NAME_HELP)
     .option("--dry-run", DRY_RUN_HELP)
-    .action(async (name, { dryRun }) => {
+    .action(withNamedRemedies(async (name, { dryRun }) => {
       const bar = new ProgressBar(cli);
       const { result } = await runOperation<{ readonly backup: string | null }>(cli, {
         method: "POST",
@@ -139,7 +146,7 @@ function taskCommand(cli: Cli, word: "run" | "trial", description: string): Comm
       }).finally(() => bar.clear());
       const deed = word === "run" ? "is complete" : "has passed its trial";
       if (!dryRun) cli.print.note(`the backup ${result?.backup} of ${name} ${deed}`);
-    });
+    }, findTaskRemedy));
 }
 
 function parseTime(text: string): string {

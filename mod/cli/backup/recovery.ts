@@ -154,6 +154,7 @@ function prepareCall<Result>(cli: Cli, wish: BackupRestore, action: string): Sen
     } catch (error) {
       const mayAsk = login?.password === undefined && cli.io.inputTerminal;
       if (!mayAsk || !isProblem(error, "backup.wrong-password")) throw error;
+      if (error instanceof ProblemError) cli.print.note(error.problem.why);
       login = { ...login, password: await askSecretly(cli, "The repository's password:") };
       return await send(more);
     }

@@ -18,6 +18,14 @@ export const PASSWORD_FILE_HELP = "a file with the repository's password; - for 
 export const ENV_FILE_HELP = "a file with lines NAME=VALUE for restic, such as the keys for S3";
 
 const GLOBAL_HOSTS = "/etc/ssh/ssh_known_hosts";
+/** For sftp. A command with `-` may fail, and one with `!` runs on this host. */
+const APPEND_KEY = `-get .ssh/authorized_keys keys
+!cat addition >> keys
+-mkdir .ssh
+chmod 700 .ssh
+put keys .ssh/authorized_keys
+chmod 600 .ssh/authorized_keys
+`;
 
 export interface RepositoryOptions {
   readonly repository?: string | undefined;
@@ -94,23 +102,30 @@ async function authorizeCluster(cli: Cli, target: SftpTarget, refusal: unknown):
   cli.print.note(`logging in as ${target.login}, to authorize the cluster's SSH key there`);
   if (await copyKey(cli, target, line)) return;
 
-  const remedy = `add this line to .ssh/authorized_keys of ${target.login}, and repeat the ` +
-    `command: ${line}`;
+  const remedy = `check that ${target.login} is the right user and host; if so, add this line ` +
+    `to that user's .ssh/authorized_keys, and repeat the command: ${line}`;
   throw refusal instanceof ProblemError ? withRemedy(refusal, remedy) : refusal;
 }
 
-/** With `-s`, ssh-copy-id needs only SFTP, because many such servers offer no shell. */
-async function copyKey({ io, home, print }: Cli, { login, port }: SftpTarget, line: string) {
+/**
+ * Needs only SFTP, because many such servers offer no shell. `ssh-copy-id -s` does the same, but after
+ * a failed login it connects to a host named "ignored".
+ */
+async function copyKey({ io, print }: Cli, { login, port }: SftpTarget, line: string) {
   const folder = await Deno.makeTempDir();
   try {
-    await Deno.writeTextFile(`${folder}/key.pub`, `${line}\n`);
-    await Deno.mkdir(`${home}/.ssh`, { recursive: true, mode: 0o700 });
+    // The last line of the server's file may lack its line break.
+    await Deno.writeTextFile(`${folder}/addition`, `\n${line}\n`);
+    await Deno.writeTextFile(`${folder}/commands`, APPEND_KEY);
+
+    // ssh asks its questions on the terminal, unless `-b` has turned the batch mode on first.
     const options = ["-o", `Port=${port}`, "-o", `BatchMode=${io.inputTerminal ? "no" : "yes"}`];
-    const command = ["ssh-copy-id", "-s", "-f", "-i", `${folder}/key.pub`, ...options, login];
-    // ssh asks its questions on the terminal. The program complains even when it succeeds.
-    const { code, err } = await outputOf(command);
-    if (code !== 0) print.note(err.trim());
-    return code === 0;
+    const destination = login.replace(/[^@]*:[^@]*$/, "[$&]");
+    const command = ["sftp", ...options, "-b", "commands", destination];
+    const { code, err } = await outputOf(command, { cwd: folder });
+    if (code === 0) return true;
+    for (const complaint of err.split(/[\r\n]+/).filter(Boolean)) print.note(complaint);
+    return false;
   } finally {
     await Deno.remove(folder, { recursive: true });
   }

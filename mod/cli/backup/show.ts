@@ -1,8 +1,8 @@
 /** `pentad backup list` and `pentad backup show`. @module */
 import type { ServiceBackupDocument } from "../../api/operations/backup_routes.ts";
+import { describeSettings } from "../../base/backups/settings_text.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { formatBytes } from "../../base/size.ts";
-import { counted } from "../../base/text/counted.ts";
 import { summarizeTask } from "../../explain/services/backup_ages.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
@@ -10,8 +10,6 @@ import { mustBeOffered } from "../client/operation.ts";
 import { safeText } from "../output/print.ts";
 import { tabulateBackups } from "../output/services.ts";
 import { localDate } from "../output/status.ts";
-
-const UNITS_S = { day: 86_400, hour: 3600, minute: 60, second: 1 } as const;
 
 export function locateBackups(name: string): string {
   if (/^[\w/]/.test(name)) return `/v1/services/${encodeURIComponent(name)}/backup`;
@@ -46,16 +44,17 @@ export async function printSettings(cli: Cli, name: string): Promise<void> {
   if (cli.print.format === "json") return cli.print.json(shown);
   const { at, service_backups: all } = await cli.client.get<StatusDocument>("/v1/status");
   const state = all?.find(({ service }) => service === shown.service);
-  const { keep, bandwidth, trial_every_s: trialS } = shown;
+  const { every_s: everyS, trial_every_s: trialEveryS } = shown;
+  const settings = describeSettings({ ...shown, everyS, trialEveryS });
 
   const facts = {
     "repository": shown.repository,
     "variables": shown.variables.join(", "),
     "SSH key": shown.ssh_key,
-    "schedule": `every ${formatInterval(shown.every_s)}, counted from ${shown.at}`,
-    "keeps": keep ? `${keep.daily} daily, ${keep.weekly} weekly, ${keep.monthly} monthly` : "all",
-    "bandwidth": bandwidth === null ? "no limit" : `${formatBytes(bandwidth)}/s`,
-    "trials": trialS === null ? "off" : `every ${formatInterval(trialS)}`,
+    "schedule": settings.schedule,
+    "keeps": settings.retention,
+    "bandwidth": settings.bandwidth,
+    "trials": settings.trials,
     "last backup": state && summarizeTask("backup", state, at),
     "last trial": state && summarizeTask("trial", state, at),
     "next backup": state?.backup.due_at && localDate(Date.parse(state.backup.due_at)),
@@ -65,12 +64,6 @@ export async function printSettings(cli: Cli, name: string): Promise<void> {
   }
 }
 
-function readDocument({ client }: Cli, name: string): Promise<ServiceBackupDocument> {
+export function readDocument({ client }: Cli, name: string): Promise<ServiceBackupDocument> {
   return client.get<ServiceBackupDocument>(locateBackups(name)).catch(mustBeOffered);
-}
-
-function formatInterval(seconds: number): string {
-  const [unit = "", size = 1] = Object.entries(UNITS_S).find(([, each]) => seconds % each === 0) ??
-    [];
-  return seconds === size ? unit : counted(seconds / size, unit);
 }

@@ -1,4 +1,5 @@
 /** What `status`, the console and notifications say about the backups of services. Pure. @module */
+import { findTaskRemedy } from "../../base/backups/remedies.ts";
 import type {
   BackupFailure,
   BackupTaskStatus,
@@ -44,16 +45,15 @@ function describeFailure(
   { service, backup, trial }: ServiceBackupStatus,
   at: string,
 ): Advice {
-  const { title, remedy } = PROBLEMS[isProblemCode(code) ? code : "backup.failed"];
+  const known = isProblemCode(code) ? code : "backup.failed";
+  const [{ title }, remedy] = [PROBLEMS[known], findTaskRemedy(known, service)];
   const subject = task === "backup" ? "the backup" : `the ${task} of the backups`;
   const ages = [tellAge("backup", backup, at)];
   if (task === "trial") ages.push(tellAge("successful trial", trial, at));
   const what = `${subject} of ${service} has failed: ${clauseOf(title)} (on ${node}: ${why}); ` +
     ages.join(", and ");
 
-  if (code === "backup.wrong-password") {
-    return { code, what, fix: `run pentad backup set ${service} --password-file FILE` };
-  }
+  if (code === "backup.wrong-password") return { code, what, fix: remedy };
   const repeat = `pentad backup ${task === "trial" ? "trial" : "run"} ${service}`;
   return { code, what, fix: `${remedy}; pentad tries again, and ${repeat} does so now` };
 }

@@ -2,7 +2,7 @@
 import * as z from "zod";
 import { type BackupKeys, KEYS_FILE, parseBackupKeys } from "../../base/backups/config.ts";
 import { parseSftpTarget, type RepositoryAccess } from "../../base/backups/repository.ts";
-import type { OpenedRepository } from "../../base/backups/verbs.ts";
+import type { OpenedRepository, Outcome } from "../../base/backups/verbs.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Asking } from "../calls.ts";
 import type { Draft } from "../draft.ts";
@@ -98,7 +98,14 @@ export function* openRepository(
   access: RepositoryAccess,
   { node, mayCreate }: { readonly node: string; readonly mayCreate: boolean },
 ): Asking<OpenedRepository> {
-  const outcome = yield* askDataWorker("open-repository", { access, mayCreate });
+  return mustSucceedOn(node, yield* askDataWorker("open-repository", { access, mayCreate }));
+}
+
+/** Returns the result of a verb that `node` has run, or throws its problem. */
+export function mustSucceedOn<Result extends object>(
+  node: string,
+  outcome: Outcome<Result>,
+): Result {
   if (!("problem" in outcome)) return outcome;
   throw new ProblemError(outcome.problem.code, `on ${node}: ${outcome.problem.why}`);
 }

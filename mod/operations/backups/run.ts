@@ -72,6 +72,7 @@ function declareTask(task: Task, words: { name: string; path: string; summary: s
       const record = readBackupRecord(cluster.files, name, config);
       const asked = Math.max(record.asked[task], record.tasks[task].answered) + 1;
       writeRequest(name, { ...record, asked: { ...record.asked, [task]: asked } }, cluster);
+      cluster.note(describeStart(task, name, cluster));
       const state: State = { name, asked, since: config.since, node: null };
       return { state, progress: `starting the ${task}`, preview: { service: name, backup: null } };
     },
@@ -80,6 +81,28 @@ function declareTask(task: Task, words: { name: string; path: string; summary: s
       undo: (state: State, cluster) => withdraw(task, state, cluster),
     },
   });
+}
+
+/** Says which host does the work, by the rule of `ServiceBackups`. Progress shows only on a terminal. */
+function describeStart(task: Task, name: string, cluster: Cluster): string {
+  const host = cluster.status.service_backups?.find(({ service }) => service === name)?.node;
+  const will = cluster.isDryRun ? "would" : "will";
+  if (!host) {
+    return `the ${task} ${will} begin once a host has the disk of ${name}, and HA is armed`;
+  }
+  if (task === "backup") return `${host} ${will} back ${name} up`;
+
+  const work = `${will} restore the newest backup of ${name}, and try it`;
+  const standby = listPresentHosts(name, cluster).find((node) => node !== host);
+  if (standby !== undefined) return `${standby} ${work}`;
+  return `the standby is away, so ${host} ${work} beside the running service`;
+}
+
+function listPresentHosts(name: string, { files, status }: Cluster): string[] {
+  const hosts = readDisk(files, name)?.nodes ?? [];
+  return status.nodes
+    .filter(({ name, self, state }) => hosts.includes(name) && (self || isThere(state)))
+    .map(({ name }) => name);
 }
 
 /** The host ends a run whose request is gone. One that has succeeded already is reported. */
@@ -119,11 +142,7 @@ function* awaitAnswer(task: Task, state: State, cluster: Cluster): Asking<Step<S
 /** A run has no time limit. A new state restarts the limit for the wait, as after a move. */
 function* followRun(task: Task, state: State, cluster: Cluster): Asking<Step<State, Result>> {
   const { name } = state;
-  const hosts = readDisk(cluster.files, name)?.nodes ?? [];
-  const present = cluster.status.nodes.filter(({ name, self, state }) =>
-    hosts.includes(name) && (self || isThere(state))
-  );
-  for (const { name: node } of present) {
+  for (const node of listPresentHosts(name, cluster)) {
     const progress = yield* askProgress(node, name, task);
     if (progress === "") continue;
     if (node === state.node) return { wait: `on ${node}: ${progress}` };

@@ -17,6 +17,8 @@ import {
   parseBackupKeys,
   TIME_OF_DAY,
 } from "../../base/backups/config.ts";
+import { listChanges } from "../../base/backups/settings_text.ts";
+import type { DirectoryProbe } from "../../base/backups/verbs.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { maskSecrets } from "../../base/text/secrets.ts";
 import { TREE_FILES } from "../../base/stored/tree_files.ts";
@@ -24,16 +26,25 @@ import { isThere } from "../../node/votes.ts";
 import type { Asking } from "../calls.ts";
 import { readDisk } from "../disks/stored.ts";
 import type { Draft } from "../draft.ts";
-import { type Cluster, type InputOf, operation, type Step, UNDONE } from "../operation.ts";
-import { plansIn } from "../protect/record.ts";
+import {
+  type Cluster,
+  type InputOf,
+  operation,
+  type Step,
+  UNDONE,
+  type UndoStep,
+} from "../operation.ts";
+import { askDataWorker } from "../protect/task.ts";
 import { findSnapshotService } from "../snapshots/stored.ts";
 import {
   addSshKey,
   checkRepository,
   describeRepositoryInput,
+  mustSucceedOn,
   openRepository,
   provideBackupKeys,
 } from "./access.ts";
+import { findConfigWithRepository } from "./sharing.ts";
 import { mustHaveBackups, readBackupConfig, writeBackupConfig } from "./stored.ts";
 
 /** All services share the password that is in reserve. */
@@ -45,8 +56,10 @@ interface State {
   readonly nodes: readonly string[];
   /** What the first of `nodes` have found in this round: the repository's ID, or null. */
   readonly found: readonly (string | null)[];
-  /** True in the second round, after no host has found a repository. */
-  readonly isCreating: boolean;
+  /** Each round visits all of `nodes`. The later ones follow if no host has found a repository. */
+  readonly round: "looking" | "probing" | "creating";
+  /** Present if the repository is a directory, which two hosts must be shown to share. */
+  readonly probe?: DirectoryProbe | undefined;
 }
 
 interface Result {
@@ -109,26 +122,49 @@ export const BACKUP_SET = operation<ReturnType<typeof describeInput>, State, Res
     const nodes = listHosts(name, input, cluster);
     const pending = yield* draftConfig(name, input, cluster);
     cluster.files.write(PENDING_FILE, JSON.stringify(pending));
-    const state = { name, nodes, found: [], isCreating: false };
+    if (cluster.isDryRun) noteIntent(name, { pending, nodes }, cluster);
+
+    const { location: directory } = pending.repository;
+    const needsProbe = directory.startsWith("/") && nodes.length > 1;
+    const probe = needsProbe ? { directory, token: `${cluster.now}` } : undefined;
+    const state: State = { name, nodes, found: [], round: "looking", probe };
     const preview = { service: name, password_unseen: false };
     return { state, progress: "trying the repository", preview };
   },
-  steps: {
-    next: tryNextHost,
-    undo(_, { files }) {
-      files.remove(PENDING_FILE);
-      return UNDONE;
-    },
-  },
+  steps: { next: tryNextHost, undo },
 });
 
 function changeSettings(name: string, input: Input, cluster: Cluster): Result {
   const config = mustHaveBackups(cluster.files, name);
   const settings = mergeSettings(config.settings, input);
-  if (JSON.stringify(settings) !== JSON.stringify(config.settings)) {
+  if (JSON.stringify(settings) === JSON.stringify(config.settings)) {
+    cluster.note(`the settings of the backups of ${name} stay as they are`);
+  } else {
+    noteChanges(name, { ...config, settings }, cluster);
     writeBackupConfig(cluster, name, { ...config, settings });
   }
   return { service: name, password_unseen: config.isPasswordUnseen === true };
+}
+
+/** A dry run leaves the repository alone, because a login or a lock would already be a change. */
+function noteIntent(
+  name: string,
+  { pending, nodes }: { readonly pending: BackupConfig; readonly nodes: readonly string[] },
+  cluster: Cluster,
+): void {
+  const place = maskSecrets(pending.repository.location);
+  cluster.note(
+    `would open ${place} from ${nodes.join(" and ")}, and create it if it is missing; ` +
+      "a dry run does not try that",
+  );
+  noteChanges(name, pending, cluster);
+}
+
+/** Must precede the write, because it compares `config` with the stored one. */
+function noteChanges(name: string, config: BackupConfig, { files, isDryRun, note }: Cluster): void {
+  for (const change of listChanges(readBackupConfig(files, name), config)) {
+    note(`${name}: ${isDryRun ? "would set" : "set"} ${change}`);
+  }
 }
 
 function mergeSettings(before: BackupSettings, input: Input): BackupSettings {
@@ -163,7 +199,7 @@ function listHosts(name: string, input: Input, { files, status, note }: Cluster)
     const why = `${away} must try the repository too; to do without that, add --without-standby`;
     throw new ProblemError("ha.node-silent", why);
   }
-  if (away !== "") note(`${away} has not tried the repository; its first trial will`);
+  if (away !== "") note(`${away} is away, so it tries the repository only at its first trial`);
   const isOwn = (node: string) => Number(node === status.node?.name);
   return present.sort((a, b) => isOwn(b) - isOwn(a));
 }
@@ -177,8 +213,7 @@ function* draftConfig(name: string, input: Input, { files, now }: Cluster): Aski
   const own = readBackupConfig(files, name);
   const given = input.repository ?? mustHaveBackups(files, name).repository.location;
   const { location, variables } = checkRepository(given, input.variables);
-  const others = plansIn(files).map(({ service }) => readBackupConfig(files, service.name));
-  const sharing = [own, ...others].find((each) => each?.repository.location === location);
+  const sharing = findConfigWithRepository(files, { name, location });
 
   const keys = yield* provideBackupKeys(files);
   const known = sharing ?? own;
@@ -196,15 +231,16 @@ function* draftConfig(name: string, input: Input, { files, now }: Cluster): Aski
 
 function* tryNextHost(state: State, cluster: Cluster): Asking<Step<State, Result>> {
   const { files, status } = cluster;
-  const { nodes, isCreating } = state;
+  const { nodes, round } = state;
   const node = nodes[state.found.length] ?? "";
   if (node !== status.node?.name) {
     if (isPresent(node, status)) return { state, progress: describeTurn(node), node };
     throw new ProblemError("ha.node-silent", `${node} must try the repository too`);
   }
+  if (round === "probing" && state.probe) return yield* passProbe(state, state.probe, node);
 
   const pending = readPending(files);
-  const mayCreate = isCreating && state.found.length === 0;
+  const mayCreate = round === "creating" && state.found.length === 0;
   const { id, hostKeys } = yield* openRepository(pending.repository, { node, mayCreate });
   const { ssh } = pending.repository;
   if (ssh?.hostKeys === "") {
@@ -218,7 +254,60 @@ function* tryNextHost(state: State, cluster: Cluster): Asking<Step<State, Result
   const next = nodes[found.length];
   if (next !== undefined) return { state: { ...state, found }, progress: describeTurn(next) };
   if (id !== null) return { result: finish(state, { ...pending, repositoryId: id }, cluster) };
-  return { state: { ...state, found: [], isCreating: true }, progress: "creating the repository" };
+  if (state.probe === undefined) return beginCreating(state);
+  return { state: { ...state, found: [], round: "probing" }, progress: "comparing the directory" };
+}
+
+/** The first host leaves a file, which the second must find. */
+function* passProbe(
+  state: State,
+  probe: DirectoryProbe,
+  node: string,
+): Asking<Step<State, Result>> {
+  const [first = "", second = ""] = state.nodes;
+  if (node === first) {
+    mustSucceedOn(node, yield* askDataWorker("leave-probe", probe));
+    return { state: { ...state, found: [null] }, progress: describeTurn(second) };
+  }
+
+  const { isFound } = mustSucceedOn(node, yield* askDataWorker("take-probe", probe));
+  if (isFound) return beginCreating(state);
+  const why = `${first} and ${second} do not share ${probe.directory}: a file that ${first} ` +
+    `writes there does not appear on ${second}, so the backups would stop after a takeover`;
+  throw new ProblemError("backup.one-host", why);
+}
+
+function beginCreating(state: State): Step<State, Result> {
+  return { state: { ...state, found: [], round: "creating" }, progress: "creating the repository" };
+}
+
+/** restic cannot remove a repository, so the user hears of one that has been created. */
+function* undo(state: State, { files, status, note }: Cluster): Asking<UndoStep<State, Result>> {
+  const { nodes: [first = ""], round, found, probe } = state;
+  if (round === "probing" && probe) {
+    if (first === status.node?.name) yield* removeProbe(probe, note);
+    else if (isPresent(first, status)) return { state, progress: "tidying up", node: first };
+  }
+
+  const location = parseBackupConfig(files.text(PENDING_FILE))?.repository.location;
+  if (round === "creating" && found.length > 0 && location !== undefined) {
+    note(
+      `${first} has created the empty repository ${maskSecrets(location)}, which stays; ` +
+        "remove the cause and repeat the command to use it, or else delete it",
+    );
+  }
+  files.remove(PENDING_FILE);
+  return UNDONE;
+}
+
+/** A file server that has stopped answering must not keep the operation open. */
+function* removeProbe(probe: DirectoryProbe, note: Cluster["note"]): Asking<void> {
+  try {
+    if (!("problem" in (yield* askDataWorker("take-probe", probe)))) return;
+  } catch (error) {
+    if (!(error instanceof ProblemError)) throw error;
+  }
+  note(`an empty file .pentad-probe-${probe.token} may be left in or above ${probe.directory}`);
 }
 
 function describeTurn(node: string): string {
@@ -246,18 +335,19 @@ function mustAgree(
   throw new ProblemError("backup.one-host", why);
 }
 
-function finish({ name, isCreating }: State, config: BackupConfig, cluster: Cluster): Result {
+function finish({ name, round }: State, config: BackupConfig, cluster: Cluster): Result {
   const { files } = cluster;
   // The service may have been unprotected meanwhile.
   findSnapshotService(name, cluster);
+  const place = maskSecrets(config.repository.location);
+  cluster.note(`${round === "creating" ? "created" : "opened"} the repository ${place}`);
+  noteChanges(name, config, cluster);
+
   files.remove(PENDING_FILE);
   writeBackupConfig(cluster, name, config);
   const keys = parseBackupKeys(files.text(KEYS_FILE));
   if (keys?.password === config.repository.password) {
     files.write(KEYS_FILE, JSON.stringify({ ...keys, password: null }));
   }
-
-  const place = maskSecrets(config.repository.location);
-  cluster.note(isCreating ? `created the repository ${place}` : `opened the repository ${place}`);
   return { service: name, password_unseen: config.isPasswordUnseen === true };
 }

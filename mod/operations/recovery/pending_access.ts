@@ -16,12 +16,15 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import type { FoundBackup } from "../../base/recovery/verbs.ts";
 import { isTimeZone } from "../../base/snapshots/choice.ts";
 import { TREE_FILES } from "../../base/stored/tree_files.ts";
+import { firstOf } from "../../base/text/first_of.ts";
+import { maskSecrets } from "../../base/text/secrets.ts";
 import {
   addSshKey,
   checkRepository,
   describeRepositoryInput,
   provideBackupKeys,
 } from "../backups/access.ts";
+import { findConfigWithRepository, readBackupConfigs } from "../backups/sharing.ts";
 import { readBackupConfig } from "../backups/stored.ts";
 import type { Asking } from "../calls.ts";
 import type { Draft } from "../draft.ts";
@@ -31,13 +34,16 @@ import { askDataWorker } from "../protect/task.ts";
 /** All restores hold one lock, so one file is enough. */
 export const PENDING_ACCESS_FILE = TREE_FILES.pendingRestore.path;
 
+const UNKNOWN_PASSWORD = "this pair does not know its password";
+const NAMED_MAX = 3;
+
 /** The fields with which every restore from a repository chooses its backup. */
 export function buildBackupShape() {
   const { repository, password, ...login } = describeRepositoryInput();
   return {
     name: z.string().min(1).max(100),
     repository,
-    password: password.meta({ description: "Needed unless the service has this repository" }),
+    password: password.meta({ description: "Needed unless a service has this repository" }),
     ...login,
     to: z.string().min(1).max(100).optional().meta({
       description: "The ID of a backup, or a time; default: the newest backup",
@@ -55,7 +61,12 @@ export function* openBackup(input: BackupInput, cluster: Cluster): Asking<FoundB
   const access = yield* chooseAccess(input, cluster.files);
   const choice = { service, to, zone, cluster: cluster.status.cluster?.id };
   const found = yield* askDataWorker("find-backup", { ...choice, access });
-  if ("problem" in found) throw new ProblemError(found.problem.code, found.problem.why);
+  if ("problem" in found) {
+    const { code, why } = found.problem;
+    const isUnknown = code === "backup.wrong-password" && input.password === undefined;
+    const others = tellOtherRepositories(access.location, service, cluster.files);
+    throw new ProblemError(code, (isUnknown ? UNKNOWN_PASSWORD : why) + others);
+  }
 
   const settings: BackupSettings = found.definition.backups ?? DEFAULT_SETTINGS;
   const config = { repository: access, settings, since: cluster.now, changedAt: cluster.now };
@@ -74,15 +85,27 @@ export function readPendingConfig(files: Draft): BackupConfig {
 function* chooseAccess(input: BackupInput, files: Draft): Asking<RepositoryAccess> {
   if (input.repository === undefined) throw new ProblemError("cli.usage", "name a repository");
   const { location, variables } = checkRepository(input.repository, input.variables);
-  const stored = readBackupConfig(files, input.name)?.repository;
-  const known = stored?.location === location ? stored : undefined;
+  const { name } = input;
+  const known = findConfigWithRepository(files, { name, location })?.repository;
 
-  const password = input.password ?? known?.password;
+  // A service keeps its password from one repository to the next. Trying it also exposes a typing error.
+  const password = input.password ?? (known ?? readBackupConfig(files, name)?.repository)?.password;
   if (password === undefined) {
-    throw new ProblemError("backup.wrong-password", "this pair does not know its password");
+    const others = tellOtherRepositories(location, name, files);
+    throw new ProblemError("backup.wrong-password", UNKNOWN_PASSWORD + others);
   }
   const access = { location, password, variables: variables ?? known?.variables };
   if (known?.ssh !== undefined) return { ...access, ssh: known.ssh };
   if (parseSftpTarget(location) === null) return access;
   return addSshKey(access, yield* provideBackupKeys(files), input.host_keys);
+}
+
+/** Returns a clause that names the pair's repositories; empty if `location` is one, or it has none. */
+function tellOtherRepositories(location: string, name: string, files: Draft): string {
+  if (findConfigWithRepository(files, { name, location }) !== null) return "";
+  const all = [...readBackupConfigs(files)];
+  const own = all.filter(([service]) => service === name);
+  const uses = (own.length > 0 ? own : all)
+    .map(([service, { repository }]) => `${service} to ${maskSecrets(repository.location)}`);
+  return uses.length === 0 ? "" : `; this pair backs up ${firstOf(uses, NAMED_MAX)}`;
 }

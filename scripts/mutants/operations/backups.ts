@@ -48,6 +48,14 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "backups: a refusal leaves a repository on one host",
+    file: "operations/backups/set.ts",
+    find: "if (isFound) return beginCreating(state);",
+    put: "if (!isFound || isFound) return beginCreating(state);",
+    shape: SET_TEST,
+    seeds: 1,
+  },
+  {
     name: "backups: an export shows the password",
     file: "daemon/history/archive.ts",
     find: "path.startsWith(`${BACKUP_SECRETS_FOLDER}/`)",

@@ -70,14 +70,39 @@ Deno.test("no repository counts unless both hosts find the same one", async () =
 
   world.cutOff = null;
   assert.equal(await set(pair, { repository: "/local/usb" }), "backup.one-host");
+  assert.deepEqual([...world.passwords, ...world.probes], [], "a refusal leaves nothing behind");
+  world.passwords.set("nodeA:/local/usb", "made-0");
+  assert.equal(await set(pair, { repository: "/local/usb" }), "backup.one-host");
   world.passwords.set("nodeB:/local/usb", "made-0");
   assert.equal(await set(pair, { repository: "/local/usb" }), "backup.one-host");
   setNode(pair.node, "nodeB", { state: "down" });
   assert.equal(await set(pair, { repository: SFTP }), "ha.node-silent");
   assert.equal(readConfig(pair), null);
 
-  // The failed attempt has created this one, so its password must not be lost.
   assert.equal(await set(pair, { repository: "/local/usb", without_standby: true }), "done");
+});
+
+Deno.test("a directory that both hosts share gets a repository, and keeps no probe", async () => {
+  using pair = new Pair();
+  const { passwords, probes } = withRepositories(pair.node);
+  assert.equal(await set(pair, { repository: "/mnt/nas" }), "done");
+  assert.deepEqual([[...passwords.keys()], probes.size], [["/mnt/nas"], 0]);
+});
+
+Deno.test("a repository that a failure leaves behind is named, and a repetition opens it", async () => {
+  using pair = new Pair();
+  const world = withRepositories(pair.node);
+  pair.onCommitted = () => world.cutOff = world.passwords.size > 0 ? "nodeB" : null;
+  const { id } = await (await pair.nodeA.request("PUT", PATH, { repository: SFTP })).json();
+  await pair.until(() => openOperations(pair.node).length === 0);
+  const { problem, notes = [] } = readOperation(pair.node, id) ?? {};
+  assert.equal(problem?.code, "backup.unreachable");
+  assert.match(notes.join("\n"), /nodeA has created the empty repository sftp:backup@nas:\/pentad/);
+
+  pair.onCommitted = () => {};
+  world.cutOff = null;
+  assert.equal(await set(pair, { repository: SFTP }), "done");
+  assert.equal(readConfig(pair)?.isPasswordUnseen, true);
 });
 
 Deno.test("an existing repository needs its password, and a failed change keeps the old settings", async () => {

@@ -1,7 +1,7 @@
 /** A protected nginx with snapshots, and the repositories that its two hosts see. */
 import { DEFAULT_SETTINGS, KEYS_FILE } from "../../../mod/base/backups/config.ts";
 import type { BackupVerbs } from "../../../mod/base/backups/verbs.ts";
-import { RESULT_PREFIX } from "../../../mod/base/shell/data_verbs.ts";
+import { RESULT_PREFIX, type WorkerCall } from "../../../mod/base/shell/data_verbs.ts";
 import type { FakeNode } from "../../api/fakes/fake_node.ts";
 import { putDisk } from "../disks/world.ts";
 import { withProtected } from "../interrupted/protect.ts";
@@ -16,8 +16,10 @@ export const KEYS = {
 export const HOST_KEY = "nas ssh-ed25519 BBBB\n";
 
 export interface Repositories {
-  /** The password of each. A directory below /local has its host's name before it. */
+  /** The password of each. A location with /local in it has its host's name before it. */
   readonly passwords: Map<string, string>;
+  /** The directories that have a probe, named in the same way. */
+  readonly probes: Set<string>;
   /** This host reaches no repository. */
   cutOff: string | null;
 }
@@ -30,13 +32,12 @@ export function withRepositories(node: FakeNode): Repositories {
   }
   node.put(KEYS_FILE, JSON.stringify(KEYS));
 
-  const world: Repositories = { passwords: new Map(), cutOff: null };
+  const world: Repositories = { passwords: new Map(), probes: new Set(), cutOff: null };
   let made = 0;
   node.lookAtHost = (command) => {
     const host = command.env?.HOSTNAME ?? String(node.stamp().node);
-    const result = "verb" in command && command.verb === "open-repository"
-      ? open(world, host, command.request)
-      : { ...KEYS, password: `made-${++made}` };
+    const answer = "verb" in command ? answerVerb(world, host, command) : null;
+    const result = answer ?? { ...KEYS, password: `made-${++made}` };
     return Promise.resolve({ code: 0, out: RESULT_PREFIX + JSON.stringify(result), err: "" });
   };
   return world;
@@ -51,13 +52,27 @@ export function withBackups(node: FakeNode, { isPasswordUnseen = true } = {}): v
   node.put(CONFIG_FILE, JSON.stringify(config));
 }
 
+function answerVerb(world: Repositories, host: string, { verb, request }: WorkerCall) {
+  if (verb === "open-repository") return open(world, host, request);
+  if (verb === "take-probe") {
+    return { isFound: world.probes.delete(locate(host, request.directory)) };
+  }
+  if (verb !== "leave-probe") return null;
+  world.probes.add(locate(host, request.directory));
+  return {};
+}
+
+function locate(host: string, location: string): string {
+  return location.includes("/local") ? `${host}:${location}` : location;
+}
+
 function open(
   { passwords, cutOff }: Repositories,
   host: string,
   { access, mayCreate }: Parameters<BackupVerbs["open-repository"]>[0],
 ): ReturnType<BackupVerbs["open-repository"]> {
   if (host === cutOff) return { problem: { code: "backup.unreachable", why: "No route to host" } };
-  const id = access.location.startsWith("/local") ? `${host}:${access.location}` : access.location;
+  const id = locate(host, access.location);
   if (mayCreate && !passwords.has(id)) passwords.set(id, access.password);
 
   const hostKeys = access.ssh === undefined ? "" : access.ssh.hostKeys || HOST_KEY;

@@ -42,6 +42,13 @@ export const BACKUP_ROWS: readonly Row[] = [
     prepare: withRepositories,
     needsBothNodes: true,
   },
+  {
+    kind: "backup set",
+    variant: "a directory",
+    request: ["PUT", PATH, { repository: "/mnt/nas" }],
+    prepare: withRepositories,
+    needsBothNodes: true,
+  },
   { kind: "backup unset", request: ["DELETE", PATH], prepare: withBackups },
   { kind: "backup password", request: ["POST", `${PATH}/password`, {}], prepare: withBackups },
   {

@@ -91,6 +91,7 @@ async function expectMadeUp(bed: Bed, node: Node, since: number): Promise<void> 
 const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
   async "set"(bed) {
     await expectError(bed, "pentad backup set shop --repository /srv/usb", "backup.one-host");
+    await bed.shell("nodeA", "test ! -e /srv/usb; if ls -A /srv | grep probe; then exit 1; fi");
     const { code, out, err } = await bed.run("nodeA", quote(0));
     console.log(err);
     assert.match(`${code} ${out}`, /^0 [\da-f-]{47}$/);

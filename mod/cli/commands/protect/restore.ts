@@ -64,7 +64,12 @@ export function restoreCommand(cli: Cli): CommandUnknownOpts {
     .option("--waive <key>", "there: accept a finding; may be repeated", addKey)
     .option("--yes", "do not ask before the change")
     .option("--dry-run", DRY_RUN_HELP)
-    .action((name, paths, options) => restore(cli, { ...options, name, paths }));
+    .action((name, paths, options) =>
+      restore(cli, { ...options, name, paths }).catch(async (error) => {
+        const { adviseRepository } = await import("../../backup/remedies.ts");
+        throw await adviseRepository(cli, { ...options, name }, error);
+      })
+    );
 }
 
 async function restore(

@@ -24,6 +24,7 @@ import { openSnapshot } from "../pool/views.ts";
 import { writeCompanions } from "../recovery/companions.ts";
 import { tryBackup } from "../recovery/trial.ts";
 import { randomBytes } from "../system/random.ts";
+import { leaveProbe, takeProbe } from "./probe.ts";
 import { QUESTION_MS, readRepository, runRestic } from "./runner.ts";
 import { removeSnapshots, saveBackup } from "./save.ts";
 
@@ -36,6 +37,8 @@ const REPOSITORY_CONFIG = z.object({ id: z.string().check(z.regex(/^[\da-f]{64}$
 export const BACKUP_HANDLERS: Pick<VerbHandlers, keyof BackupVerbs> = {
   "make-backup-keys": makeKeys,
   "open-repository": (request) => settle(openRepository(request)),
+  "leave-probe": (request) => settle(leaveProbe(request)),
+  "take-probe": (request) => settle(takeProbe(request)),
   "make-backup": (request) => settle(makeBackup(request)),
   "clean-up-backups": (request) => settle(cleanUp(request)),
   "try-backup": (request) => settle(tryNewest(request)),
