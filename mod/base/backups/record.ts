@@ -88,6 +88,16 @@ export function applyReport(record: BackupRecord, report: TaskReport): BackupRec
   };
 }
 
+/** Returns a warning if the last run of any task has found the repository damaged. */
+export function describeDamage({ tasks }: BackupRecord): string | null {
+  const task = BACKUP_TASKS.find((each) => tasks[each].failure?.code === "backup.damaged");
+  if (task === undefined) return null;
+  return `ATTENTION: the last ${task} has found the repository damaged (${
+    tasks[task].failure?.why
+  }); ` +
+    "backups share their data, so this one may be affected too";
+}
+
 export function isRequested({ asked, tasks }: BackupRecord, task: BackupTask): boolean {
   return asked[task] > tasks[task].answered;
 }

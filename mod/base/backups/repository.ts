@@ -40,6 +40,11 @@ export function parseSftpTarget(location: string): SftpTarget | null {
   return { login: user + host.replace(/^\[|\]$/g, ""), port: Number(port) };
 }
 
+/** A final slash makes no difference. */
+export function isSameLocation(first: string, second: string): boolean {
+  return first.replace(/\/+$/, "") === second.replace(/\/+$/, "");
+}
+
 /** Returns the location as restic gets it. Version 0.14 takes a REST server's login only there. */
 export function locateWithLogin({ location, variables = {} }: RepositoryAccess): string {
   const { RESTIC_REST_USERNAME: user, RESTIC_REST_PASSWORD: password = "" } = variables;

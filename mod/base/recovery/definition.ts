@@ -34,6 +34,9 @@ function listOf<Item extends z.ZodMiniType>(item: Item, max: number) {
   return z.array(item).check(z.maxLength(max));
 }
 
+const UNITS = listOf(z.string().check(z.regex(UNIT_NAME)), NAMES_MAX);
+const PORTS = listOf(z.string().check(z.regex(/^(tcp|udp)\/\d{1,5}$/)), NAMES_MAX);
+
 const SERVER = z.object({
   /** Those of its resource. */
   properties: PROPERTIES,
@@ -41,11 +44,9 @@ const SERVER = z.object({
   addresses: listOf(IP, NAMES_MAX),
   gateway: z.nullable(IP),
   /** What it ran when the backup was made. */
-  workload: z.object({
-    units: listOf(z.string().check(z.regex(UNIT_NAME)), NAMES_MAX),
-    ports: listOf(z.string().check(z.regex(/^(tcp|udp)\/\d{1,5}$/)), NAMES_MAX),
-    containers: z.exactOptional(COUNT),
-  }),
+  workload: z.object({ units: UNITS, ports: PORTS, containers: z.exactOptional(COUNT) }),
+  /** What it should have run then, but did not. */
+  outage: z.exactOptional(z.object({ units: UNITS, ports: PORTS })),
   traits: SOURCE_TRAITS,
   /** How it boots without a network, where no DHCP server answers. */
   trial: z.object({

@@ -4,6 +4,7 @@ import { describeSettings } from "../../base/backups/settings_text.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { formatBytes } from "../../base/size.ts";
 import { summarizeTask } from "../../explain/services/backup_ages.ts";
+import { warnOfBackups } from "../../explain/services/backup_warnings.ts";
 import type { StatusDocument } from "../../node/view.ts";
 import type { Cli } from "../cli.ts";
 import { mustBeOffered } from "../client/operation.ts";
@@ -37,6 +38,12 @@ export async function printBackups(cli: Cli, name: string): Promise<void> {
       each.tried ? "passed" : "–",
     ]),
   );
+
+  cli.print.note("This list is as of the last backup; the repository has not been read now.");
+  const status = await cli.client.get<StatusDocument>("/v1/status");
+  const own = status.service_backups?.filter((each) => each.service === service);
+  const warnings = warnOfBackups({ ...status, service_backups: own, backups_unreadable: [] });
+  for (const { what } of warnings) cli.print.warn(what);
 }
 
 export async function printSettings(cli: Cli, name: string): Promise<void> {

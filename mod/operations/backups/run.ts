@@ -1,6 +1,10 @@
 /** `backup run` and `backup trial`. Both ask in the tree, which `daemon/service_backups/` follows. Pure. @module */
 import * as z from "zod";
-import { type BackupRecord, locateBackupRecord } from "../../base/backups/record.ts";
+import {
+  type BackupRecord,
+  describeDamage,
+  locateBackupRecord,
+} from "../../base/backups/record.ts";
 import { isProblemCode, ProblemError } from "../../base/problem/problem.ts";
 import { isThere } from "../../node/votes.ts";
 import { ask, type Asking } from "../calls.ts";
@@ -88,7 +92,7 @@ function describeStart(task: Task, name: string, cluster: Cluster): string {
   const host = cluster.status.service_backups?.find(({ service }) => service === name)?.node;
   const will = cluster.isDryRun ? "would" : "will";
   if (!host) {
-    return `the ${task} ${will} begin once a host has the disk of ${name}, and HA is armed`;
+    return `the ${task} ${will} wait while ${name} is stopped or moving, or HA is disarmed`;
   }
   if (task === "backup") return `${host} ${will} back ${name} up`;
 
@@ -127,8 +131,8 @@ function* awaitAnswer(task: Task, state: State, cluster: Cluster): Asking<Step<S
   if (config.since !== state.since) {
     throw new ProblemError("backup.failed", `${name} has got another repository meanwhile`);
   }
-  const { answered, failure, backupId, note } =
-    readBackupRecord(cluster.files, name, config).tasks[task];
+  const record = readBackupRecord(cluster.files, name, config);
+  const { answered, failure, backupId, note } = record.tasks[task];
   if (answered < state.asked) return yield* followRun(task, state, cluster);
 
   if (failure !== undefined) {
@@ -136,6 +140,9 @@ function* awaitAnswer(task: Task, state: State, cluster: Cluster): Asking<Step<S
     return { problem: { code, why: `on ${failure.node}: ${failure.why}` }, isUndone: false };
   }
   if (note !== undefined) cluster.note(note);
+  // A backup reads nothing of what the repository already has.
+  const damage = task === "backup" ? describeDamage(record) : null;
+  if (damage !== null) cluster.note(damage);
   return { result: { service: name, backup: backupId?.slice(0, 8) ?? null } };
 }
 

@@ -17,6 +17,7 @@ import {
   parseBackupKeys,
   TIME_OF_DAY,
 } from "../../base/backups/config.ts";
+import { isSameLocation } from "../../base/backups/repository.ts";
 import { listChanges } from "../../base/backups/settings_text.ts";
 import type { DirectoryProbe } from "../../base/backups/verbs.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -44,7 +45,7 @@ import {
   openRepository,
   provideBackupKeys,
 } from "./access.ts";
-import { findConfigWithRepository } from "./sharing.ts";
+import { findConfigWithRepository, findHostKeys } from "./sharing.ts";
 import { mustHaveBackups, readBackupConfig, writeBackupConfig } from "./stored.ts";
 
 /** All services share the password that is in reserve. */
@@ -162,9 +163,15 @@ function noteIntent(
 
 /** Must precede the write, because it compares `config` with the stored one. */
 function noteChanges(name: string, config: BackupConfig, { files, isDryRun, note }: Cluster): void {
-  for (const change of listChanges(readBackupConfig(files, name), config)) {
+  const before = readBackupConfig(files, name);
+  for (const change of listChanges(before, config)) {
     note(`${name}: ${isDryRun ? "would set" : "set"} ${change}`);
   }
+
+  const { location, password } = config.repository;
+  if (before?.repository.password !== password) return;
+  if (isSameLocation(before.repository.location, location)) return;
+  note(`${name}: the password stays the same, so it opens both repositories`);
 }
 
 function mergeSettings(before: BackupSettings, input: Input): BackupSettings {
@@ -221,7 +228,7 @@ function* draftConfig(name: string, input: Input, { files, now }: Cluster): Aski
   const access = { location, password, variables: variables ?? sharing?.repository.variables };
   const isUnseen = known === null || (known === own && own.isPasswordUnseen === true);
   return {
-    repository: addSshKey(access, keys, input.host_keys ?? sharing?.repository.ssh?.hostKeys),
+    repository: addSshKey(access, keys, input.host_keys ?? findHostKeys(files, location)),
     since: now,
     changedAt: now,
     isPasswordUnseen: input.password === undefined && isUnseen,

@@ -1,5 +1,6 @@
 /** Finds the services that use a repository, whose login then serves others too. Pure. @module */
 import type { BackupConfig } from "../../base/backups/config.ts";
+import { isSameLocation, parseSftpTarget } from "../../base/backups/repository.ts";
 import type { Draft } from "../draft.ts";
 import { plansIn } from "../protect/record.ts";
 import { readBackupConfig } from "./stored.ts";
@@ -14,12 +15,24 @@ export function readBackupConfigs(files: Draft): Map<string, BackupConfig> {
   );
 }
 
-/** Finds a service that has this repository, preferably `name`. A final slash makes no difference. */
+/** Finds a service that has this repository, preferably `name`. */
 export function findConfigWithRepository(
   files: Draft,
   { name, location }: { readonly name: string; readonly location: string },
 ): BackupConfig | null {
-  const trim = (text: string) => text.replace(/\/+$/, "");
   return [readBackupConfig(files, name), ...readBackupConfigs(files).values()]
-    .find((each) => each !== null && trim(each.repository.location) === trim(location)) ?? null;
+    .find((each) => each !== null && isSameLocation(each.repository.location, location)) ?? null;
+}
+
+/** Returns the keys that the cluster has stored for this SFTP server, with any of its repositories. */
+export function findHostKeys(files: Draft, location: string): string | undefined {
+  const server = nameServer(location);
+  return [...readBackupConfigs(files).values()]
+    .map(({ repository }) => nameServer(repository.location) === server && repository.ssh?.hostKeys)
+    .find((keys): keys is string => Boolean(keys));
+}
+
+function nameServer(location: string): string | null {
+  const target = parseSftpTarget(location);
+  return target && `${target.login.replace(/^.*@/, "")} ${target.port}`;
 }

@@ -11,7 +11,12 @@ import {
   DEFAULT_SETTINGS,
   parseBackupConfig,
 } from "../../base/backups/config.ts";
-import { parseSftpTarget, type RepositoryAccess } from "../../base/backups/repository.ts";
+import { describeDamage } from "../../base/backups/record.ts";
+import {
+  isSameLocation,
+  parseSftpTarget,
+  type RepositoryAccess,
+} from "../../base/backups/repository.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { FoundBackup } from "../../base/recovery/verbs.ts";
 import { isTimeZone } from "../../base/snapshots/choice.ts";
@@ -24,8 +29,8 @@ import {
   describeRepositoryInput,
   provideBackupKeys,
 } from "../backups/access.ts";
-import { findConfigWithRepository, readBackupConfigs } from "../backups/sharing.ts";
-import { readBackupConfig } from "../backups/stored.ts";
+import { findConfigWithRepository, findHostKeys, readBackupConfigs } from "../backups/sharing.ts";
+import { readBackupConfig, readBackupRecord } from "../backups/stored.ts";
 import type { Asking } from "../calls.ts";
 import type { Draft } from "../draft.ts";
 import type { Cluster, InputOf } from "../operation.ts";
@@ -68,6 +73,8 @@ export function* openBackup(input: BackupInput, cluster: Cluster): Asking<FoundB
     throw new ProblemError(code, (isUnknown ? UNKNOWN_PASSWORD : why) + others);
   }
 
+  noteDamage(service, access.location, cluster);
+
   const settings: BackupSettings = found.definition.backups ?? DEFAULT_SETTINGS;
   const config = { repository: access, settings, since: cluster.now, changedAt: cluster.now };
   if (!input.plan_only) cluster.files.write(PENDING_ACCESS_FILE, JSON.stringify(config));
@@ -97,7 +104,18 @@ function* chooseAccess(input: BackupInput, files: Draft): Asking<RepositoryAcces
   const access = { location, password, variables: variables ?? known?.variables };
   if (known?.ssh !== undefined) return { ...access, ssh: known.ssh };
   if (parseSftpTarget(location) === null) return access;
-  return addSshKey(access, yield* provideBackupKeys(files), input.host_keys);
+  return addSshKey(
+    access,
+    yield* provideBackupKeys(files),
+    input.host_keys ?? findHostKeys(files, location),
+  );
+}
+
+function noteDamage(name: string, location: string, { files, note }: Cluster): void {
+  const config = readBackupConfig(files, name);
+  if (config === null || !isSameLocation(config.repository.location, location)) return;
+  const damage = describeDamage(readBackupRecord(files, name, config));
+  if (damage !== null) note(damage);
 }
 
 /** Returns a clause that names the pair's repositories; empty if `location` is one, or it has none. */

@@ -13,7 +13,9 @@ import {
   withBackups,
   withRepositories,
 } from "../../operations/backups/world.ts";
+import { answerRequests } from "../../operations/interrupted/backups.ts";
 import { setNode } from "../../operations/interrupted/manager.ts";
+import { LOGIN, PlayedRepository, PROGRAM } from "../../operations/recovery/repository.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { done, pentad, withDaemon, type World } from "../world.ts";
 
@@ -60,6 +62,7 @@ Deno.test("backup set says what it would change, and what it has changed", async
       "would open /mnt/new from nodeA and nodeB, and create it if it is missing; a dry run does not try that",
       "nginx: would set the repository to /mnt/new (was: /mnt/old)",
       "nginx: would set the retention to all (was: 14 daily, 8 weekly, 12 monthly)",
+      "nginx: the password stays the same, so it opens both repositories",
     ]);
     assert.match(
       (await run(world, "backup unset nginx --dry-run")).err,
@@ -78,7 +81,7 @@ Deno.test("a backup and a trial say at once which host does the work", async () 
       return (await run(world, `backup ${word} nginx --dry-run`)).err;
     };
     assert.match(await tell("run", "nodeA"), /^nodeA would back nginx up/);
-    assert.match(await tell("run", null), /once a host has the disk of nginx, and HA is armed/);
+    assert.match(await tell("run", null), /would wait while nginx is stopped or moving/);
     assert.match(await tell("trial", "nodeA"), /^nodeB would restore the newest backup/);
     setNode(node, "nodeB", { state: "down" });
     assert.match(await tell("trial", "nodeA"), /^the standby is away, so nodeA would restore/);
@@ -133,6 +136,32 @@ Deno.test("--to with the ID of a backup asks for its repository", async () => {
       /fix +99112558 is a backup; add --repository \/mnt\/old/,
     );
     assert.match(await restore("99112559"), /fix +run pentad snapshot list/);
+  });
+});
+
+Deno.test("a list, a backup and a restore each tell of known damage", async () => {
+  await withDaemon(async (world) => {
+    const { node } = world;
+    withBackups(node, { isPasswordUnseen: false });
+    new PlayedRepository(node, PROGRAM);
+    const schedule = readSchedule(node);
+    const failure = { node: "nodeB", at: 1, count: 1, code: "backup.damaged", why: "a bad pack" };
+    const trial = { serial: 1, answered: 0, succeededAt: null, failure };
+    const record = { ...schedule.record, tasks: { ...schedule.record.tasks, trial } };
+    node.put(RECORD_FILE, JSON.stringify(record));
+    const service_backups = [describeBackups("nginx", "nodeA", { ...schedule, record })];
+    node.document = { ...node.document, service_backups };
+
+    const listed = done(await run(world, "backup list nginx")).err;
+    assert.match(listed, /as of the last backup.*\nwarning: the trial .* has failed: .*a bad pack/);
+
+    const warning = /ATTENTION: the last trial has found the repository damaged \(a bad pack\)/;
+    const restore = "restore nginx --repository /mnt/old --password-file - --as old --dry-run";
+    assert.match((await world.cli(restore.split(" "), { input: LOGIN.password })).err, warning);
+
+    const host = setInterval(() => answerRequests(node), 5);
+    const ran = await run(world, "backup run nginx").finally(() => clearInterval(host));
+    assert.match(done(ran).err, warning);
   });
 });
 

@@ -39,6 +39,17 @@ Deno.test("a new repository gets a password that is shown once, and the server's
   assert.equal(JSON.parse(pair.node.text(KEYS_FILE)).password, null);
 });
 
+Deno.test("another repository on the same server gets the stored host key", async () => {
+  using pair = new Pair();
+  withRepositories(pair.node);
+  const readKeys = () => readConfig(pair)?.repository.ssh?.hostKeys;
+  await set(pair, { repository: SFTP, host_keys: "stored" });
+  await set(pair, { repository: "sftp://other@nas:22//second" });
+  assert.equal(readKeys(), "stored");
+  await set(pair, { repository: "sftp://other@nas:2222//second" });
+  assert.equal(readKeys(), HOST_KEY);
+});
+
 Deno.test("the stored digest of a password cannot be computed without the cluster's key", async () => {
   const findDigest = async (clusterKey: string, password: string) => {
     using pair = new Pair();

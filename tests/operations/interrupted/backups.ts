@@ -13,7 +13,7 @@ function putIdleRecord(node: FakeNode): void {
 }
 
 /** Plays the host, which answers every request. A withdrawn one leaves the record as it was. */
-function answerRequests(node: FakeNode): void {
+export function answerRequests(node: FakeNode): void {
   const record: BackupRecord = JSON.parse(node.text(RECORD_FILE));
   for (const task of ["backup", "trial"] as const) {
     const answered = record.asked[task];

@@ -4,6 +4,7 @@ import {
   type ServerDefinition,
   type ServiceDefinition,
 } from "../../../base/recovery/definition.ts";
+import { findOutage } from "../../../base/recovery/outage.ts";
 import { findWorkload } from "../../../base/server/source/workload.ts";
 import { capacitySync } from "../../ffi/statvfs.ts";
 import { findRunningServer, readOutput } from "../server/run/container.ts";
@@ -56,5 +57,6 @@ async function observeServer(
     units: found.units.slice(0, NAMES_MAX),
     ports: server.workload.ports.filter((port) => state.ports.includes(port)),
   };
-  return { ...server, traits, workload };
+  const { units, ports } = findOutage(state, server.workload.ports);
+  return { ...server, traits, workload, outage: { units: units.slice(0, NAMES_MAX), ports } };
 }

@@ -3,6 +3,7 @@ import type { Backup, Series } from "../../../base/backups/layout.ts";
 import type { RepositoryAccess } from "../../../base/backups/repository.ts";
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { nameBackup } from "../../../base/recovery/choice.ts";
+import { describeOutage } from "../../../base/recovery/outage.ts";
 import { awaitUnitsAndPorts } from "../server/comparison.ts";
 import { bootCopy, locateFiles } from "./copies.ts";
 import { fetchBackup } from "./fetch.ts";
@@ -45,5 +46,5 @@ export async function tryBackup(
     throw new ProblemError("backup.trial-failed", why);
   }
   const note = "it booted without its privileges, so its units were not compared";
-  return { backup, note: isPrivileged ? note : null };
+  return { backup, note: isPrivileged ? note : describeOutage(server.outage, waived) };
 }
