@@ -58,7 +58,7 @@ export function updateNotes(
   for (const snapshot of pool.snapshots) {
     const { id, origin, takenAt: at } = snapshot;
     if (snapshot === lastRestore && at > (restoredAt ?? -Infinity)) {
-      [rewrites, restoredAt] = [recordRestore(rewrites), at];
+      [rewrites, restoredAt] = [recordRestore(rewrites, fill), at];
     } else if ((origin === "schedule" || origin === "request") && id > seenId) {
       [rewrites, seenId] = [endInterval(rewrites, { id, at, ...fill }, everyMs), id];
       if (origin === "schedule") scheduledAt = at;

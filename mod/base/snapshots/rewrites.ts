@@ -136,10 +136,17 @@ export function recordDeletion(
   };
 }
 
-/** A restore answers the rewrites so far. Their pins stay, but give way to those of the next one. */
-export function recordRestore({ pins }: RewriteWatch): RewriteWatch {
+/**
+ * A restore answers the rewrites so far. Their pins stay, but give way to those of the next one. It
+ * also ends a surge, so a pin that few writes have followed is dropped.
+ */
+export function recordRestore({ mark, pins }: RewriteWatch, fill: Fill): RewriteWatch {
+  const bytes = mark === null ? 0 : countReplaced(mark, fill);
+  const kept = pins.filter((pin) =>
+    !pin.isOpen || pin.replacedBytes + bytes >= shareOf(KEPT_SHARE, pin)
+  );
   const answered = { isOpen: false, isComplete: false, isSpare: true };
-  return { ...NO_REWRITES, pins: pins.map((pin) => ({ ...pin, ...answered })) };
+  return { ...NO_REWRITES, pins: kept.map((pin) => ({ ...pin, ...answered })) };
 }
 
 /**

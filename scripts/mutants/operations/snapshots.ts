@@ -100,7 +100,7 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
     ...STORIES,
     name: "retention: a pin keeps its rank after a restore",
     file: NOTES,
-    find: "[recordRestore(rewrites), at]",
+    find: "[recordRestore(rewrites, fill), at]",
     put: "[rewrites, at]",
     only: "after a restore",
   },

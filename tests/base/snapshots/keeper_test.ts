@@ -170,6 +170,19 @@ Deno.test("after a restore, the next rewrite keeps its own last state", async ()
   assert.ok(pool.has(second));
 });
 
+Deno.test("a restore leaves a pin only if a quarter of the data was replaced before it", async () => {
+  for (const [replaced, isPinned] of [[4, false], [60, true]] as const) {
+    const pool = await openPool(190, 0);
+    const first = findNewest(pool);
+    await pool.write(0, replaced);
+    await pool.keeper.thin();
+    assert.equal(readNotes(pool.state).rewrites.pins.length, 1);
+
+    pool.restore(first);
+    assert.deepEqual((await pool.keeper.thin()).summary.pinned, isPinned ? [first] : []);
+  }
+});
+
 Deno.test("a clone that is being filled gives way before the last good state", async () => {
   const pool = await openPool(190);
   const good = findNewest(pool);
