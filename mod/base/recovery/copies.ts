@@ -9,6 +9,11 @@ export const COPIES_FOLDER = "/var/lib/pentad-copies";
 /** Each host lists the copies that it keeps in this file of the tree. No service has a dot in its name. */
 export const RESTORED_COPIES_FILE = TREE_FILES.restoredCopies.path;
 
+/** The name becomes part of paths and units. Only the copies of trials and imports have a dot in it. */
+export const COPY_NAME = /^[A-Za-z0-9][\w-]{0,63}$/;
+export const COPY_NAME_RULE =
+  "must begin with a letter or a digit, and consist of at most 64 letters, digits, dashes and underscores";
+
 const RESTORED_COPIES = z.array(z.object({ name: z.string(), node: z.string(), bytes: z.int() }));
 
 export type RestoredCopy = Readonly<z.infer<typeof RESTORED_COPIES>[number]>;

@@ -14,7 +14,9 @@ export type SnapshotOrigin =
   /** It holds the state that a restore has replaced. */
   | "restore"
   /** It exists while a backup reads it. */
-  | "backup";
+  | "backup"
+  /** It holds files from a backup among the present ones, until a restore has taken them. */
+  | "import";
 
 export interface Snapshot {
   /** The number of its thin volume. A disk never uses a number twice. */
@@ -23,6 +25,11 @@ export interface Snapshot {
   readonly takenAt: number;
   readonly origin: SnapshotOrigin;
   readonly name: string | null;
+}
+
+/** False for a snapshot that is only a step of a backup or a restore, which no user sees or chooses. */
+export function isListed({ origin }: Snapshot): boolean {
+  return origin !== "backup" && origin !== "import";
 }
 
 /** How full a pool is. */

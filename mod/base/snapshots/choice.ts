@@ -7,7 +7,7 @@
 import { ProblemError } from "../problem/problem.ts";
 import { firstOf } from "../text/first_of.ts";
 import { safeText } from "../text/safe_text.ts";
-import type { Snapshot } from "./catalog.ts";
+import { isListed, type Snapshot } from "./catalog.ts";
 
 /** The present moment, and the time zone of whoever has typed a time. */
 export interface WallClock {
@@ -21,7 +21,8 @@ const DAY = String.raw`(?<day>today|yesterday|\d{4}-\d\d-\d\d)(?: +|t)`;
 const CLOCK = String.raw`(?<time>\d\d?:\d\d(?<seconds>:\d\d(?:\.\d{1,9})?)?)`;
 const OFFSET = String.raw` ?(?<offset>z|[+-]\d\d:?\d\d)`;
 const TIME = new RegExp(`^(?:${DAY})?${CLOCK}(?:${OFFSET})?$`);
-const FORMS = 'a time such as 14:00, "yesterday 14:00" or "2031-05-17 14:00"';
+const DAY_ALONE = /^(?:today|yesterday|\d{4}-\d\d-\d\d)$/;
+const FORMS = '"latest", nor a time such as 14:00, "yesterday 14:00" or "2031-05-17 14:00"';
 const NAMES_SHOWN = 10;
 
 /** Throws unless `typed` means exactly one of the snapshots. */
@@ -30,7 +31,8 @@ export function chooseSnapshot(
   typed: string,
   clock: WallClock,
 ): Snapshot {
-  const exact = snapshots.find(({ id, name }) => name === typed || String(id) === typed);
+  const exact = snapshots.filter(isListed)
+    .find(({ id, name }) => name === typed || String(id) === typed);
   if (exact !== undefined) return exact;
 
   const latest = parseLatestMoment(typed, clock);
@@ -41,14 +43,23 @@ export function chooseSnapshot(
     .toSorted((first, second) => first.takenAt - second.takenAt);
   const chosen = history.findLast(({ takenAt }) => takenAt <= latest);
   if (chosen !== undefined) return chosen;
+  if (latest === Infinity) throw noSuchSnapshot("none has been taken yet");
 
   const [oldest] = history;
   const rest = oldest ? `; the oldest is of ${formatMoment(oldest.takenAt, clock.zone)}` : "";
   throw noSuchSnapshot(`none was taken by ${formatMoment(latest, clock.zone)}${rest}`);
 }
 
+/** Returns the snapshot that `restore import` has made, and has named by this ID. */
+export function chooseImport(snapshots: readonly Snapshot[], typed: string): Snapshot {
+  const found = snapshots.find(({ id, origin }) => origin === "import" && String(id) === typed);
+  if (found !== undefined) return found;
+  throw noSuchSnapshot("the disk no longer has the files from the backup; restore from it again");
+}
+
 /** Returns such as `snapshot 12 ("before-upgrade") of 2031-05-17 14:00:07 +02:00 (Europe/Berlin)`. */
-export function describeSnapshot({ id, name, takenAt }: Snapshot, zone: string): string {
+export function describeSnapshot({ id, name, takenAt, origin }: Snapshot, zone: string): string {
+  if (origin === "import") return `the backup that was fetched at ${formatMoment(takenAt, zone)}`;
   return `snapshot ${id}${name === null ? "" : ` ("${name}")`} of ${formatMoment(takenAt, zone)}`;
 }
 
@@ -71,10 +82,15 @@ export function isTimeZone(zone: string): boolean {
 
 /**
  * Returns the last millisecond of a typed time, or null if the text is no time. `14:00` lasts a whole
- * minute, because the snapshot of that hour is taken some seconds after it has begun.
+ * minute, because the snapshot of that hour is taken some seconds after it has begun. The word
+ * `latest` gives infinity.
  */
 export function parseLatestMoment(typed: string, clock: WallClock): number | null {
-  const { day, time, seconds, offset } = TIME.exec(typed.trim().toLowerCase())?.groups ?? {};
+  const text = typed.trim().toLowerCase();
+  if (text === "latest") return Infinity;
+  if (DAY_ALONE.test(text)) throw badTime(`a day needs a time too, such as "${text} 09:00"`);
+
+  const { day, time, seconds, offset } = TIME.exec(text)?.groups ?? {};
   if (time === undefined) return null;
 
   const zone = offset === "z" ? "UTC" : offset ?? clock.zone;

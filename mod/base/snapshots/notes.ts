@@ -6,7 +6,7 @@
  */
 import { isObject, parseJson } from "../codec/json.ts";
 import type { Millis } from "../time.ts";
-import type { PoolState } from "./catalog.ts";
+import { isListed, type PoolState } from "./catalog.ts";
 import { DAY_MS } from "./policy.ts";
 import { countMissing } from "./retention.ts";
 import {
@@ -83,14 +83,14 @@ export function recordShortage(
   };
 }
 
-/** Leaves out the snapshots of backups, which last only while they are read. */
+/** Leaves out the snapshots that last only while a backup or a restore reads them. */
 export function summarize(pool: PoolState): SnapshotSummary {
   const { notes: _, snapshots, ...room } = pool;
   const { rewrites: { pins }, shortage, reservedBytes } = readNotes(pool);
   const strongest = rankPins(pins).at(-1);
   return {
     ...room,
-    snapshots: snapshots.filter(({ origin }) => origin !== "backup"),
+    snapshots: snapshots.filter(isListed),
     pinned: pins.filter(({ isOpen, isComplete }) => !isOpen || isComplete).map(({ id }) => id),
     beforeRewrite: strongest?.isComplete ? strongest.id : null,
     shortage,

@@ -23,13 +23,15 @@ export interface DiskReturn extends RestoreRun {
   readonly laterPlaces: readonly string[];
 }
 
-export interface PathStaging extends RestoreRun {
+export interface PathCheck extends Pick<RestoreRun, "root"> {
   readonly paths: readonly RestoredPath[];
   /** If true, a path that the snapshot lacks is removed; otherwise it is refused. */
   readonly mayRemove: boolean;
   /** True if the service stops before the copies take their places. */
   readonly stopsFirst: boolean;
 }
+
+export type PathStaging = PathCheck & RestoreRun;
 
 /**
  * A job's output is only its progress, so the verbs that replace something report on the standard
@@ -42,7 +44,10 @@ export interface RestoreVerbs {
   "return-to-snapshot"(request: DiskReturn): void;
   /** Returns the snapshot that holds what this run has replaced; null if it has not returned the disk. */
   "find-return"(request: RestoreRun): number | null;
+  /** Returns why `stage-paths` would refuse these paths; null if it would not. It changes no file. */
+  "check-paths"(request: PathCheck & { id: number }): string | null;
   "stage-paths"(request: PathStaging & { id: number }): void;
   "place-paths"(request: RestoreRun & { paths: readonly RestoredPath[] }): void;
   "drop-staged-paths"(request: Pick<RestoreRun, "root">): void;
+  "drop-imports"(request: Pick<RestoreRun, "root">): void;
 }

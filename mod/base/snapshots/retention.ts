@@ -16,6 +16,8 @@ export const EXTRA_MS = 7 * DAY_MS;
 export const EXTRA_MAX = 50;
 /** For so long, the state that a restore has replaced counts for more than ordinary snapshots. */
 export const UNDO_MS = DAY_MS;
+/** A restore deletes the import that it has read. One that no restore has followed lasts so long. */
+const IMPORT_MS = DAY_MS;
 
 /** Thinning begins while so much of the pool is free, so that writes rarely have to wait for it. */
 const LOW_SHARE = 0.05;
@@ -41,7 +43,8 @@ export function listExpired(
   { pins, now }: Circumstances,
 ): readonly Snapshot[] {
   const unnamed = snapshots.filter(({ name }) => name === null);
-  const isRecent = ({ takenAt }: Snapshot) => now - takenAt < EXTRA_MS;
+  const isRecent = ({ takenAt, origin }: Snapshot) =>
+    now - takenAt < (origin === "import" ? IMPORT_MS : EXTRA_MS);
   const byOrigin = Map.groupBy(unnamed, ({ origin }) => origin);
 
   // These are counted, so neither a wrong clock nor a long stop deletes them.
@@ -78,7 +81,7 @@ export function chooseVictim(
     unnamed.filter(({ origin }) => origins.includes(origin));
   const pinned = rankPins(pins).flatMap(({ id }) => unnamed.filter((each) => each.id === id));
   const valuable = [
-    ...listFrom("backup"),
+    ...listFrom("import", "backup"),
     ...listFrom("restore").filter(({ takenAt }) => now - takenAt < UNDO_MS),
     ...listFrom("schedule", "request").slice(-1).filter((each) => !pinned.includes(each)),
     ...pinned,

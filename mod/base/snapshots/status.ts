@@ -6,6 +6,7 @@ export const ORIGINS = [
   "request",
   "restore",
   "backup",
+  "import",
 ] as const satisfies readonly SnapshotOrigin[];
 
 /** What lists call a snapshot of each origin. */
@@ -14,6 +15,7 @@ const ORIGIN_WORDS: Readonly<Record<SnapshotOrigin, string>> = {
   request: "requested",
   restore: "replaced by a restore",
   backup: "for a backup",
+  import: "from a backup",
 };
 
 export interface SnapshotsStatus {

@@ -44,13 +44,20 @@ interface Fetched {
   readonly plan: readonly string[];
 }
 
+/** A backup that waits on the service's disk. */
+interface Imported {
+  readonly snapshot: string;
+  /** The short form of its ID. */
+  readonly backup: string;
+}
+
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Runs an operation with further fields. */
 type Send<Result> = (more: Fields) => Promise<OperationDocument<Result>>;
 
-/** Returns the snapshot that a backup has become, to which the caller returns; null if all is done. */
-export async function restoreFromBackup(cli: Cli, wish: BackupRestore): Promise<number | null> {
+/** Returns the backup that has been fetched, to which the caller returns; null if all is done. */
+export async function restoreFromBackup(cli: Cli, wish: BackupRestore): Promise<Imported | null> {
   const { name, paths, as } = wish;
   if (as !== undefined) {
     if (paths.length > 0) throw usage("a copy has all files, so leave out the paths");
@@ -95,7 +102,7 @@ async function mustConfirmLoss(cli: Cli, name: string): Promise<void> {
   throw new ProblemError("backup.original-may-run", "you have not confirmed that it is gone");
 }
 
-async function importBackup(cli: Cli, wish: BackupRestore): Promise<number | null> {
+async function importBackup(cli: Cli, wish: BackupRestore): Promise<Imported | null> {
   const { name, originalIsGone, size, place, link, standby, waive, yes, dryRun } = wish;
   if ([originalIsGone, size, place, link, standby, waive].some(Boolean)) {
     throw usage(`this pair has ${name} already; leave out the options that are for a new pair`);
@@ -112,8 +119,7 @@ async function importBackup(cli: Cli, wish: BackupRestore): Promise<number | nul
   }
 
   const { result } = await send(fields);
-  cli.print.note(`backup ${nameBackup(result?.backup ?? "")} is now snapshot ${result?.snapshot}`);
-  return result?.snapshot ?? null;
+  return { snapshot: `${result?.snapshot}`, backup: nameBackup(result?.backup ?? "") };
 }
 
 /** A copy changes nothing that exists, so it needs no consent. */

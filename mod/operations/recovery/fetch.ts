@@ -8,12 +8,13 @@
 import * as z from "zod";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { describeBackup } from "../../base/recovery/choice.ts";
-import { locateCopy } from "../../base/recovery/copies.ts";
+import { COPY_NAME, COPY_NAME_RULE, locateCopy } from "../../base/recovery/copies.ts";
 import type { CopyRequest, FoundBackup, ImportRequest } from "../../base/recovery/verbs.ts";
 import type { WorkerCall } from "../../base/shell/data_verbs.ts";
 import { chooseSnapshot, describeSnapshot } from "../../base/snapshots/choice.ts";
+import { listNamedServices } from "../../explain/services/names.ts";
 import { ask, type Asking } from "../calls.ts";
-import { checkName, usage } from "../disks/stored.ts";
+import { usage } from "../disks/stored.ts";
 import {
   type Cluster,
   type FirstStep,
@@ -30,7 +31,7 @@ import { isServer, type Plan, PROTECT_LOCK } from "../protect/plan.ts";
 import { askDataWorker, runJob } from "../protect/task.ts";
 import { handOver } from "../protect/task_list.ts";
 import { buildPathsSchema } from "../restore/operations.ts";
-import { cannotRestore, describeRestore, planRestore } from "../restore/plan.ts";
+import { cannotRestore, describeRestore, PATHS_UNCHECKED, planRestore } from "../restore/plan.ts";
 import { findHolder } from "../restore/tasks.ts";
 import { findSnapshotService, readSummary } from "../snapshots/stored.ts";
 import { describeForBackup } from "./definition.ts";
@@ -99,7 +100,7 @@ export const FETCH_OPERATIONS = [
 ];
 
 function buildCopyShape() {
-  const as = z.string().min(1).max(100).meta({ description: "The name of the copy" });
+  const as = z.string().max(100).meta({ description: "The name of the copy" });
   return { ...buildBackupShape(), as };
 }
 
@@ -115,7 +116,9 @@ function buildResultSchema() {
     name: z.string(),
     node: z.string(),
     backup: z.string().nullable().meta({ description: "The ID of the backup that is fetched" }),
-    snapshot: z.number().nullable().meta({ description: "The snapshot that an import has made" }),
+    snapshot: z.number().nullable().meta({
+      description: "What an import has made, for restore with imported; it is in no list",
+    }),
     plan: z.array(z.string()).readonly(),
   });
 }
@@ -125,10 +128,7 @@ function* beginCopy(
   cluster: Cluster,
 ): Asking<FirstStep<State, Fetched>> {
   const { name, as: copy } = input;
-  checkName(copy);
-  if (copy === name || listLivePlans(cluster.files).some((each) => each.service.name === copy)) {
-    throw usage(`${copy} is the name of a service; give the copy another one`);
-  }
+  checkCopyName(input, cluster);
 
   const { origin, definition, node, backup, title } = input.repository === undefined
     ? findSnapshotToCopy(input, cluster)
@@ -138,12 +138,27 @@ function* beginCopy(
     `${copy} is a copy of ${name} as in ${title}, in ${locateCopy(copy).root} on ${node}`,
     server === undefined
       ? "it is only files, and no program runs with them"
-      : "it boots without a network and without privileges, and has neither jobs nor backups",
+      : "it boots in the background, without a network or privileges, and has neither jobs nor backups",
     `it lasts until you run pentad restore ${copy} --discard there, or until ${node} reboots`,
   ];
   const request = { name: copy, token: `copy-${cluster.now}`, origin, server, disk };
   const result = { name: copy, node, backup, snapshot: null, plan };
   return begin({ work: { verb: "make-copy", request }, result }, input, cluster);
+}
+
+/** `pentad shell` would enter a service instead of a copy with the same name. */
+function checkCopyName(
+  { name, as: copy }: { readonly name: string; readonly as: string },
+  { files, status }: Cluster,
+): void {
+  if (!COPY_NAME.test(copy)) throw usage(`the name of a copy ${COPY_NAME_RULE}`);
+  const taken = [
+    name,
+    ...listLivePlans(files).map(({ service }) => service.name),
+    ...listNamedServices(status).flatMap(({ words }) => words),
+  ];
+  if (!taken.includes(copy)) return;
+  throw usage(`${copy} is the name of a service; give the copy another one`);
 }
 
 function describeBackupToCopy(
@@ -190,10 +205,11 @@ function* beginImport(
   const snapshot = { id: 0, takenAt, origin: "request", name: null } as const;
   const request = { ...input, to: `${snapshot.id}` };
   const restore = planRestore(service, { request, snapshots: [snapshot] }, cluster);
-  const lines = describeRestore(restore, { plan: service, snapshots: [] }, cluster);
+  const lines = describeRestore(restore, service, cluster);
   const plan = [
     ...lines.map((line) => line.replace(describeSnapshot(snapshot, restore.zone), title)),
     `${node} first fetches the files into room of its own, while ${name} keeps running`,
+    ...restore.paths.length === 0 ? [] : [PATHS_UNCHECKED],
   ];
 
   const isWhole = restore.paths.length === 0;

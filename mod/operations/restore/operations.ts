@@ -37,12 +37,14 @@ import {
 } from "../protect/task_list.ts";
 import { findSnapshotService, readSummary } from "../snapshots/stored.ts";
 import {
+  buildPathCheck,
   cannotRestore,
   describeRestore,
   formatUndo,
   hasFailed,
   isIgnored,
   listPaths,
+  PATHS_UNCHECKED,
   planRestore,
   type RestorePlan,
   type RestoreRequest,
@@ -84,7 +86,7 @@ const COMMON = {
   ],
   timeoutS: 900,
   subject: ({ name }: RestoreRequest) => name,
-  locks: () => [PROTECT_LOCK],
+  locks: ({ plan_only: isPlanOnly }: RestoreRequest) => isPlanOnly ? [] : [PROTECT_LOCK],
   begin,
   steps: { next, undo },
 } as const;
@@ -111,6 +113,9 @@ function buildInputShape() {
     name: z.string().min(1).max(100),
     to: z.string().min(1).max(100).meta({
       description: 'The ID or the name of a snapshot, or a time such as "yesterday 14:00"',
+    }),
+    imported: z.boolean().optional().meta({
+      description: "True if to is the snapshot of a restore-import with the same paths",
     }),
     time_zone: z.string().max(64).refine(isTimeZone, "no such time zone").default("UTC").meta({
       description: "For a time without an offset, and for the plan; such as Europe/Berlin",
@@ -184,11 +189,23 @@ function* makePlan(request: RestoreRequest, cluster: Cluster): Asking<FirstStep<
   const needsRest = plan.paused.length > 0 && (isHere || !cluster.isDryRun);
   if (needsRest) yield* mustNotRunByHand(service, isHere, cluster);
 
-  const lines = describeRestore(plan, { plan: service, snapshots }, cluster);
+  const isPreview = request.plan_only || cluster.isDryRun;
+  const caveats = isPreview ? yield* checkPaths(plan, isHere) : [];
+  const lines = [...describeRestore(plan, service, cluster), ...caveats];
   const run = { plan, lines, outcome: {} };
   if (request.plan_only) return { result: describeResult(run), did: "planned" };
   for (const line of request.agreed ? [] : lines) cluster.note(line);
   return proceed(run, moveToFirst(listTasks(plan, {})));
+}
+
+/** Throws for a path that the restore would refuse. If it cannot look, returns a line that says so. */
+function* checkPaths(plan: RestorePlan, isHere: boolean): Asking<readonly string[]> {
+  if (plan.paths.length === 0) return [];
+  if (!isHere || plan.isFailing) return [PATHS_UNCHECKED];
+
+  const refusal = yield* askDataWorker("check-paths", buildPathCheck(plan));
+  if (refusal !== null) throw cannotRestore(refusal);
+  return [];
 }
 
 /** pentad does not stop what its administrator has started, and must not unmount that one's files. */

@@ -3,8 +3,8 @@ import { ProblemError } from "../../base/problem/problem.ts";
 import { isWithin } from "../../base/requirements/places.ts";
 import { STORE } from "../../base/shell/data_worker.ts";
 import type { Snapshot } from "../../base/snapshots/catalog.ts";
-import { chooseSnapshot, describeSnapshot } from "../../base/snapshots/choice.ts";
-import type { RestoredPath } from "../../base/snapshots/restore_verbs.ts";
+import { chooseImport, chooseSnapshot, describeSnapshot } from "../../base/snapshots/choice.ts";
+import type { PathCheck, RestoredPath } from "../../base/snapshots/restore_verbs.ts";
 import { firstOf } from "../../base/text/first_of.ts";
 import { shellWord } from "../../base/text/shell_word.ts";
 import { formatMillis } from "../../base/time.ts";
@@ -20,6 +20,9 @@ const SERVER_PLACE = "rootfs";
 const PATHS_SHOWN = 10;
 /** A server whose programs are destroyed ignores the request to shut down, and would get five minutes. */
 export const SHUTDOWN_LIMIT_S = 30;
+/** Ends a plan for which nobody could look at the paths. */
+export const PATHS_UNCHECKED =
+  "whether those paths exist, and whether a program writes to them, is checked only during the restore";
 
 export interface RestoreRequest {
   readonly name: string;
@@ -27,6 +30,8 @@ export interface RestoreRequest {
   readonly time_zone: string;
   /** Absent for the whole service. */
   readonly paths?: readonly string[] | undefined;
+  /** True if `to` is the result of `restore import`. */
+  readonly imported?: boolean | undefined;
   readonly plan_only?: boolean | undefined;
   readonly agreed?: boolean | undefined;
 }
@@ -69,7 +74,9 @@ export function planRestore(
   cluster: Cluster,
 ): RestorePlan {
   const { now } = cluster;
-  const snapshot = chooseSnapshot(snapshots, request.to, { now, zone: request.time_zone });
+  const snapshot = request.imported
+    ? chooseImport(snapshots, request.to)
+    : chooseSnapshot(snapshots, request.to, { now, zone: request.time_zone });
   const trees = listTrees(plan);
   const later = trees.filter(({ addedAt = 0 }) => addedAt > snapshot.takenAt);
   const paths = locatePaths(plan, request.paths ?? [], later);
@@ -185,6 +192,14 @@ function normalizePath(path: string): string {
   throw new ProblemError("cli.usage", why);
 }
 
+/** Returns what the worker needs to judge the paths of a restore. */
+export function buildPathCheck(restore: RestorePlan): PathCheck & { readonly id: number } {
+  const { root, snapshot: { id, origin }, paths, paused } = restore;
+  // Only so can a restore be undone that has brought a deleted file back.
+  const mayRemove = origin === "restore";
+  return { root, id, paths, mayRemove, stopsFirst: paused.length > 0 };
+}
+
 /** Returns the command that takes a restore back. `replaced` is the snapshot that it has taken. */
 export function formatUndo({ name, paths }: RestorePlan, replaced: number): string {
   const words = paths.map(({ path }) => shellWord(path));
@@ -194,7 +209,7 @@ export function formatUndo({ name, paths }: RestorePlan, replaced: number): stri
 /** Returns the sentences to which the user agrees. */
 export function describeRestore(
   restore: RestorePlan,
-  { plan, snapshots }: { readonly plan: Plan; readonly snapshots: readonly Snapshot[] },
+  plan: Plan,
   { status, now }: Cluster,
 ): readonly string[] {
   const { name, snapshot, zone, paths, paused } = restore;
@@ -202,7 +217,7 @@ export function describeRestore(
   const chosen = `${describeSnapshot(snapshot, zone)}, taken ${age} ago`;
 
   const lines = paths.length === 0
-    ? [`${name} returns to ${chosen}`, ...describeWhole(restore, plan, snapshots)]
+    ? [`${name} returns to ${chosen}`, ...describeWhole(restore, plan, status)]
     : [`${name} gets ${listPaths(restore)} back from ${chosen}`, ...describePaths(restore)];
   const jobs = paused.length === 0 ? [] : describeRunningJobs(status, { service: name });
   return [
@@ -220,14 +235,14 @@ export function listPaths({ paths }: RestorePlan): string {
 function describeWhole(
   { name, laterPlaces }: RestorePlan,
   plan: Plan,
-  snapshots: readonly Snapshot[],
+  { service_backups: backups = [] }: Cluster["status"],
 ): readonly string[] {
   const lines = [`${name} loses everything that has been written since then`];
   for (const place of laterPlaces) lines.push(`/${place} was added later, and stays as it is`);
 
   if (COMPOSE_PLAN.matches(plan)) lines.push("the project runs with the images that it had then");
   else if (!isServer(plan.request)) lines.push("the packages on the hosts stay as they are");
-  if (snapshots.some(({ origin }) => origin === "backup")) {
+  if (backups.some(({ service, running }) => service === name && running?.task === "backup")) {
     lines.push("the backup that is running is cut off; the earlier backups stay");
   }
   return lines;

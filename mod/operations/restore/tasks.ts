@@ -18,7 +18,13 @@ import {
   type TaskStep,
   TRY_AGAIN,
 } from "../protect/task.ts";
-import { cannotRestore, readState, type RestorePlan, SHUTDOWN_LIMIT_S } from "./plan.ts";
+import {
+  buildPathCheck,
+  cannotRestore,
+  readState,
+  type RestorePlan,
+  SHUTDOWN_LIMIT_S,
+} from "./plan.ts";
 
 /** A higher exit status means that a signal has ended the worker, as a move of the disk does. */
 const EXIT_MAX = 127;
@@ -42,6 +48,7 @@ type TaskName =
   | "starting the service"
   | "looking at the disk"
   | "deleting the replaced files"
+  | "deleting the fetched backup"
   | "listing the snapshots"
   | "waiting for the service";
 
@@ -85,6 +92,7 @@ export function listTasks(plan: RestorePlan, outcome: Outcome): readonly Restore
   return [
     ...preparation.map((task, at) => at === 0 ? { ...task, undo } : task),
     ...replacement,
+    ...plan.snapshot.origin === "import" ? [deleteImport(plan)] : [],
     publishList(plan),
     { name: "waiting for the service", run: (cluster) => awaitResumption(plan, cluster) },
   ];
@@ -230,11 +238,8 @@ function publishList(plan: RestorePlan): RestoreTask {
 }
 
 function copyPaths(plan: RestorePlan): RestoreTask {
-  const { root, token, snapshot: { id, origin }, paths, paused } = plan;
   const name = "copying the files";
-  // Only so can a restore be undone that has brought a deleted file back.
-  const mayRemove = origin === "restore";
-  const request = { root, token, id, paths, mayRemove, stopsFirst: paused.length > 0 };
+  const request = { ...buildPathCheck(plan), token: plan.token };
   const work = (cluster: Cluster) => runVerb(plan, { name, verb: "stage-paths", request }, cluster);
   return { ...besideDisk(plan, name, work), undo: (cluster) => dropStaged(plan, cluster) };
 }
@@ -249,16 +254,38 @@ function deleteReplaced(plan: RestorePlan): RestoreTask {
   return besideDisk(plan, "deleting the replaced files", (cluster) => dropStaged(plan, cluster));
 }
 
-/** These files are only waste, and the next restore deletes them too. */
-function* dropStaged(plan: RestorePlan, cluster: Cluster): Asking<TaskStep> {
-  const { root, storage: [, files] } = plan;
-  const call = { verb: "drop-staged-paths", request: { root } } as const;
+/** The next restore deletes these files too. */
+function dropStaged(plan: RestorePlan, cluster: Cluster): Asking<TaskStep> {
+  const { root } = plan;
+  const call = {
+    name: "deleting the copies",
+    verb: "drop-staged-paths",
+    request: { root },
+  } as const;
+  return dropWaste(plan, { call, waste: `${root}/${STAGING_FOLDER}` }, cluster);
+}
+
+/** An import that is left behind expires by itself. */
+function deleteImport(plan: RestorePlan): RestoreTask {
+  const name = "deleting the fetched backup";
+  const call = { name, verb: "drop-imports", request: { root: plan.root } } as const;
+  const waste = "the fetched backup";
+  return besideDisk(plan, name, (cluster) => dropWaste(plan, { call, waste }, cluster));
+}
+
+/** Runs a verb that only frees room, so that its failure is not that of the restore. */
+function* dropWaste(
+  plan: RestorePlan,
+  { call, waste }: { readonly call: NamedCall; readonly waste: string },
+  cluster: Cluster,
+): Asking<TaskStep> {
+  const [, files] = plan.storage;
   try {
     if (findHolder(files, cluster) === null) throw cannotRestore("the disk is not mounted");
-    return yield* runVerb(plan, { ...call, name: "deleting the copies" }, cluster);
+    return yield* runVerb(plan, call, cluster);
   } catch (error) {
     if (!isTaskFailure(error)) throw error;
-    cluster.note(`${root}/${STAGING_FOLDER} may still take room: ${error.problem.why}`);
+    cluster.note(`${waste} may still take room: ${error.problem.why}`);
     return DONE;
   }
 }

@@ -14,6 +14,14 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "restore: an ID means a snapshot that is in no list",
+    file: "base/snapshots/choice.ts",
+    find: "snapshots.filter(isListed)",
+    put: "snapshots",
+    shape: "tests/base/snapshots/choice_test.ts",
+    seeds: 1,
+  },
+  {
     name: "restore: the files are replaced under a service that has been started again",
     file: "operations/restore/tasks.ts",
     find: "const stopped = stopAll(cluster, plan.paused);",

@@ -16,6 +16,7 @@ const SNAPSHOTS: readonly Snapshot[] = ([
   [8, "2031-10-27T14:00:07+01:00", "schedule", null],
   [0, "2031-10-27T14:10:00+01:00", "restore", null],
   [10, "2031-10-27T14:20:00+01:00", "backup", null],
+  [11, "2031-10-27T14:30:00+01:00", "import", null],
 ] as const).map(([id, time, origin, name]) => ({ id, takenAt: Date.parse(time), origin, name }));
 const NOW = Date.parse("2031-10-27T14:45:10+01:00");
 
@@ -28,6 +29,7 @@ Deno.test("a time means the newest snapshot that is not later", () => {
     ["before-upgrade", 6],
     ["7", 7],
     ["0", 0],
+    ["latest", 8],
     ["14:00", 8],
     ["13:59", 7],
     ["14:00:06", 7],
@@ -59,8 +61,10 @@ Deno.test("what could mean several things, or nothing, is refused", () => {
   const cases = [
     ["14", "storage.no-such-snapshot", /neither the ID .*; the names are before-upgrade$/],
     ["before", "storage.no-such-snapshot", /neither/],
-    ["yesterday", "storage.no-such-snapshot", /such as 14:00/],
-    ["2031-10-26", "storage.no-such-snapshot", /such as 14:00/],
+    ["10", "storage.no-such-snapshot", /neither/],
+    ["11", "storage.no-such-snapshot", /neither/],
+    ["yesterday", "cli.usage", /needs a time too, such as "yesterday 09:00"/],
+    ["2031-10-26", "cli.usage", /needs a time too, such as "2031-10-26 09:00"/],
     ["2:00 pm", "storage.no-such-snapshot", /neither/],
     ["", "storage.no-such-snapshot", /neither/],
     ["2031-10-25 12:00", "storage.no-such-snapshot", /the oldest is of 2031-10-26 02:00:04 \+02/],
@@ -79,6 +83,11 @@ Deno.test("what could mean several things, or nothing, is refused", () => {
       return true;
     }, typed);
   }
+});
+
+Deno.test("a disk without snapshots has no latest one", () => {
+  const clock = { now: NOW, zone: "UTC" };
+  assert.throws(() => chooseSnapshot([], "latest", clock), /none has been taken yet/);
 });
 
 Deno.test("a snapshot is shown with its time zone", () => {

@@ -112,6 +112,13 @@ Deno.test("snapshots give way in their order, and a named one never does", () =>
   assert.deepEqual(listVictims(all, 10_000, pins), [7, 6, 8, 5, 11, 9, 10, 3, 4, 2]);
 });
 
+Deno.test("an import that no restore has read goes after a day, or when the pool is full", () => {
+  const all = [snapshot(1, "backup", 30), snapshot(2, "import", 25), snapshot(3, "import", 23)];
+  assert.deepEqual(listExpired(all, readPolicy({}), { pins: [], now: NOW }), [all[1]]);
+  assert.deepEqual(listVictims(all, 9600, []), []);
+  assert.deepEqual(listVictims(all, 10_000, []), [1, 2, 3]);
+});
+
 Deno.test("a damaged summary counts as none", () => {
   const whole = { ...ROOM, snapshots: [], pinned: [], shortage: null, missingBytes: 0 };
   assert.deepEqual(parseSummary(JSON.stringify(whole)), whole);

@@ -7,7 +7,12 @@ import type { PathStaging } from "../../../mod/base/snapshots/restore_verbs.ts";
 import { NoRoomError } from "../../../mod/host/linux/data/room.ts";
 import { openDirectory } from "../../../mod/host/linux/fs/resolver.ts";
 import { carryOver, makeReadOnly } from "../../../mod/host/linux/restore/carry_over.ts";
-import { dropStagedPaths, placePaths, stagePaths } from "../../../mod/host/linux/restore/paths.ts";
+import {
+  checkPaths,
+  dropStagedPaths,
+  placePaths,
+  stagePaths,
+} from "../../../mod/host/linux/restore/paths.ts";
 import { must } from "../../../scripts/lab/shell.ts";
 import { isSkipped, programsMissing, ROOT_MISSING } from "../../support/skip.ts";
 
@@ -72,6 +77,11 @@ class Scene {
     return stagePaths(`${this.top}/snapshot`, request);
   }
 
+  check(paths: readonly string[]): Promise<void> {
+    const request = { ...this.#locate(paths), mayRemove: false, stopsFirst: false };
+    return checkPaths(`${this.top}/snapshot`, request);
+  }
+
   place(paths: readonly string[]): Promise<number> {
     return placePaths(this.#locate(paths), async () => {
       return this.snapshots.push(await this.sh("cat disk/rootfs/etc/postfix/main.cf || :"));
@@ -128,6 +138,16 @@ test("paths come back with all their attributes, and nothing else changes", asyn
   assert.equal(await scene.describe("disk/rootfs/srv"), wanted);
   const rest = await scene.sh("cat disk/rootfs/etc/postfix/main.cf; ls -A disk");
   assert.equal(rest, "disk\nlost+found\nrootfs");
+});
+
+test("a check refuses what a restore would, and writes nothing", async (scene) => {
+  const before = await scene.describe("disk");
+  await scene.check(["/etc/postfix"]);
+  await assert.rejects(scene.check(["/etc/none"]), /the snapshot has no \/etc\/none/);
+  assert.equal(await scene.describe("disk"), before);
+
+  await scene.sh("ln -s etc disk/rootfs/link");
+  await assert.rejects(scene.check(["/link/postfix"]), /symbolic link/);
 });
 
 test("the missing directories above a path come back too, without their other files", async (scene) => {

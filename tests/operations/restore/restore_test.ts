@@ -108,15 +108,88 @@ Deno.test("the command in the result undoes a restore at once, from either host"
 
 Deno.test("a plan names the snapshot, the time zone and the loss, and changes nothing", async () => {
   using stage = new Stage();
-  stage.world.snapshots.push({ id: 3, takenAt: Date.now(), origin: "backup", name: null });
   const input = { ...WHOLE, plan_only: true, time_zone: "Asia/Tokyo" };
   const { plan } = await stage.restore(input, "nodeB");
   assert.match(
     plan,
     /^nginx returns to snapshot 2 \("before-upgrade"\) of .* \(Asia\/Tokyo\), taken 1 m/,
   );
-  assert.match(plan, /loses everything.*backup that is running is cut off.*stops and starts/s);
+  assert.match(plan, /loses everything.*stops and starts/s);
   assert.deepEqual(stage.world.calls, []);
+});
+
+Deno.test("a plan speaks of a backup only while one runs", async () => {
+  using stage = new Stage();
+  const { node, snapshots } = stage.world;
+  const readPlan = async () => (await stage.restore({ ...WHOLE, plan_only: true })).plan;
+  // A backup that was cut off leaves its snapshot until the next one.
+  snapshots.push({ id: 9, takenAt: Date.now(), origin: "backup", name: null });
+  assert.doesNotMatch(await readPlan(), /backup/);
+
+  const times = { succeeded_at: null, due_at: null, overdue: false };
+  const backups = { service: "nginx", repository: "/mnt", node: "nodeA", failures: [] };
+  for (const task of ["trial", "backup"] as const) {
+    const entry = { ...backups, backup: times, trial: times, running: { task, progress: "" } };
+    node.document = { ...node.document, service_backups: [entry] };
+    assert.equal(/backup that is running is cut off/.test(await readPlan()), task === "backup");
+  }
+});
+
+Deno.test("a plan refuses a path that the restore would refuse, or says that it cannot look", async () => {
+  using stage = new Stage();
+  const input = { ...FILE, plan_only: true };
+  assert.doesNotMatch((await stage.restore(input, "nodeB")).plan, /checked only/);
+
+  stage.world.missingPaths = FILE.paths;
+  const { code, why } = await stage.restore(input, "nodeB");
+  assert.deepEqual([code, why], ["ha.cannot-restore", "the snapshot has no /var/www/index.html"]);
+
+  stage.world.want("stopped");
+  assert.match((await stage.restore(input)).plan, /is checked only during the restore$/);
+  assert.deepEqual(stage.world.calls, []);
+});
+
+Deno.test("a plan that travels to the disk's host holds no lock", async () => {
+  using stage = new Stage();
+  const { pair } = stage;
+  const locks: (readonly string[])[] = [];
+  pair.onCommitted = () => void locks.push(...openOperations(pair.node).map((each) => each.locks));
+  await stage.restore({ ...WHOLE, plan_only: true }, "nodeB");
+  assert.ok(locks.length > 0);
+  assert.deepEqual(locks.flat(), []);
+});
+
+Deno.test("an import serves only the restore that follows it, which then deletes it", async () => {
+  for (const input of [WHOLE, FILE]) {
+    using stage = new Stage();
+    const { world } = stage;
+    const to = world.addImport();
+    for (const wrong of [{ to }, { to: "2", imported: true }]) {
+      assert.equal((await stage.restore({ ...input, ...wrong })).code, "storage.no-such-snapshot");
+    }
+
+    const { status, why } = await stage.restore({ ...input, to, imported: true }, "nodeB");
+    assert.deepEqual([status, world.state], ["done", "good"], why);
+    assert.deepEqual(world.snapshots.map(({ origin }) => origin), [
+      "schedule",
+      "request",
+      "restore",
+    ]);
+  }
+});
+
+Deno.test("a copy needs a plain name that no service has", async () => {
+  using stage = new Stage();
+  const plan = async (as: string) => {
+    const input = { as, to: "2", plan_only: true };
+    const answer = await stage.pair.nodeA.request("POST", "/v1/services/nginx/restore-copy", input);
+    return await answer.json();
+  };
+  for (const name of ["../x", "a/b", "nginx.trial", "a b", "-x", "", "x\n", "x".repeat(65)]) {
+    assert.match((await plan(name)).why, /the name of a copy must begin/, name);
+  }
+  assert.match((await plan("nginx")).why, /is the name of a service/);
+  assert.equal((await plan("nginx-old_2")).result.name, "nginx-old_2");
 });
 
 Deno.test("a return whose worker fails is reported as the disk has it", async () => {

@@ -32,7 +32,7 @@ export class RestoreWorld {
   readonly hosts: World["hosts"];
   /** The promises that have been broken. */
   readonly wrongs = new Set<string>();
-  readonly snapshots: Snapshot[] = [
+  snapshots: Snapshot[] = [
     { id: 1, takenAt: Date.now() - 3_600_000, origin: "schedule", name: null },
     { id: 2, takenAt: Date.now() - 60_000, origin: "request", name: "before-upgrade" },
   ];
@@ -47,6 +47,8 @@ export class RestoreWorld {
   /** The verb that fails, and whether it has done its work by then. */
   failure: { readonly verb: string; readonly isLate: boolean } | null = null;
   hasStagedFiles = false;
+  /** The paths that no snapshot has. */
+  missingPaths: readonly string[] = [];
   /** Called before and after the decisive moment of each verb. */
   onMoment: (host: string) => void = () => {};
 
@@ -56,6 +58,7 @@ export class RestoreWorld {
   #live: Volume = { state: "bad", writes: [] };
   #mount: { readonly host: string; readonly volume: Volume; isReadOnly: boolean } | null = null;
   #replaced = new Map<string, number>();
+  #nextId = 3;
   #confirmed = 0;
   /** The writes that the live volume must have: all since the last replacement. */
   #owed: number[] = [];
@@ -101,6 +104,14 @@ export class RestoreWorld {
     const sizes = { volumeBytes: 1, poolBytes: 3, usedBytes: 1, missingBytes: 0 };
     const summary = { ...sizes, snapshots: this.snapshots, pinned: [], shortage: null };
     this.node.put(locateSummary("nginx"), JSON.stringify(summary));
+  }
+
+  /** Adds what `restore import` would, and returns its ID. */
+  addImport(): string {
+    const id = this.#nextId++;
+    this.snapshots.push({ id, takenAt: Date.now(), origin: "import", name: null });
+    this.#volumes.set(id, { state: "good", writes: [] });
+    return `${id}`;
   }
 
   /** Sets the wanted state of those resources whose IDs match. */
@@ -153,6 +164,10 @@ export class RestoreWorld {
 
   #answer({ verb, request }: WorkerCall): unknown {
     if (verb === "find-return") return this.#replaced.get(request.token) ?? null;
+    if (verb === "check-paths") {
+      const missing = request.paths.find(({ path }) => this.missingPaths.includes(path));
+      return missing === undefined ? null : `the snapshot has no ${missing.path}`;
+    }
     return verb === "read-pool" ? { snapshots: this.snapshots } : [];
   }
 
@@ -184,10 +199,13 @@ export class RestoreWorld {
     if (verb === "stage-paths" || verb === "drop-staged-paths") {
       this.hasStagedFiles = verb === "stage-paths";
     }
+    if (verb === "drop-imports") {
+      this.snapshots = this.snapshots.filter(({ origin }) => origin !== "import");
+    }
     if (verb !== "return-to-snapshot" && verb !== "place-paths") return "";
 
     if (!this.#replaced.has(request.token)) {
-      const id = this.snapshots.length + 1;
+      const id = this.#nextId++;
       this.#replaced.set(request.token, id);
       this.snapshots.push({ id, takenAt: Date.now(), origin: "restore", name: null });
       this.#volumes.set(id, structuredClone(this.#live));

@@ -51,6 +51,10 @@ async function protectNginx(bed: Bed): Promise<void> {
 async function restoreFile(bed: Bed): Promise<void> {
   const [line = ""] = shellBlocks("runbooks/lost-data.md", "One file or directory");
   const master = await onHost(bed, `rm ${PAGE}; cat /run/nginx.pid`);
+  const missing = `${RETURN} /var/www/none --dry-run`;
+  assert.match(await command(bed, "nodeB", missing, EXIT.failed), /has no \/var\/www\/none/);
+  await command(bed, "nodeB", `${line.trim()} --dry-run`, EXIT.changes);
+
   const undo = await restore(bed, `${line.trim()} --yes`, /nginx keeps running/);
   assert.equal(await readPage(bed), "old");
 

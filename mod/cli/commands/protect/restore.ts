@@ -37,8 +37,8 @@ export interface SnapshotRestore {
   readonly paths: readonly string[];
   readonly yes?: true | undefined;
   readonly dryRun?: true | undefined;
-  /** True if the user has seen another plan that covers this one. */
-  readonly isAgreed?: true;
+  /** The backup of which `to` is the import. The user has seen the plan for that. */
+  readonly backup?: string;
 }
 
 export function restoreCommand(cli: Cli): CommandUnknownOpts {
@@ -49,7 +49,7 @@ export function restoreCommand(cli: Cli): CommandUnknownOpts {
     .addHelpText("after", EXAMPLES)
     .argument("<name>", "a protected service, as pentad list names it")
     .argument("[paths...]", "only these files and directories, as the service sees them")
-    .option("--to <when>", "a name, an ID or a local time; default with --repository: the newest")
+    .option("--to <when>", "a name, an ID, a local time or latest, the default with --repository")
     .option("--repository <location>", "use a backup there; a new pair gets a whole server from it")
     .option("--password-file <file>", "has the repository's password; without it, you are asked")
     .option("--env-file <file>", "has lines NAME=VALUE for restic, such as the keys for S3")
@@ -83,6 +83,10 @@ async function restore(
     }
     return await (await import("../../backup/copies.ts")).discardCopy(cli, name);
   }
+  if (to?.trim() === "") {
+    const why = "--to is empty; give it a name, an ID, a time or the word latest";
+    throw new ProblemError("cli.usage", why);
+  }
   if (repository === undefined && Object.keys(others).length > 0) {
     throw new ProblemError("cli.usage", "these options are for a backup; add --repository");
   }
@@ -90,13 +94,8 @@ async function restore(
   if (repository !== undefined || as !== undefined) {
     const made = await (await import("../../backup/recovery.ts")).restoreFromBackup(cli, wish);
     if (made === null) return;
-    return await restoreFromSnapshot(cli, {
-      name,
-      to: `${made}`,
-      paths,
-      yes: true,
-      isAgreed: true,
-    });
+    const { snapshot, backup } = made;
+    return await restoreFromSnapshot(cli, { name, to: snapshot, paths, yes: true, backup });
   }
   if (to === undefined) {
     const why = `name a snapshot or a time with --to; pentad snapshot list ${name} shows them`;
@@ -107,7 +106,7 @@ async function restore(
 
 /** Shows the plan, asks, and follows the restore. With `yes`, the operation prints its own plan. */
 export async function restoreFromSnapshot(cli: Cli, wish: SnapshotRestore): Promise<void> {
-  const { name, paths, yes, dryRun } = wish;
+  const { name, paths, yes, dryRun, backup } = wish;
   let { to } = wish;
 
   if (dryRun || !yes) {
@@ -124,13 +123,15 @@ export async function restoreFromSnapshot(cli: Cli, wish: SnapshotRestore): Prom
     to = String(planned.result?.snapshot.id);
   }
 
-  const call = buildCall({ ...wish, to }, { agreed: wish.isAgreed ?? !yes });
+  const imported = backup !== undefined;
+  const call = buildCall({ ...wish, to }, { imported, agreed: imported || !yes });
   const ended = await runUnlessInterrupted<Restored>(cli, call, {});
   if (cli.print.format === "json") return cli.print.json(ended);
 
   const { snapshot, undo } = ended.result ?? {};
   const what = paths.length === 0 ? "has returned to" : "has those files back from";
-  cli.print.line(safeText(`${name} ${what} snapshot ${snapshot?.id}.`));
+  const source = imported ? `backup ${backup}` : `snapshot ${snapshot?.id}`;
+  cli.print.line(safeText(`${name} ${what} ${source}.`));
   cli.print.line(safeText(`To undo that, run: ${undo?.command}`));
 }
 

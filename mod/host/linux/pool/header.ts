@@ -58,7 +58,7 @@ const CATALOG = struct({
     struct({
       id: u32,
       takenAt: u64,
-      origin: choice(["schedule", "request", "restore", "backup"]),
+      origin: choice(["schedule", "request", "restore", "backup", "import"]),
       name: option(text(64)),
       token: option(text(128)),
     }),

@@ -1,7 +1,7 @@
 /** Takes, lists, names, measures and drops the snapshots of a mounted disk. @module */
 import { ProblemError } from "../../../base/problem/problem.ts";
 import { TRY_AGAIN } from "../../../base/shell/data_worker.ts";
-import type { PoolState, Snapshot } from "../../../base/snapshots/catalog.ts";
+import type { PoolState, Snapshot, SnapshotOrigin } from "../../../base/snapshots/catalog.ts";
 import { CHUNK_BYTES, sumBytes } from "../../../base/snapshots/layout.ts";
 import { findPoolDevice, locateMapping } from "../../../base/snapshots/mappings.ts";
 import type { SnapshotRequest } from "../../../base/snapshots/verbs.ts";
@@ -70,6 +70,13 @@ export async function dropSnapshots(root: string, ids: readonly number[]): Promi
   await session.releaseMetadata();
   const doomed = session.catalog.loose.filter(({ source }) => ids.includes(source));
   await session.deleteLoose(doomed.map(({ id }) => id));
+}
+
+/** Deletes all snapshots of one origin. */
+export async function dropByOrigin(root: string, origin: SnapshotOrigin): Promise<void> {
+  const { snapshots = [] } = await readPool(root) ?? {};
+  const ids = snapshots.filter((each) => each.origin === origin).map(({ id }) => id);
+  if (ids.length > 0) await dropSnapshots(root, ids);
 }
 
 /** Closes and deletes every clone that is being written or read, when no snapshot is left to drop. */

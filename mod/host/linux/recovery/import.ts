@@ -7,7 +7,7 @@
  */
 import type { DataRequest } from "../../../base/shell/data_verbs.ts";
 import { Descriptor } from "../data/copy/descriptor.ts";
-import { findByToken } from "../pool/snapshots.ts";
+import { dropByOrigin, findByToken } from "../pool/snapshots.ts";
 import { buildSnapshot } from "../pool/views.ts";
 import {
   copyPlaces,
@@ -24,6 +24,7 @@ import { openScratch } from "./scratch.ts";
 export async function importBackup(request: DataRequest<"import-backup">): Promise<void> {
   const { access, backup, name, root, token, places, isWhole, isServer } = request;
   if (await findByToken(root, token) !== null) return;
+  await dropByOrigin(root, "import");
 
   const toPath = (place: string) => `/${isServer ? place.replace(/^rootfs\/?/, "") : place}`;
   const paths = isWhole ? [] : places.map(toPath);
@@ -43,7 +44,7 @@ export async function importBackup(request: DataRequest<"import-backup">): Promi
   }
 
   console.log("making a snapshot of it");
-  await buildSnapshot(root, { origin: "backup", name: null, token }, (clone) => {
+  await buildSnapshot(root, { origin: "import", name: null, token }, (clone) => {
     using target = Descriptor.openTop(clone, "the new snapshot");
     copyPlaces({ source, target }, places.map(splitPlace));
   });

@@ -19,7 +19,7 @@ import { formatTransfer, type Transfer } from "../../../base/text/transfer.ts";
 import { run } from "../data/programs.ts";
 import { NoRoomError } from "../data/room.ts";
 import type { VerbHandlers } from "../data/verb_handlers.ts";
-import { dropSnapshots, readPool, takeSnapshot } from "../pool/snapshots.ts";
+import { dropByOrigin, takeSnapshot } from "../pool/snapshots.ts";
 import { openSnapshot } from "../pool/views.ts";
 import { writeCompanions } from "../recovery/companions.ts";
 import { tryBackup } from "../recovery/trial.ts";
@@ -125,9 +125,7 @@ async function makeBackup(request: DataRequest<"make-backup">): Promise<TaskResu
 }
 
 async function removeRemains(root: string, folder: string): Promise<void> {
-  const { snapshots = [] } = await readPool(root) ?? {};
-  const ids = snapshots.filter(({ origin }) => origin === "backup").map(({ id }) => id);
-  if (ids.length > 0) await dropSnapshots(root, ids);
+  await dropByOrigin(root, "backup");
   await run("rm", "-rf", "--", folder);
 }
 

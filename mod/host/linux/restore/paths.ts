@@ -7,6 +7,7 @@
  */
 import { formatBytes } from "../../../base/size.ts";
 import {
+  type PathCheck,
   type PathStaging,
   type RestoredPath,
   type RestoreRun,
@@ -56,6 +57,16 @@ interface Trees {
   readonly copies: Descriptor;
 }
 
+/** Throws if {@link stagePaths} would refuse a path. It writes nothing. */
+export async function checkPaths(source: string, check: PathCheck): Promise<void> {
+  using disk = await openDisk(check.root);
+  using from = await openDirectory(source);
+  await using sandbox = await CopySandbox.open(from, disk);
+  using former = Descriptor.openTop(sandbox.reach(SOURCE), "");
+  using live = Descriptor.openTop(sandbox.reach(TARGET), disk.path);
+  await mustBeRestorable(check, { disk, former, live });
+}
+
 /** Copies paths from the directory `source`, which is laid out like the disk. It changes no path yet. */
 export async function stagePaths(source: string, staging: PathStaging): Promise<void> {
   const { root, token, paths } = staging;
@@ -67,8 +78,7 @@ export async function stagePaths(source: string, staging: PathStaging): Promise<
   await using sandbox = await CopySandbox.open(from, disk);
   using former = Descriptor.openTop(sandbox.reach(SOURCE), "");
   using trees = openTrees(sandbox, disk, token);
-  for (const each of paths) mustBeRestorable(each, { former, live: trees.live, ...staging });
-  if (!staging.stopsFirst) await mustHaveNoHolder(disk, trees.live, paths);
+  await mustBeRestorable(staging, { disk, former, live: trees.live });
 
   const places = paths.map(({ place }) => splitPlace(place));
   copyPlaces({ source: former, target: trees.copies }, places, (walked) => mustFit(disk, walked));
@@ -129,14 +139,17 @@ function openTrees(sandbox: CopySandbox, disk: PathHandle, token: string): Trees
   return { live, work, copies, [Symbol.dispose]: () => kept.dispose() };
 }
 
-function mustBeRestorable(
-  wanted: RestoredPath,
-  { former, live, mayRemove }: { former: Descriptor; live: Descriptor; mayRemove: boolean },
-): void {
-  mustLeadThroughDirectories(former, wanted, "in the snapshot");
-  mustLeadThroughDirectories(live, wanted, "on the disk");
-  if (mayRemove || inspectPlace(former, splitPlace(wanted.place)) !== null) return;
-  throw new Error(`the snapshot has no ${wanted.path}; check the path, or choose another time`);
+async function mustBeRestorable(
+  { paths, mayRemove, stopsFirst }: PathCheck,
+  { disk, former, live }: { disk: PathHandle; former: Descriptor; live: Descriptor },
+): Promise<void> {
+  for (const wanted of paths) {
+    mustLeadThroughDirectories(former, wanted, "in the snapshot");
+    mustLeadThroughDirectories(live, wanted, "on the disk");
+    if (mayRemove || inspectPlace(former, splitPlace(wanted.place)) !== null) continue;
+    throw new Error(`the snapshot has no ${wanted.path}; check the path, or choose another time`);
+  }
+  if (!stopsFirst) await mustHaveNoHolder(disk, live, paths);
 }
 
 function mustFit(disk: PathHandle, walked: readonly WalkedDirectory[]): void {
