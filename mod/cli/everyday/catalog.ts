@@ -64,8 +64,22 @@ export async function findService(cli: Cli, word: string): Promise<FoundService>
     if (!(error instanceof ProblemError) || error.problem.code !== "ha.no-such-resource") {
       throw error;
     }
-    throw withRemedy(error, FIND_SERVICE);
+    throw explainCopy(catalog.status, word) ?? withRemedy(error, FIND_SERVICE);
   }
+}
+
+/** Returns the error for the name of a copy from `restore --as`; null for any other word. */
+function explainCopy(
+  { restored_copies: copies = [] }: StatusDocument,
+  word: string,
+): ProblemError | null {
+  const hosts = copies.filter(({ name }) => name === word).map(({ node }) => node);
+  if (hosts.length === 0) return null;
+
+  const why = `${word} is no service, but a restored copy on ${hosts.join(" and ")}`;
+  const remedy =
+    `there, pentad shell ${word} enters it, and pentad restore ${word} --discard removes it`;
+  return withRemedy(new ProblemError("ha.no-such-resource", why), remedy);
 }
 
 function parsePlans(text: string): readonly ProtectPlan[] {

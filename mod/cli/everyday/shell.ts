@@ -11,10 +11,11 @@ import type { Cli } from "../cli.ts";
 import { isProblem } from "../client/config_change.ts";
 import { addressOf } from "../commands/ha/orders.ts";
 import { enterServer, enterUnit } from "../commands/ha/shell.ts";
+import { safeText } from "../output/print.ts";
 import { withRemedy } from "../remedy.ts";
 import type { FoundService } from "./catalog.ts";
 import { dropKind, kindIn, listMembers } from "../../explain/services/names.ts";
-import { describeState, viewService } from "./wording.ts";
+import { describeState, explainStandstill, viewService } from "./wording.ts";
 
 export interface ShellRequest {
   /** The command to run; empty for an interactive shell. */
@@ -53,6 +54,9 @@ export async function openShell(
   if (request.container !== undefined && kindIn(id) !== "container") {
     throw new ProblemError("cli.usage", `${service.name} has no containers, so omit --container`);
   }
+
+  const wait = explainStandstill(service, status);
+  if (wait !== null) cli.print.note(safeText(wait));
   await enter(cli, found, id, request);
 }
 

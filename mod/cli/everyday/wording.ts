@@ -65,6 +65,12 @@ export function describeState({ name, state, node }: ServiceSummary): string {
   return `${name} is ${state} ${LEAVING.includes(state) ? "from" : "on"} ${node}`;
 }
 
+/** Says why a command that needs the service or its disk has to wait; null if it need not. */
+export function explainStandstill(service: NamedService, status: StatusDocument): string | null {
+  const { standstill, reason } = summarizeService(service, status);
+  return standstill === undefined ? null : `waiting for ${service.name}: ${reason}`;
+}
+
 /** Returns the sentence with which a command ends. */
 export function describeResult(summary: ServiceSummary): string {
   const { name, state, address } = summary;

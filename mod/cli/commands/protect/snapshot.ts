@@ -17,6 +17,7 @@ import type { Cli } from "../../cli.ts";
 import { DRY_RUN_HELP, runOperation } from "../../client/operation.ts";
 import { readCatalog } from "../../everyday/catalog.ts";
 import { matchService } from "../../everyday/names.ts";
+import { explainStandstill } from "../../everyday/wording.ts";
 import { duration, wholeNumber } from "../../options.ts";
 import { safeText } from "../../output/print.ts";
 import { localDate } from "../../output/status.ts";
@@ -24,22 +25,27 @@ import { localDate } from "../../output/status.ts";
 const SERVICE_HELP = "its name, as in pentad list";
 /** Before it gives a snapshot its name, the daemon may have to measure a large pool. */
 const CHANGE_MS = 30 * 60_000;
+/** A change that takes longer says what it waits for. */
+const QUIET_MS = 10_000;
 
 export function snapshotCommand(cli: Cli): CommandUnknownOpts {
   const take = new Command("take")
     .description("take a snapshot now; the word take may be left out")
     .argument("<service>", SERVICE_HELP)
     .option("--name <name>", "keep it under this name until it is removed")
-    .action(async (service, { name }) => {
+    .allowExcessArguments()
+    .action(async (service, { name }, { args: [, label] }) => {
+      if (label !== undefined) {
+        const line = `pentad snapshot ${service} --name ${label}`;
+        throw new ProblemError(
+          "cli.usage",
+          `too many arguments; to name the snapshot, run ${line}`,
+        );
+      }
       if (name !== undefined && !SNAPSHOT_NAME.test(name)) {
         throw new ProblemError("cli.usage", `--name ${SNAPSHOT_NAME_RULE}`);
       }
-      const ask = { json: { name }, limitMs: CHANGE_MS };
-      const taken = await cli.client.change<ListedSnapshot>(
-        "POST",
-        await locate(cli, service),
-        ask,
-      );
+      const taken = await changeSnapshots(cli, service, { method: "POST", json: { name } });
       printChange(cli, taken, name ? "is kept until you remove it" : "has been taken");
     });
   const list = new Command("list").alias("ls")
@@ -51,9 +57,8 @@ export function snapshotCommand(cli: Cli): CommandUnknownOpts {
     .argument("<service>", SERVICE_HELP)
     .argument("<snapshot>", "its name or ID, as in pentad snapshot list")
     .action(async (service, snapshot) => {
-      const path = `${await locate(cli, service)}/${encodeWord(snapshot)}`;
-      const ask = { limitMs: CHANGE_MS };
-      printChange(cli, await cli.client.change("DELETE", path, ask), "has been deleted");
+      const change = { method: "DELETE", below: `/${encodeWord(snapshot)}` };
+      printChange(cli, await changeSnapshots(cli, service, change), "has been deleted");
     });
 
   const command = new Command("snapshot")
@@ -83,12 +88,41 @@ function setCommand(cli: Cli): CommandUnknownOpts {
     });
 }
 
-/** The daemon explains a word that names no service, such as a guest outside HA. */
+/** Sends a change, which waits for as long as the disk takes no writes, and says so meanwhile. */
+async function changeSnapshots(
+  cli: Cli,
+  word: string,
+  { method, below = "", json }: { method: string; below?: string; json?: object },
+): Promise<ListedSnapshot> {
+  const { path, standstill } = await lookUp(cli, word);
+  const say = (text: string) => cli.print.note(safeText(text));
+  if (standstill !== null) say(standstill);
+
+  const slow = `still waiting for the disk of ${word}; pentad status says whether it takes writes`;
+  const timer = setTimeout(() => say(slow), QUIET_MS);
+  try {
+    return await cli.client.change(method, path + below, { json, limitMs: CHANGE_MS });
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
 async function locate(cli: Cli, word: string): Promise<string> {
-  const { services } = await readCatalog(cli);
+  return (await lookUp(cli, word)).path;
+}
+
+/** The daemon explains a word that names no service, such as a guest outside HA. */
+async function lookUp(
+  cli: Cli,
+  word: string,
+): Promise<{ path: string; standstill: string | null }> {
+  const { services, status } = await readCatalog(cli);
   const service = services.find(({ members }) => members.includes(word)) ??
     matchService(services, word);
-  return `/v1/services/${encodeWord(service?.id ?? word)}/snapshots`;
+  return {
+    path: `/v1/services/${encodeWord(service?.id ?? word)}/snapshots`,
+    standstill: service && explainStandstill(service, status),
+  };
 }
 
 function encodeWord(word: string): string {
