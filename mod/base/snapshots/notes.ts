@@ -83,7 +83,7 @@ export function recordShortage(
   };
 }
 
-/** Leaves out the snapshots that last only while a backup or a restore reads them. */
+/** The list leaves out the snapshots that last only while a backup or a restore reads them. */
 export function summarize(pool: PoolState): SnapshotSummary {
   const { notes: _, snapshots, ...room } = pool;
   const { rewrites: { pins }, shortage, reservedBytes } = readNotes(pool);
@@ -91,6 +91,7 @@ export function summarize(pool: PoolState): SnapshotSummary {
   return {
     ...room,
     snapshots: snapshots.filter(isListed),
+    imports: snapshots.filter(({ origin }) => origin === "import"),
     pinned: pins.filter(({ isOpen, isComplete }) => !isOpen || isComplete).map(({ id }) => id),
     beforeRewrite: strongest?.isComplete ? strongest.id : null,
     shortage,

@@ -5,7 +5,7 @@
  * @module
  */
 import { isObject, parseJson } from "../codec/json.ts";
-import type { PoolState } from "./catalog.ts";
+import type { PoolState, Snapshot } from "./catalog.ts";
 import { findStem } from "../stored/stored_file.ts";
 import { TREE_FILES } from "../stored/tree_files.ts";
 
@@ -25,6 +25,8 @@ export interface Shortage {
 }
 
 export interface SnapshotSummary extends Omit<PoolState, "notes"> {
+  /** The fetched backups, which the restore of a stopped service finds only here. */
+  readonly imports?: readonly Snapshot[];
   /** The snapshots that are kept because the service replaced many of its files after them. */
   readonly pinned: readonly number[];
   /** The one of them that precedes the earliest rewrite of nearly all files. */

@@ -25,16 +25,17 @@ import {
   type UndoStep,
   waitOrFail,
 } from "../operation.ts";
-import { rootOf, storageOf } from "../protect/group/members.ts";
+import { rootOf } from "../protect/group/members.ts";
 import { listLivePlans } from "../protect/outline.ts";
-import { isServer, type Plan, PROTECT_LOCK } from "../protect/plan.ts";
+import { isServer, PROTECT_LOCK } from "../protect/plan.ts";
 import { askDataWorker, runJob } from "../protect/task.ts";
 import { handOver } from "../protect/task_list.ts";
 import { buildPathsSchema } from "../restore/operations.ts";
 import { cannotRestore, describeRestore, PATHS_UNCHECKED, planRestore } from "../restore/plan.ts";
-import { findHolder } from "../restore/tasks.ts";
+import { findHolder, mountDisk } from "../restore/tasks.ts";
 import { findSnapshotService, readSummary } from "../snapshots/stored.ts";
 import { describeForBackup } from "./definition.ts";
+import { cancelMount, endMount, findSite, type Site, type TemporaryMount } from "./mounting.ts";
 import {
   type BackupInput,
   buildBackupShape,
@@ -53,9 +54,20 @@ interface State {
   readonly work: Work;
   /** `node` is the host that does the work. */
   readonly result: Fetched;
+  /** Null if the disk is mounted already, or is not needed. */
+  readonly mount: TemporaryMount | null;
+  readonly stage: "mounting the disk" | typeof PROGRESS | "unmounting the disk";
+}
+
+/** What a request comes to, before its host is certain. */
+interface Intent {
+  readonly work: Work;
+  readonly site: Site;
+  readonly result: Omit<Fetched, "node">;
 }
 
 const PROGRESS = "fetching the files";
+const UNKNOWN_HOST = "the host that mounts the disk";
 
 const COMMON = {
   method: "POST",
@@ -71,6 +83,7 @@ const COMMON = {
     "ha.no-such-resource",
     "ha.cannot-restore",
     "ha.task-failed",
+    "ha.disarmed",
     "storage.snapshots-unavailable",
   ],
   timeoutS: 300,
@@ -130,20 +143,22 @@ function* beginCopy(
   const { name, as: copy } = input;
   checkCopyName(input, cluster);
 
-  const { origin, definition, node, backup, title } = input.repository === undefined
+  const { origin, definition, site, backup, title } = input.repository === undefined
     ? findSnapshotToCopy(input, cluster)
     : describeBackupToCopy(yield* openBackup(input, cluster), input, cluster);
   const { server, disk } = definition;
+  const node = site.node ?? UNKNOWN_HOST;
   const plan = [
     `${copy} is a copy of ${name} as in ${title}, in ${locateCopy(copy).root} on ${node}`,
     server === undefined
       ? "it is only files, and no program runs with them"
       : "it boots in the background, without a network or privileges, and has neither jobs nor backups",
-    `it lasts until you run pentad restore ${copy} --discard there, or until ${node} reboots`,
+    `it lasts until you run pentad restore ${copy} --discard there, or until that host reboots`,
+    ...site.mount === null ? [] : [`${name} stays stopped; its disk is mounted for the copy`],
   ];
   const request = { name: copy, token: `copy-${cluster.now}`, origin, server, disk };
-  const result = { name: copy, node, backup, snapshot: null, plan };
-  return begin({ work: { verb: "make-copy", request }, result }, input, cluster);
+  const result = { name: copy, backup, snapshot: null, plan };
+  return begin({ work: { verb: "make-copy", request }, result, site }, input, cluster);
 }
 
 /** `pentad shell` would enter a service instead of a copy with the same name. */
@@ -168,7 +183,8 @@ function describeBackupToCopy(
 ) {
   const title = describeBackup({ id, takenAt }, zone);
   const origin = { backup: { id, definitionId } };
-  return { origin, definition, node: status.node?.name ?? "", backup: id, title };
+  const site = { node: status.node?.name ?? "", mount: null };
+  return { origin, definition, site, backup: id, title };
 }
 
 function findSnapshotToCopy({ name, to, time_zone: zone }: BackupInput, cluster: Cluster) {
@@ -179,7 +195,7 @@ function findSnapshotToCopy({ name, to, time_zone: zone }: BackupInput, cluster:
   return {
     origin: { root: rootOf(plan), snapshot: snapshot.id },
     definition: describeForBackup(plan, cluster.files),
-    node: mustBeMounted(plan, cluster),
+    site: findSite(plan, cluster),
     backup: null,
     title: describeSnapshot(snapshot, zone),
   };
@@ -191,7 +207,7 @@ function* beginImport(
 ): Asking<FirstStep<State, Fetched>> {
   const service = findSnapshotService(input.name, cluster);
   const { name } = service.service;
-  const node = mustBeMounted(service, cluster);
+  const site = findSite(service, cluster);
   const { backup: { id, definitionId, takenAt }, definition: { server, disk } } = yield* openBackup(
     { ...input, name },
     cluster,
@@ -208,7 +224,8 @@ function* beginImport(
   const lines = describeRestore(restore, service, cluster);
   const plan = [
     ...lines.map((line) => line.replace(describeSnapshot(snapshot, restore.zone), title)),
-    `${node} first fetches the files into room of its own, while ${name} keeps running`,
+    `${site.node ?? UNKNOWN_HOST} first fetches the files into room of its own` +
+    (site.mount === null ? `, while ${name} keeps running` : ""),
     ...restore.paths.length === 0 ? [] : [PATHS_UNCHECKED],
   ];
 
@@ -219,29 +236,45 @@ function* beginImport(
   const wanted = { places, isWhole, isServer: server !== undefined, disk };
   const token = `import-${cluster.now}`;
   const work = { ...wanted, name, root: restore.root, token, backup: { id, definitionId } };
-  const result = { name, node, backup: id, snapshot: null, plan };
-  return begin({ work: { verb: "import-backup", request: work }, result }, input, cluster);
-}
-
-function mustBeMounted(plan: Plan, cluster: Cluster): string {
-  const [, files] = storageOf(plan);
-  const node = findHolder(files, cluster);
-  if (node !== null) return node;
-  throw cannotRestore(`its disk is not mounted; first run pentad ha start ${files}`);
+  const result = { name, backup: id, snapshot: null, plan };
+  return begin({ work: { verb: "import-backup", request: work }, result, site }, input, cluster);
 }
 
 function begin(
-  state: State,
+  { work, site: { node, mount }, ...given }: Intent,
   { plan_only: isPlanOnly, agreed }: BackupInput & { readonly agreed?: boolean | undefined },
-  { note }: Cluster,
+  { note, status }: Cluster,
 ): FirstStep<State, Fetched> {
-  const { result } = state;
+  const result = { ...given.result, node: node ?? status.node?.name ?? "" };
   if (isPlanOnly) return { result, did: "planned" };
   for (const line of agreed ? [] : result.plan) note(line);
-  return { state, progress: PROGRESS, preview: result };
+  return enter({ work, result, mount, stage: mount === null ? PROGRESS : "mounting the disk" });
+}
+
+function enter(state: State): FirstStep<State, Fetched> {
+  return { state, progress: state.stage, preview: state.result };
 }
 
 function* next(state: State, cluster: Cluster): Asking<Step<State, Fetched>> {
+  const { mount, stage, result } = state;
+  if (mount === null || stage === PROGRESS) return yield* fetchFiles(state, cluster);
+
+  const isEnding = stage === "unmounting the disk";
+  const step = isEnding ? endMount(mount, cluster) : mountDisk(mount, cluster);
+  // A step that waits may write nothing.
+  if ("wait" in step) return cluster.files.changed().length > 0 ? enter(state) : step;
+  if (isEnding) return { result, did: "done" };
+
+  const node = findHolder(mount.storage[1], cluster) ?? result.node;
+  return enter({ ...state, result: { ...result, node }, stage: PROGRESS });
+}
+
+function finish(state: State): Step<State, Fetched> {
+  if (state.mount === null) return { result: state.result, did: "done" };
+  return enter({ ...state, stage: "unmounting the disk" });
+}
+
+function* fetchFiles(state: State, cluster: Cluster): Asking<Step<State, Fetched>> {
   const { work, result } = state;
   const away = handOver(result.node, cluster);
   if (away !== null) {
@@ -254,21 +287,22 @@ function* next(state: State, cluster: Cluster): Asking<Step<State, Fetched>> {
   if ("wait" in step) return step;
 
   cluster.files.remove(PENDING_ACCESS_FILE);
-  if (work.verb === "make-copy") return { result, did: "done" };
+  if (work.verb === "make-copy") return finish(state);
   const { name, root, token } = work.request;
   yield* ask("callMember", result.node, { kind: "snapshots", name, call: { kind: "refresh" } });
   const snapshot = yield* askDataWorker("find-return", { root, token });
-  if (snapshot !== null) return { result: { ...result, snapshot }, did: "done" };
+  if (snapshot !== null) return finish({ ...state, result: { ...result, snapshot } });
   throw new ProblemError("ha.task-failed", "the new snapshot has been removed for lack of room");
 }
 
 /** Whatever the job has made ends with it, or with its host. */
-function* undo({ result }: State, cluster: Cluster): Asking<UndoStep<State, Fetched>> {
+function* undo({ result, mount }: State, cluster: Cluster): Asking<UndoStep<State, Fetched>> {
   if (result.node === cluster.status.node?.name) {
     const job = { name: "ending the restore", script: ":", args: [] };
     const step = yield* runJob({ service: result }, job, cluster);
     if ("wait" in step) return step;
   }
   cluster.files.remove(PENDING_ACCESS_FILE);
+  if (mount !== null) cancelMount(mount, cluster);
   return UNDONE;
 }

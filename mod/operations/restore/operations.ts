@@ -177,7 +177,8 @@ function* listSnapshots(
     // Each retry of a service that fails takes the disk to the other host.
     if (!isTaskFailure(error) || !hasFailed(plan, cluster)) throw error;
   }
-  return readSummary(cluster.files, plan.service.name)?.snapshots ?? [];
+  const { snapshots = [], imports = [] } = readSummary(cluster.files, plan.service.name) ?? {};
+  return [...snapshots, ...imports];
 }
 
 function* makePlan(request: RestoreRequest, cluster: Cluster): Asking<FirstStep<State, Restored>> {

@@ -1,5 +1,6 @@
 /** The tasks of a restore. DESIGN.md says why each may be interrupted. Pure. @module */
 import type { Problem } from "../../base/problem/problem.ts";
+import { DEGRADED } from "../../base/problem/running_faults.ts";
 import type { WorkerCall } from "../../base/shell/data_verbs.ts";
 import { REPLACED_PREFIX, STAGING_FOLDER } from "../../base/snapshots/restore_verbs.ts";
 import { ask, type Asking } from "../calls.ts";
@@ -94,7 +95,7 @@ export function listTasks(plan: RestorePlan, outcome: Outcome): readonly Restore
     ...replacement,
     ...plan.snapshot.origin === "import" ? [deleteImport(plan)] : [],
     publishList(plan),
-    { name: "waiting for the service", run: (cluster) => awaitResumption(plan, cluster) },
+    { name: "waiting for the service", run: (cluster) => awaitService(plan, cluster) },
   ];
 }
 
@@ -124,21 +125,42 @@ function limitShutdown({ hurried }: RestorePlan, isLimited: boolean, cluster: Cl
   setResource(cluster, hurried.id, { stop_timeout: limit });
 }
 
-function setStates(states: RestorePlan["states"], cluster: Cluster): boolean {
+/** Sets the wanted states of those resources that exist. Returns true if any was different. */
+export function setStates(states: RestorePlan["states"], cluster: Cluster): boolean {
   const changed = Object.entries(states)
     .filter(([id, state]) => resourceIn(cluster, id) !== null && readState(cluster, id) !== state);
   for (const [id, state] of changed) setResource(cluster, id, { state });
   return changed.length > 0;
 }
 
-function awaitResumption({ states }: RestorePlan, cluster: Cluster): TaskStep {
+/** Puts the resources back into the states that they had, and waits until they are there. */
+export function awaitResumption(
+  { states }: Pick<RestorePlan, "states">,
+  cluster: Cluster,
+): TaskStep {
   if (setStates(states, cluster)) return { wait: "resuming" };
   const inState = (state: string) => Object.keys(states).filter((id) => states[id] === state);
   const stopped = stopAll(cluster, inState("stopped"));
   return "wait" in stopped ? stopped : untilStarted(cluster, inState("started"));
 }
 
-function mountDisk({ storage, states }: RestorePlan, cluster: Cluster): TaskStep {
+/** A server counts as started although its units have failed, and a fault may predate the restore. */
+function awaitService(plan: RestorePlan, cluster: Cluster): TaskStep {
+  const step = awaitResumption(plan, cluster);
+  if ("wait" in step) return step;
+
+  for (const { id, detail } of cluster.status.resources) {
+    if (!plan.paused.includes(id) || !detail.includes(DEGRADED)) continue;
+    cluster.note(`warning: ${plan.name} has started, but ${detail}`);
+  }
+  return DONE;
+}
+
+/** Starts the disk if the plan may, and waits until it is mounted. */
+export function mountDisk(
+  { storage, states }: Pick<RestorePlan, "storage" | "states">,
+  cluster: Cluster,
+): TaskStep {
   const own = storage.filter((id) => id in states).map((id) => [id, "started"]);
   if (setStates(Object.fromEntries(own), cluster)) return { wait: "mounting" };
   mustBeWanted(storage, cluster);

@@ -21,6 +21,15 @@ const BESIDE_SERVICE = {
   needsBothNodes: true,
 } as const;
 
+const WHILE_STOPPED = {
+  ...BESIDE_SERVICE,
+  variant: "of a stopped service",
+  prepare(node: FakeNode) {
+    BESIDE_SERVICE.prepare(node);
+    RestoreWorld.of(node).want("stopped");
+  },
+} as const;
+
 export const RECOVERY_ROWS: readonly Row[] = [
   {
     kind: "recover",
@@ -39,4 +48,10 @@ export const RECOVERY_ROWS: readonly Row[] = [
     request: ["POST", `${PATH}/restore-copy`, { ...LOGIN, as: "old" }],
   },
   { ...BESIDE_SERVICE, kind: "restore import", request: ["POST", `${PATH}/restore-import`, LOGIN] },
+  {
+    ...WHILE_STOPPED,
+    kind: "restore copy",
+    request: ["POST", `${PATH}/restore-copy`, { to: "2", as: "old" }],
+  },
+  { ...WHILE_STOPPED, kind: "restore import", request: ["POST", `${PATH}/restore-import`, LOGIN] },
 ];

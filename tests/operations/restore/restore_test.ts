@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { formatWorkerProblem } from "../../../mod/base/shell/worker_problem.ts";
 import { diskPath } from "../../../mod/base/cluster/replicated_disk.ts";
+import { DEGRADED } from "../../../mod/base/problem/running_faults.ts";
 import { RESULT_PREFIX } from "../../../mod/base/shell/data_verbs.ts";
 import { REPLACED_PREFIX } from "../../../mod/base/snapshots/restore_verbs.ts";
 import { PROTECTED_FILE } from "../../../mod/base/tree_paths.ts";
@@ -160,10 +161,13 @@ Deno.test("a plan that travels to the disk's host holds no lock", async () => {
 });
 
 Deno.test("an import serves only the restore that follows it, which then deletes it", async () => {
-  for (const input of [WHOLE, FILE]) {
+  for (
+    const [input, state] of [[WHOLE, "started"], [FILE, "started"], [FILE, "stopped"]] as const
+  ) {
     using stage = new Stage();
     const { world } = stage;
     const to = world.addImport();
+    world.want(state);
     for (const wrong of [{ to }, { to: "2", imported: true }]) {
       assert.equal((await stage.restore({ ...input, ...wrong })).code, "storage.no-such-snapshot");
     }
@@ -175,6 +179,29 @@ Deno.test("an import serves only the restore that follows it, which then deletes
       "request",
       "restore",
     ]);
+  }
+});
+
+Deno.test("a copy mounts the disk of a stopped service, and leaves it as it is wanted", async () => {
+  for (const isStartedMeanwhile of [false, true]) {
+    using stage = new Stage();
+    const { pair, world } = stage;
+    const running = pair.node.text(RESOURCES_FILE);
+    world.holder = "nodeB";
+    world.want("stopped");
+    const stopped = pair.node.text(RESOURCES_FILE);
+    world.onMoment = () => {
+      if (isStartedMeanwhile) world.want("started");
+      else promised(!world.isServing, "a stopped service has started");
+    };
+
+    const path = "/v1/services/nginx/restore-copy";
+    const { id } = await (await pair.nodeA.request("POST", path, { to: "2", as: "old" })).json();
+    await pair.until(() => openOperations(pair.node).length === 0);
+    const { status, result } = readOperation(pair.node, id) ?? {};
+    assert.deepEqual([status, Object(result).node], ["done", "nodeB"]);
+    assert.deepEqual(world.calls.map(({ verb }) => verb), ["make-copy"]);
+    assert.equal(pair.node.text(RESOURCES_FILE), isStartedMeanwhile ? running : stopped);
   }
 });
 
@@ -316,7 +343,7 @@ Deno.test("a path inside another one is restored with that", async () => {
   ]);
 });
 
-Deno.test("a server's shutdown is limited for the restore, and only for that", async () => {
+Deno.test("a server's shutdown is limited only for the restore, which reports its faults", async () => {
   using world = new ServerWorld();
   const { node } = world.pair;
   await world.request("/v1/protect", { service: "server:office", source: "root@office" });
@@ -332,6 +359,17 @@ Deno.test("a server's shutdown is limited for the restore, and only for that", a
     return Promise.resolve({ code: 0, err: `${REPLACED_PREFIX}2` });
   };
 
-  const { status, why } = await world.request("/v1/services/office/restore", { to: "1" });
+  const detail = `${DEGRADED}: nginx.service has failed`;
+  const manageServer = world.manage.bind(world);
+  world.manage = () => {
+    manageServer();
+    const resources = node.document.resources.map((each) =>
+      each.id === "server:office" ? { ...each, detail } : each
+    );
+    node.document = { ...node.document, resources };
+  };
+
+  const { status, why, notes } = await world.request("/v1/services/office/restore", { to: "1" });
+  assert.ok(notes.includes(`warning: office has started, but ${detail}`), notes);
   assert.deepEqual([status, node.text(RESOURCES_FILE)], ["done", before], why);
 });

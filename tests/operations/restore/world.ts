@@ -5,6 +5,7 @@
  */
 import { RESULT_PREFIX, type WorkerCall } from "../../../mod/base/shell/data_verbs.ts";
 import type { Snapshot } from "../../../mod/base/snapshots/catalog.ts";
+import { summarize } from "../../../mod/base/snapshots/notes.ts";
 import { REPLACED_PREFIX } from "../../../mod/base/snapshots/restore_verbs.ts";
 import { locateSummary } from "../../../mod/base/snapshots/summary.ts";
 import { parseSections, propertiesOf, RESOURCES_FILE } from "../../../mod/ha/mod.ts";
@@ -101,8 +102,8 @@ export class RestoreWorld {
 
   /** Writes the list of snapshots into the tree, as the daemon does when it is asked. */
   #publish(): void {
-    const sizes = { volumeBytes: 1, poolBytes: 3, usedBytes: 1, missingBytes: 0 };
-    const summary = { ...sizes, snapshots: this.snapshots, pinned: [], shortage: null };
+    const sizes = { volumeBytes: 1, poolBytes: 3, usedBytes: 1, metadataShare: 0 };
+    const summary = summarize({ ...sizes, snapshots: this.snapshots, notes: "" });
     this.node.put(locateSummary("nginx"), JSON.stringify(summary));
   }
 
@@ -111,6 +112,7 @@ export class RestoreWorld {
     const id = this.#nextId++;
     this.snapshots.push({ id, takenAt: Date.now(), origin: "import", name: null });
     this.#volumes.set(id, { state: "good", writes: [] });
+    this.#publish();
     return `${id}`;
   }
 
