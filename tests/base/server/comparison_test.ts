@@ -136,8 +136,11 @@ Deno.test("each mount option is compared or named in the plan, and a snap is exp
 });
 
 Deno.test("status finds a server's differences, also in a plan of 0.4.0", () => {
-  const find = (given: string, service: object, waive: string[] = []) =>
-    findDifferences({ request: { service: given, waive }, service } as unknown as Plan);
+  const find = (given: string, service: object, waive: string[] = []) => {
+    const recipe = given === "nginx" ? "unit" : "server";
+    const plan = { recipe, request: { service: given, waive }, service };
+    return findDifferences(plan as unknown as Plan);
+  };
   assert.deepEqual(find("server:a", { notes: [], details: { differences: ["x"] } })?.lost, ["x"]);
   assert.deepEqual(find("server:a", { notes: ["y"], details: {} })?.lost, ["y"]);
   assert.deepEqual(find("server:a", { details: {} }, ["trial"])?.waived, ["trial"]);
