@@ -118,6 +118,8 @@ for (const kind of ["local", "sftp", "rest"] as const) {
     };
     await site.run("head -c 2M /dev/urandom > files/a");
     const { id } = await site.save();
+    // A failed upload may leave further large files, which belong to no backup.
+    const pack = (await site.run("find nas -size +1M")).trim();
 
     await expect("backup.wrong-password", site.save({}, { ...access, password: "another" }));
     const elsewhere = access.location.replace("/repo", "/none");
@@ -133,7 +135,7 @@ for (const kind of ["local", "sftp", "rest"] as const) {
     }
 
     const restore = () => runRestic(access, ["restore", id, `--target=${site.folder}/out`]);
-    await site.run(`printf damage | dd of=$(find nas -size +1M) bs=1 seek=5000 conv=notrunc`);
+    await site.run(`printf damage | dd of=${pack} bs=1 seek=5000 conv=notrunc`);
     await expect("backup.damaged", restore());
 
     if (access.ssh !== undefined) {
