@@ -10,7 +10,7 @@ import { readDocument } from "./show.ts";
 
 const BACKUP_ID = /^[\da-f]{8,64}$/;
 
-/** Wraps a command's action, so that its remedies name the service that is its first argument. */
+/** Wraps a command's action, and puts the service from its first argument into each remedy. */
 export function withNamedRemedies<Args extends [string | undefined, ...unknown[]]>(
   action: (...args: Args) => Promise<void>,
   find = findRemedy,

@@ -8,8 +8,13 @@ const WAIT = /^waiting for files: it is paused$/m;
 
 function showPaused({ node, directory }: World): void {
   const resource = {
-    ...{ id: "ocf:files", state: "started", wanted: "started", node: "nodeA", detail: "" },
-    ...{ reason: "it is paused", endpoint: `${directory}/none` },
+    id: "ocf:files",
+    state: "started",
+    wanted: "started",
+    node: "nodeA",
+    detail: "",
+    reason: "it is paused",
+    endpoint: `${directory}/none`,
     standstill: "paused",
   } as const;
   node.document = { ...node.document, resources: [resource] };
