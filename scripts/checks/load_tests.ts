@@ -9,4 +9,6 @@ import { testSeed } from "../../tests/support/seed.ts";
 
 // Without this, each property test would take its seed from the time of day.
 fc.configureGlobal({ seed: testSeed() });
-for (const file of Deno.args) await import(import.meta.resolve(`../../${file}`));
+
+// The names leave `Deno.args`, because a test may take the words there for a choice of its cases.
+for (const file of Deno.args.splice(0)) await import(import.meta.resolve(`../../${file}`));

@@ -9,6 +9,7 @@ import {
   type Availability,
   type FeatureName,
   FEATURES,
+  PAIR_STATES,
   type PairState,
 } from "../../../mod/explain/states/feature_table.ts";
 import { pause } from "../../support/local_cluster.ts";
@@ -126,5 +127,9 @@ export function readAnnouncement(status: string, title: string): Availability {
 
 /** Returns the states that the command line names after `--`; all of them if it names none. */
 export function selectStates(states: readonly PairState[]): readonly PairState[] {
+  // With a misspelled name, a walk would visit nothing, and pass.
+  const unknown = Deno.args.find((word) => !Object.hasOwn(PAIR_STATES, word));
+  if (unknown !== undefined) throw new Error(`there is no state "${unknown}"`);
+
   return states.filter((state) => Deno.args.length === 0 || Deno.args.includes(state));
 }

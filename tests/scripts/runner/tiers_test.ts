@@ -104,3 +104,7 @@ Deno.test("the import map of simulations, which hides deno.json's, names the sam
   const pinned: Readonly<Record<string, string>> = manifest.imports;
   for (const [name, to] of packages) assert.equal(to, pinned[name]);
 });
+
+Deno.test("a test that shares its step does not get the step's files as its arguments", () => {
+  assert.deepEqual(Deno.args, []);
+});
