@@ -62,13 +62,14 @@ const CONFIG = z.object({
 export type BackupConfig = z.infer<typeof CONFIG>;
 
 const KEYS = z.object({
-  privateKey: z.string(),
-  publicKey: z.string(),
+  /** Both are missing until a repository needs them, because a host may lack OpenSSH. */
+  privateKey: z.optional(z.string()),
+  publicKey: z.optional(z.string()),
   /**
    * The password of the next new repository. It outlasts a failed `backup set`, which may have
    * created a repository with it.
    */
-  password: z.nullable(z.string()),
+  password: z.nullish(z.string()),
 });
 /** The cluster's login to SFTP servers, and a password in reserve. */
 export type BackupKeys = z.infer<typeof KEYS>;

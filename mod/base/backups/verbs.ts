@@ -1,7 +1,6 @@
 /** The data worker's verbs for backups. Pure. @module */
 import type { Problem } from "../problem/problem.ts";
 import type { ServiceDefinition } from "../recovery/definition.ts";
-import type { BackupKeys } from "./config.ts";
 import type { Series } from "./layout.ts";
 import type { ListedBackup } from "./record.ts";
 import type { RepositoryAccess } from "./repository.ts";
@@ -37,8 +36,15 @@ interface TaskRequest {
   readonly series: Series;
 }
 
+/** An SSH key pair, in OpenSSH's formats. */
+export interface SftpKey {
+  readonly privateKey: string;
+  readonly publicKey: string;
+}
+
 export interface BackupVerbs {
-  "make-backup-keys"(request: Record<never, never>): BackupKeys & { readonly password: string };
+  "make-backup-password"(request: Record<never, never>): { readonly password: string };
+  "make-sftp-key"(request: Record<never, never>): SftpKey;
   /** Shows that this host can read and write the repository. */
   "open-repository"(
     request: { access: RepositoryAccess; mayCreate: boolean },

@@ -1,8 +1,8 @@
 /** Turns what a user says about a repository into the access to it, and tries that. Pure. @module */
 import * as z from "zod";
-import { type BackupKeys, KEYS_FILE, parseBackupKeys } from "../../base/backups/config.ts";
+import { KEYS_FILE, parseBackupKeys } from "../../base/backups/config.ts";
 import { parseSftpTarget, type RepositoryAccess } from "../../base/backups/repository.ts";
-import type { OpenedRepository, Outcome } from "../../base/backups/verbs.ts";
+import type { OpenedRepository, Outcome, SftpKey } from "../../base/backups/verbs.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { Asking } from "../calls.ts";
 import type { Draft } from "../draft.ts";
@@ -70,27 +70,36 @@ export function checkRepository(
   return { location, variables: { ...variables, ...login } };
 }
 
-/** Returns the cluster's keys with a password in reserve, and makes what is missing. */
-export function* provideBackupKeys(files: Draft): Asking<BackupKeys & { password: string }> {
+/** Returns the password that is in reserve for a new repository, and makes one if there is none. */
+export function* providePassword(files: Draft): Asking<string> {
   const stored = parseBackupKeys(files.text(KEYS_FILE));
-  if (stored?.password) return { ...stored, password: stored.password };
+  if (stored?.password) return stored.password;
 
-  const fresh = yield* askDataWorker("make-backup-keys", {});
-  const keys = { ...stored ?? fresh, password: fresh.password };
-  files.write(KEYS_FILE, JSON.stringify(keys));
-  return keys;
+  const { password } = yield* askDataWorker("make-backup-password", {});
+  files.write(KEYS_FILE, JSON.stringify({ ...stored, password }));
+  return password;
+}
+
+/** Returns the cluster's key for SFTP servers, and makes one if there is none. */
+export function* provideSftpKey(files: Draft): Asking<SftpKey> {
+  const stored = parseBackupKeys(files.text(KEYS_FILE));
+  const { privateKey, publicKey } = stored ?? {};
+  if (privateKey && publicKey) return { privateKey, publicKey };
+
+  const key = yield* askDataWorker("make-sftp-key", {});
+  files.write(KEYS_FILE, JSON.stringify({ ...stored, ...key }));
+  return key;
 }
 
 /** Adds the cluster's SSH key if the repository needs it. Without host keys, ssh learns them. */
-export function addSshKey(
+export function* addSshKey(
   access: RepositoryAccess,
-  { privateKey }: BackupKeys,
+  files: Draft,
   hostKeys = "",
-): RepositoryAccess {
-  return {
-    ...access,
-    ssh: parseSftpTarget(access.location) ? { privateKey, hostKeys } : undefined,
-  };
+): Asking<RepositoryAccess> {
+  if (parseSftpTarget(access.location) === null) return access;
+  const { privateKey } = yield* provideSftpKey(files);
+  return { ...access, ssh: { privateKey, hostKeys } };
 }
 
 /** Tries the repository from the host of this node. */

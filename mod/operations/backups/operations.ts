@@ -4,7 +4,7 @@ import { locateBackupConfig } from "../../base/backups/config.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import { operation } from "../operation.ts";
 import { findSnapshotService } from "../snapshots/stored.ts";
-import { provideBackupKeys } from "./access.ts";
+import { provideSftpKey } from "./access.ts";
 import { BACKUP_RUN, BACKUP_TRIAL } from "./run.ts";
 import { BACKUP_SET, SET_LOCK } from "./set.ts";
 import { mustHaveBackups, removeBackupConfig } from "./stored.ts";
@@ -68,7 +68,7 @@ const KEY = operation({
   subject: () => "",
   locks: () => [],
   *begin(_, { files }) {
-    const { publicKey } = yield* provideBackupKeys(files);
+    const { publicKey } = yield* provideSftpKey(files);
     return { result: { public_key: publicKey } };
   },
 });

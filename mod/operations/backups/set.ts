@@ -43,7 +43,7 @@ import {
   describeRepositoryInput,
   mustSucceedOn,
   openRepository,
-  provideBackupKeys,
+  providePassword,
 } from "./access.ts";
 import { findConfigWithRepository, findHostKeys } from "./sharing.ts";
 import { mustHaveBackups, readBackupConfig, writeBackupConfig } from "./stored.ts";
@@ -222,13 +222,12 @@ function* draftConfig(name: string, input: Input, { files, now }: Cluster): Aski
   const { location, variables } = checkRepository(given, input.variables);
   const sharing = findConfigWithRepository(files, { name, location });
 
-  const keys = yield* provideBackupKeys(files);
   const known = sharing ?? own;
-  const password = input.password ?? known?.repository.password ?? keys.password;
+  const password = input.password ?? known?.repository.password ?? (yield* providePassword(files));
   const access = { location, password, variables: variables ?? sharing?.repository.variables };
   const isUnseen = known === null || (known === own && own.isPasswordUnseen === true);
   return {
-    repository: addSshKey(access, keys, input.host_keys ?? findHostKeys(files, location)),
+    repository: yield* addSshKey(access, files, input.host_keys ?? findHostKeys(files, location)),
     since: now,
     changedAt: now,
     isPasswordUnseen: input.password === undefined && isUnseen,

@@ -12,23 +12,14 @@ import {
   parseBackupConfig,
 } from "../../base/backups/config.ts";
 import { describeDamage } from "../../base/backups/record.ts";
-import {
-  isSameLocation,
-  parseSftpTarget,
-  type RepositoryAccess,
-} from "../../base/backups/repository.ts";
+import { isSameLocation, type RepositoryAccess } from "../../base/backups/repository.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
 import type { FoundBackup } from "../../base/recovery/verbs.ts";
 import { isTimeZone } from "../../base/snapshots/choice.ts";
 import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { firstOf } from "../../base/text/first_of.ts";
 import { maskSecrets } from "../../base/text/secrets.ts";
-import {
-  addSshKey,
-  checkRepository,
-  describeRepositoryInput,
-  provideBackupKeys,
-} from "../backups/access.ts";
+import { addSshKey, checkRepository, describeRepositoryInput } from "../backups/access.ts";
 import { findConfigWithRepository, findHostKeys, readBackupConfigs } from "../backups/sharing.ts";
 import { readBackupConfig, readBackupRecord } from "../backups/stored.ts";
 import type { Asking } from "../calls.ts";
@@ -103,12 +94,7 @@ function* chooseAccess(input: BackupInput, files: Draft): Asking<RepositoryAcces
   }
   const access = { location, password, variables: variables ?? known?.variables };
   if (known?.ssh !== undefined) return { ...access, ssh: known.ssh };
-  if (parseSftpTarget(location) === null) return access;
-  return addSshKey(
-    access,
-    yield* provideBackupKeys(files),
-    input.host_keys ?? findHostKeys(files, location),
-  );
+  return yield* addSshKey(access, files, input.host_keys ?? findHostKeys(files, location));
 }
 
 function noteDamage(name: string, location: string, { files, note }: Cluster): void {

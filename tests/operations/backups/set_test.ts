@@ -39,6 +39,17 @@ Deno.test("a new repository gets a password that is shown once, and the server's
   assert.equal(JSON.parse(pair.node.text(KEYS_FILE)).password, null);
 });
 
+Deno.test("only a repository on an SFTP server needs an SSH key", async () => {
+  using pair = new Pair();
+  withRepositories(pair.node);
+  pair.node.tree.delete(KEYS_FILE);
+
+  assert.equal(await set(pair, { repository: "/mnt/nas" }), "done");
+  assert.deepEqual(JSON.parse(pair.node.text(KEYS_FILE)), { password: null });
+  assert.equal(await set(pair, { repository: SFTP }), "done");
+  assert.equal(readConfig(pair)?.repository.ssh?.privateKey, "made-key");
+});
+
 Deno.test("another repository on the same server gets the stored host key", async () => {
   using pair = new Pair();
   withRepositories(pair.node);

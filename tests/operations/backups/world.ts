@@ -37,7 +37,7 @@ export function withRepositories(node: FakeNode): Repositories {
   node.lookAtHost = (command) => {
     const host = command.env?.HOSTNAME ?? String(node.stamp().node);
     const answer = "verb" in command ? answerVerb(world, host, command) : null;
-    const result = answer ?? { ...KEYS, password: `made-${++made}` };
+    const result = answer ?? { password: `made-${++made}` };
     return Promise.resolve({ code: 0, out: RESULT_PREFIX + JSON.stringify(result), err: "" });
   };
   return world;
@@ -53,6 +53,7 @@ export function withBackups(node: FakeNode, { isPasswordUnseen = true } = {}): v
 }
 
 function answerVerb(world: Repositories, host: string, { verb, request }: WorkerCall) {
+  if (verb === "make-sftp-key") return { privateKey: "made-key", publicKey: "ssh-ed25519 CCCC" };
   if (verb === "open-repository") return open(world, host, request);
   if (verb === "take-probe") {
     return { isFound: world.probes.delete(locate(host, request.directory)) };

@@ -8,6 +8,7 @@ import type {
   BackupVerbs,
   OpenedRepository,
   Outcome,
+  SftpKey,
   TaskResult,
 } from "../../../base/backups/verbs.ts";
 import { toHex } from "../../../base/codec/bytes.ts";
@@ -35,7 +36,8 @@ const WHY_CHARACTERS_MAX = 600;
 const REPOSITORY_CONFIG = z.object({ id: z.string().check(z.regex(/^[\da-f]{64}$/)) });
 
 export const BACKUP_HANDLERS: Pick<VerbHandlers, keyof BackupVerbs> = {
-  "make-backup-keys": makeKeys,
+  "make-backup-password": () => Promise.resolve({ password: makePassword() }),
+  "make-sftp-key": makeSftpKey,
   "open-repository": (request) => settle(openRepository(request)),
   "leave-probe": (request) => settle(leaveProbe(request)),
   "take-probe": (request) => settle(takeProbe(request)),
@@ -44,7 +46,12 @@ export const BACKUP_HANDLERS: Pick<VerbHandlers, keyof BackupVerbs> = {
   "try-backup": (request) => settle(tryNewest(request)),
 };
 
-async function makeKeys() {
+/** Groups of digits can be copied from paper. */
+function makePassword(): string {
+  return toHex(randomBytes(PASSWORD_BYTES)).replace(/.{5}(?=.)/g, "$&-");
+}
+
+async function makeSftpKey(): Promise<SftpKey> {
   const folder = await Deno.makeTempDir({ dir: "/run", prefix: "pentad-sftp-" });
   try {
     await run(
@@ -62,8 +69,6 @@ async function makeKeys() {
     return {
       privateKey: await Deno.readTextFile(`${folder}/key`),
       publicKey: (await Deno.readTextFile(`${folder}/key.pub`)).trim(),
-      // Groups of digits can be copied from paper.
-      password: toHex(randomBytes(PASSWORD_BYTES)).replace(/.{5}(?=.)/g, "$&-"),
     };
   } finally {
     await Deno.remove(folder, { recursive: true });
