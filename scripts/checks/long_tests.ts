@@ -27,7 +27,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab/pool", "troubles", "full", "cuts", "pause"),
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("lab/protect", "storage"),
-  ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs", "drawn"),
+  ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs"),
   ...nameTests("twin", "remedies"),
   ...nameTests("twin", "everyday/commands", "everyday/restore"),
   ...nameTests("twin/servers", "life", "node", "rollback"),

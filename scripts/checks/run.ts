@@ -1,5 +1,5 @@
 /** Runs the steps of `deno task test`: all of them, however long that takes. @module */
-import { laneOf } from "./lanes.ts";
+import { laneOf, TWINS_AT_ONCE } from "./lanes.ts";
 import { reportOf, type ReportOptions } from "./report.ts";
 import { lookAgain } from "./retry_flaky.ts";
 import { PROCESSORS, runStep, type Step, type StepResult } from "./steps.ts";
@@ -38,7 +38,8 @@ async function runAll(
   logs: string,
 ): Promise<StepResult[]> {
   const results: StepResult[] = [];
-  const { computing = [], waiting = [], heavy = [], clocked = [] } = Object.groupBy(steps, laneOf);
+  const queues = Object.groupBy(steps, laneOf);
+  const { computing = [], waiting = [], heavy = [], twin = [], clocked = [] } = queues;
   async function drain(next: () => Step | undefined): Promise<void> {
     for (let step = next(); step !== undefined; step = next()) {
       const result = await runStep(step, logs);
@@ -50,7 +51,12 @@ async function runAll(
   const background = Array.from({ length: PROCESSORS - 1 }, compute);
   if (build !== null) results.push(await runStep(build, logs));
   background.push(drain(() => waiting.shift()));
+
+  const runTwins = () => drain(() => twin.shift());
+  const besideHeavy = runTwins();
   await drain(() => heavy.shift());
+  await Promise.all([besideHeavy, ...Array.from({ length: TWINS_AT_ONCE - 1 }, runTwins)]);
+
   // The first lane begins at one end of the list and the others at the other end, so that steps of
   // one kind, such as labs, do not run beside each other. Then they help with the steps that wait.
   await Promise.all(Array.from(

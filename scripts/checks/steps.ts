@@ -28,8 +28,10 @@ export interface Step {
   readonly computes?: boolean;
   /** The step mostly waits and tolerates a busy machine, so it runs in a lane of its own. */
   readonly waits?: boolean;
-  /** The step needs most of two cores, so only one step that waits runs beside it. */
+  /** The step needs most of two cores, so only one step that waits, and one twin, run beside it. */
   readonly heavy?: boolean;
+  /** The step runs the twin's hosts for long, which take about half a core. */
+  readonly twin?: boolean;
 }
 
 /** Default time limit for a step, in minutes. No step takes half of it, even on a slow machine. */

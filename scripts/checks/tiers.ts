@@ -126,7 +126,7 @@ export function slowTier(options: TierOptions, { isSeries = false } = {}): Step[
     ...[TYPES_STEP, ...UNIT_STEPS.slow, ...mutantSteps("computing"), ...simulations]
       .map(computing),
     ...[
-      ...heavy.map((file) => inLab({ ...testStep(file, file), heavy: true })),
+      ...heavy.map(heavyStep),
       ...labSteps(heavy),
       // Neither lane gets here much before the labs have ended.
       ...byDirectory(findTests(MACHINE_FOLDERS.drivers), FILES_MAX.other),
@@ -172,6 +172,16 @@ function allMutants(kind: MutantKind): Step[] {
 function mutantStep(kind: MutantKind, selection: string): Step {
   const words = `${selection} --kind ${kind} --jobs 1`.split(" ");
   return { name: `mutants: ${kind}`, arguments: script("mutants.ts", ...words), show: true };
+}
+
+/**
+ * Most of the twin's tests can share the machine, which saves the series hours. Those of CI stay
+ * alone, because its machine may be slower, and so do those with an emulated PC.
+ */
+function heavyStep(file: string): Step {
+  const isTwin = file.startsWith("tests/twin/") && !file.includes("/emulated/");
+  const lane = isTwin && SERIES_ONLY.includes(file) ? { twin: true } : { heavy: true };
+  return inLab({ ...testStep(file, file), ...lane });
 }
 
 function labSteps(heavy: readonly string[]): Step[] {

@@ -12,6 +12,7 @@ const DURATIONS_FILE = new URL("./durations.tsv", import.meta.url);
 /** The estimate for a step that the file lacks. */
 const DEFAULT_SECONDS: Readonly<Record<Lane, number>> = {
   heavy: 300,
+  twin: 450,
   clocked: 60,
   waiting: 120,
   computing: 60,

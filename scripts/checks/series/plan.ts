@@ -7,7 +7,7 @@
  * @module
  */
 import { crc32 } from "node:zlib";
-import { CLOCKED_AT_ONCE, type Lane, LANES } from "../lanes.ts";
+import { CLOCKED_AT_ONCE, type Lane, LANES, TWINS_AT_ONCE } from "../lanes.ts";
 import type { Step } from "../steps.ts";
 import { type Duration, type Durations, findDuration } from "./durations.ts";
 
@@ -46,9 +46,11 @@ function balanceLane(durations: Durations, lane: Lane, count: number): [string, 
 /** Predicts the seconds that one run of these steps takes, in the order of `run.ts`. */
 export function predictSeconds(steps: readonly Step[], durations: Durations): number {
   const all = steps.map((step) => findDuration(durations, step));
-  const { heavy, clocked, waiting, computing } = Object.groupBy(all, ({ lane }) => lane);
+  const { heavy, twin, clocked, waiting, computing } = Object.groupBy(all, ({ lane }) => lane);
 
-  const lanesEnd = sumSeconds(heavy) +
+  const twinsLeft = Math.max(0, sumSeconds(twin) - sumSeconds(heavy));
+  const twinsEnd = Math.max(sumSeconds(heavy) + twinsLeft / TWINS_AT_ONCE, findLongest(twin));
+  const lanesEnd = twinsEnd +
     Math.max(sumSeconds(clocked) / CLOCKED_AT_ONCE, findLongest(clocked));
   const waitingLeft = Math.max(0, sumSeconds(waiting) - lanesEnd);
   const clocksEnd = Math.max(lanesEnd + waitingLeft / (CLOCKED_AT_ONCE + 1), findLongest(waiting));

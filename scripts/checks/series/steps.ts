@@ -22,10 +22,6 @@ const LONGEST: readonly Step[] = [
   labScriptStep("booted/scenes"),
   labScriptStep("booted/scenes", "--round", "2", "--times", "2", "--only", VARYING_SCENES.join()),
   scriptStep("tests/daemon/databases/protect_faults_main.ts"),
-  {
-    ...testStep("nginx and NFS on one pair", "tests/lab/protect/services_test.ts"),
-    env: { PENTAD_LAB_SERVICES: "nginx nfs-server" },
-  },
   ...["directories", "large"].map((shape) => ({
     ...testStep(`the compose project "${shape}"`, "tests/lab/protect/compose_test.ts"),
     env: { PENTAD_LAB_PROJECTS: `${shape}=podman` },
@@ -37,9 +33,10 @@ export function listSeries(options: TierOptions): Step[] {
   const plans = Array.from({ length: TWIN_PLANS }, (_, at) => ({
     name: `the twin's drawn plan, ${at + 1} of ${TWIN_PLANS}`,
     arguments: ["task", "twin", "--seed", String(options.seed + 1 + at)],
+    twin: true,
   }));
-  const longest = [...plans, ...LONGEST]
-    .map((step) => withRealClocks({ minutesMax: 180, ...step, heavy: true, show: true }, options));
+  const longest = [...plans, ...LONGEST.map((step) => ({ ...step, heavy: true }))]
+    .map((step) => withRealClocks({ minutesMax: 180, ...step, show: true }, options));
   const pairs = listPairSeries(options.seed)
     .map((step) => ({ ...step, minutesMax: 240, computes: true, show: true }));
 

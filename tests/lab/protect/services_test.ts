@@ -4,7 +4,7 @@
  * systemd and DRBD, and one power cut.
  *
  * PENTAD_LAB_SERVICES="nginx nfs-server" selects the services. By default it is only the NFS server,
- * because `../booted/readme_test.ts` has nginx.
+ * because `../booted/single_unit_test.ts` has nginx.
  */
 import assert from "node:assert/strict";
 import { labMissing } from "../../../scripts/lab/missing.ts";

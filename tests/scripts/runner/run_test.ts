@@ -17,7 +17,15 @@ const PRELUDE = `
     Deno.mkdir(import.meta.dirname + "/" + name).then(() => true, () => false);
 `;
 
-/** A temporary directory with one test file, and a run that has this file as its only step. */
+interface RunOptions {
+  readonly strict?: boolean;
+  /** How the step differs from one that simply runs the file. */
+  readonly step?: Partial<Step>;
+  /** The same for further steps. */
+  readonly others?: readonly Partial<Step>[];
+}
+
+/** A temporary directory with one test file, and a run whose steps have this file. */
 class Run implements Disposable {
   readonly folder = Deno.makeTempDirSync({ prefix: "pentad-run-" });
 
@@ -25,8 +33,9 @@ class Run implements Disposable {
     Deno.writeTextFileSync(`${this.folder}/fake_test.ts`, PRELUDE + tests);
   }
 
-  start({ strict = false, step = {} }: { strict?: boolean; step?: Partial<Step> } = {}) {
-    const steps = [{ ...testStep("fake", `${this.folder}/fake_test.ts`), ...step }];
+  start({ strict = false, step = {}, others = [] }: RunOptions = {}) {
+    const fake = testStep("fake", `${this.folder}/fake_test.ts`);
+    const steps = [step, ...others].map((each) => ({ ...fake, ...each }));
     return new Deno.Command(Deno.execPath(), {
       args: ["run", "-A", "--no-check", MAIN, JSON.stringify({ steps, strict })],
       cwd: ROOT,
@@ -36,7 +45,7 @@ class Run implements Disposable {
   }
 
   /** Returns the exit code, and the lines that follow the steps' own output. */
-  async end(options?: Parameters<Run["start"]>[0]): Promise<[number, ...string[]]> {
+  async end(options?: RunOptions): Promise<[number, ...string[]]> {
     const { code, stdout } = await this.start(options).output();
     const [, last = ""] = new TextDecoder().decode(stdout).split(/^\d+ steps in .*, seed 7 .*\n/m);
     return [code, ...last.trimEnd().split("\n")];
@@ -120,6 +129,24 @@ Deno.test("each skip is named, and a strict run allows only what the machine can
     NO_RETRY,
     "0 passed, 1 failed, 2 skipped",
   ]);
+});
+
+Deno.test("one twin runs beside a heavy step, and three run together after it", async () => {
+  using run = new Run(`
+    import assert from "node:assert/strict";
+    import { existsSync } from "node:fs";
+    const hasBegun = (name) => existsSync(import.meta.dirname + "/" + name);
+    Deno.test("a step", async () => {
+      const name = Deno.env.get("NAME");
+      await isFirst(name);
+      const awaited = name === "heavy" ? ["a"] : ["a", "b", "c"];
+      await until("the others begin", 120, () => awaited.every(hasBegun));
+      if (name === "heavy") assert.ok(!hasBegun("b"));
+    });
+  `);
+  const step = { heavy: true, env: { NAME: "heavy" } };
+  const others = ["a", "b", "c"].map((NAME) => ({ twin: true, env: { NAME } }));
+  assert.deepEqual(await run.end({ step, others }), [0, NO_RETRY, "4 passed, 0 failed"]);
 });
 
 Deno.test("a step that exits with 0 before its tests have ended fails", async () => {

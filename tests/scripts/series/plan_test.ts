@@ -14,7 +14,7 @@ import { countParts, divideSteps, predictSeconds } from "../../../scripts/checks
 import type { Step } from "../../../scripts/checks/steps.ts";
 
 function createStep(name: string, lane: Lane): Step {
-  const flags = { heavy: lane === "heavy", waits: lane === "waiting" };
+  const flags = { heavy: lane === "heavy", twin: lane === "twin", waits: lane === "waiting" };
   return { name, arguments: [], ...flags, computes: lane === "computing" };
 }
 
@@ -73,6 +73,9 @@ Deno.test("predictSeconds() follows the lanes of a run", () => {
   assert.equal(predict(["heavy", 100], ["clocked", 90], ["clocked", 10]), 190);
   assert.equal(predict(["heavy", 100], ["waiting", 100], ["computing", 50]), 100);
   assert.equal(predict(["heavy", 100], ["waiting", 80], ["waiting", 80]), 120);
+  assert.equal(predict(["heavy", 100], ["twin", 100], ["clocked", 10]), 110);
+  assert.equal(predict(["heavy", 100], ["twin", 100], ["twin", 30], ["twin", 60]), 130);
+  assert.equal(predict(["heavy", 10], ["twin", 100]), 100);
   assert.equal(predict(["computing", 50], ["computing", 50]), 50);
 });
 
