@@ -74,9 +74,6 @@ export class Checks {
     };
     for (const node of cluster.all) {
       node.host.watchdog.onPet = () => this.#onPet(node);
-      node.host.store.tail.onViolation = (what) => {
-        this.fail("a log is recovered as it was written", `${node.name}: ${what}`);
-      };
     }
   }
 

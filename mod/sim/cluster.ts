@@ -188,43 +188,6 @@ export class SimCluster {
     return node;
   }
 
-  /** Adds a spare host to the cluster; it starts with an empty database. */
-  admit(node: SimNode, id: NodeId, spec: ClusterSpec): void {
-    this.dismiss(node);
-    node.host.store.wipe();
-    node.id = id;
-    node.spec = spec;
-    node.keys = this.#keysNow();
-    node.host.powerOn();
-  }
-
-  /**
-   * The cluster keys that a member would give to a joining node now. If no member is running,
-   * returns null, which stands for the initial key.
-   */
-  #keysNow(): KeyRing | null {
-    const runtime = this.nodes.find((each) => each.runtime !== null)?.runtime;
-    return runtime ? { clusterKey: runtime.node.join.keys.clusterKey } : null;
-  }
-
-  /** Powers a spare host off and makes it a non-member again. */
-  dismiss(node: SimNode): void {
-    node.spec = null;
-    node.host.powerCut(null);
-  }
-
-  /** Turns the first spare host into a clone of a node as it is now, at an address of its own. */
-  clone(node: SimNode): void {
-    const [spare] = this.spares;
-    assert(spare !== undefined, "A clone needs a spare host");
-    spare.host.powerCut(null);
-    spare.id = node.id;
-    spare.spec = node.spec;
-    spare.keys = node.keys;
-    spare.host.store.take(node.host.store);
-    spare.host.powerOn();
-  }
-
   /** Puts a new, empty witness in the place of the one that is not a disk. */
   replaceHome(): void {
     assert(this.home !== null, "The cluster has such a witness");

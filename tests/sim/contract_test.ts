@@ -4,6 +4,7 @@ import { type SimHost, SimSite, World, type WorldOptions } from "./harness/mod.t
 import { databaseSuite, type DatabaseWorld } from "../contract/database_suite.ts";
 import { diskSuite, type DiskWorld } from "../contract/disk_suite.ts";
 import { processSuite, type ProcessWorld } from "../contract/process_suite.ts";
+import { storeOf, useFaultyStores } from "./harness/store/mod.ts";
 
 /** Later events, such as the end of a long lease, are not run just to get an answer. */
 const HORIZON_MS = 60_000;
@@ -29,6 +30,7 @@ function makeSite(seed: number, options: Partial<WorldOptions>): SimSite {
   const site = new SimSite(new World(seed, options));
   site.addHost("a", ["10.0.0.1"]);
   site.addHost("b", ["10.0.0.2"]);
+  useFaultyStores(site);
   return site;
 }
 
@@ -124,11 +126,11 @@ class SimDatabaseWorld implements DatabaseWorld {
   }
 
   hurt(how: "damaged" | "gone"): void {
-    this.#host.store.damage("a bit turned over", { kind: how });
+    storeOf(this.#host).damage("a bit turned over", { kind: how });
   }
 
   keep(): () => void {
-    return this.#host.store.copy();
+    return storeOf(this.#host).copy();
   }
 
   settle<T>(answer: Promise<T>): Promise<T> {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { DatabaseContent, DatabaseDamage, DiskFailure } from "../../mod/host/ports.ts";
 import { ask, BLOCK, block, host, makeSite, openDisk } from "./fixture.ts";
+import { storeOf } from "./harness/store/mod.ts";
 
 const PATH = "/dev/shared";
 const KEY_A = "00000000000000a1";
@@ -201,7 +202,7 @@ Deno.test("DatabaseStore describes damage and failures in its messages", () => {
   const a = host(site, 0);
   const failures: (string | null)[] = [];
   const database = a.boot().database.open(() => {
-    a.store.failCommits("the disk is full");
+    storeOf(a).failCommits("the disk is full");
     database.commit(
       { hardState: { term: 5, vote: 1, diverged: false } },
       (failure) => failures.push(failure),
@@ -212,9 +213,9 @@ Deno.test("DatabaseStore describes damage and failures in its messages", () => {
   a.crashDaemon();
   const full = ask<DatabaseContent | DatabaseDamage>(site, (done) => a.boot().database.open(done));
   assert.ok("damaged" in full && full.kind === "unwritable", "nothing is lost, it is only full");
-  a.store.failCommits(null);
+  storeOf(a).failCommits(null);
   a.crashDaemon();
-  a.store.damage("a row fails its CRC-32");
+  storeOf(a).damage("a row fails its CRC-32");
   const again = ask<DatabaseContent | DatabaseDamage>(site, (done) => a.boot().database.open(done));
   assert.ok("damaged" in again && again.kind === "damaged");
   assert.equal(again.damaged, "a row fails its CRC-32");

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { resourceId } from "../../mod/base/id.ts";
 import type { Disk, DiskFailure, Ports, ProcessSpec, TcpEvents } from "../../mod/host/ports.ts";
 import { type SimHost, SimSite, World, type WorldOptions } from "./harness/mod.ts";
+import { useFaultyStores } from "./harness/store/mod.ts";
 
 export const BLOCK = 4096;
 export const WEB = resourceId("exec:web");
@@ -28,6 +29,7 @@ export function makeSite(seed: number, options: Partial<WorldOptions> = {}, host
   for (let i = 0; i < hosts; i++) {
     site.addHost("abcdefgh".charAt(i), [`10.0.0.${i + 1}`, `10.1.0.${i + 1}`]);
   }
+  useFaultyStores(site);
   return site;
 }
 

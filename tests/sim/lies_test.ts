@@ -1,10 +1,10 @@
 /** Disks that fail or lie: if something acknowledged is missing, the reader detects it. */
 import assert from "node:assert/strict";
 import type { DatabaseBatch, DatabaseContent, DatabaseDamage } from "../../mod/host/ports.ts";
-import type { DatabaseStore } from "../../mod/sim/host/database.ts";
 import { World } from "../../mod/sim/world.ts";
-import { DatabaseStore as Store } from "../../mod/sim/host/database.ts";
 import { ask, host, makeSite } from "./fixture.ts";
+import { FaultyStore } from "./harness/store/faulty_store.ts";
+import { storeOf } from "./harness/store/mod.ts";
 
 /** Appends entry `index`, and a file for each inode. */
 function batch(index: number, ...inos: readonly number[]): DatabaseBatch {
@@ -21,8 +21,8 @@ function batch(index: number, ...inos: readonly number[]): DatabaseBatch {
   };
 }
 
-function store(...batches: readonly DatabaseBatch[]): DatabaseStore {
-  const made = new Store(new World(1, {}), "a");
+function store(...batches: readonly DatabaseBatch[]): FaultyStore {
+  const made = new FaultyStore(new World(1, {}), "a");
   for (const each of batches) made.apply(each);
   return made;
 }
@@ -90,14 +90,14 @@ Deno.test("a single failed sync is reported once; a device with errors cannot be
   const failures: (string | null)[] = [];
   const done = (failure: string | null) => failures.push(failure);
   const database = a.boot().database.open(() => {
-    a.store.failOnce();
+    storeOf(a).failOnce();
     database.commit(batch(1, 10), done);
     database.commit(batch(2, 11), done);
   });
   site.world.runUntil(1000);
   assert.deepEqual(failures, ["disk I/O error", null], "it is not the disk that remembers");
-  a.store.failCommits("disk I/O error", "damaged");
-  assert.ok(!a.store.isWhole);
+  storeOf(a).failCommits("disk I/O error", "damaged");
+  assert.ok(!storeOf(a).isWhole);
   a.crashDaemon();
   const opened = ask<DatabaseContent | DatabaseDamage>(
     site,

@@ -10,6 +10,8 @@ import { Checks } from "../../mod/sim/checks.ts";
 import { CALM } from "../../mod/sim/options.ts";
 import { memberAt, SHARED_DISK, SimCluster, type SimNode } from "../../mod/sim/cluster.ts";
 import { someOf } from "../support/runs.ts";
+import { admitSpare } from "./harness/host/spares.ts";
+import { useFaultyStores } from "./harness/store/mod.ts";
 
 const WEB = resourceId("exec:web");
 const GUARD_MS = 3000;
@@ -40,6 +42,7 @@ class Stage {
         onLife: () => {},
       },
     });
+    useFaultyStores(this.cluster.site);
     this.checks = new Checks(this.cluster);
     this.admin = new Admin(this.cluster);
     this.cluster.bootAll();
@@ -86,7 +89,7 @@ class Stage {
       const spec = leader.runtime?.spec;
       const id = spec?.members.find(({ name }) => name === spare.name)?.id;
       if (spec !== undefined && id !== undefined && spare.spec === null) {
-        this.cluster.admit(spare, id, spec);
+        admitSpare(this.cluster, spare, { id, spec });
       }
     });
   }

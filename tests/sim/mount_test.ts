@@ -9,6 +9,7 @@ import { SimCluster, type SimNode } from "../../mod/sim/cluster.ts";
 import { HostFuse, SimFuse } from "./harness/fuse/fuse.ts";
 import { SimProgram } from "./harness/fuse/program.ts";
 import { type Done, type Outcome, type Place, Walk } from "./harness/fuse/walk.ts";
+import { storeOf, useFaultyStores } from "./harness/store/mod.ts";
 
 const TARGET = "/etc/pve";
 
@@ -24,6 +25,7 @@ class Mounts {
       options: {},
       events: { onFact: nothing, onSaying: nothing, onLife: nothing },
     });
+    useFaultyStores(this.cluster.site);
     this.cluster.bootAll();
     this.hosts = this.cluster.nodes.map(() => new HostFuse());
     this.until(() => this.cluster.nodes.some((node) => this.view(node)?.role === "leader"));
@@ -151,7 +153,7 @@ Deno.test("NodeRuntime.mount(): a node with a full disk still shows the tree, bu
     mounts.run<null>(0, (program, done) => program.writeFile("f", encodeText(text), done));
   assert.ok(write("one").ok);
   const node = mounts.cluster.node(0);
-  node.host.store.failCommits("database or disk is full");
+  storeOf(node.host).failCommits("database or disk is full");
   // The pending call returns in time, although its outcome will never be known.
   const cut = write("two");
   assert.deepEqual([cut.ok, node.runtime], [false, null]);

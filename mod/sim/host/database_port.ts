@@ -20,11 +20,6 @@ import type { CommitDone } from "../../host/tail/commit_router.ts";
 import type { Transaction } from "../../host/tail/log_tail.ts";
 import { type DatabaseStore, IO_ERROR } from "./database.ts";
 import type { Incarnation } from "./incarnation.ts";
-import {
-  type DatabaseOwner,
-  TailedDatabase,
-  type TransactionalDatabase,
-} from "../tail/tail_port.ts";
 import { draw, drawSlow } from "../options.ts";
 import { Happening } from "../world.ts";
 
@@ -37,34 +32,29 @@ interface Commit extends Transaction {
 
 /** Opens the host's database for one daemon process. */
 export class SimDatabase implements DatabasePort {
-  readonly #owner: DatabaseOwner;
+  readonly #store: DatabaseStore;
+  readonly #incarnation: Incarnation;
 
-  constructor(owner: DatabaseOwner) {
-    this.#owner = owner;
+  constructor(store: DatabaseStore, incarnation: Incarnation) {
+    this.#store = store;
+    this.#incarnation = incarnation;
   }
 
   open(done: DatabaseOpened): Database {
-    return this.#open(() => this.#owner.store.content(), done);
+    return this.connect(() => this.#store.content(), done);
   }
 
   renew(beginning: DatabaseBeginning, done: DatabaseOpened): Database {
-    return this.#open(() => this.#owner.store.renew(beginning), done);
+    return this.connect(() => this.#store.renew(beginning), done);
   }
 
-  #open(read: () => DatabaseContent | DatabaseDamage, done: DatabaseOpened): Database {
-    const { store, incarnation } = this.#owner;
-    const plain = new OpenDatabase(store, incarnation, () => {
-      const content = read();
-      if (!("damaged" in content)) tailed?.begin(content);
-      done(content);
-    });
-    const { tailFileShare } = store.world.options;
-    const tailed = tailFileShare > 0 ? new TailedDatabase(this.#owner, plain) : null;
-    return tailed ?? plain;
+  protected connect(read: () => DatabaseContent | DatabaseDamage, done: DatabaseOpened): Database {
+    return new OpenDatabase(this.#store, this.#incarnation, () => done(read()));
   }
 }
 
-class OpenDatabase implements TransactionalDatabase {
+/** A database that one daemon has opened. */
+export class OpenDatabase implements Database {
   readonly #store: DatabaseStore;
   readonly #incarnation: Incarnation;
   readonly #commits: Commit[] = [];
@@ -86,6 +76,7 @@ class OpenDatabase implements TransactionalDatabase {
     );
   }
 
+  /** True once a transaction has failed. */
   get hasFailed(): boolean {
     return this.#failed !== null;
   }

@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Millis } from "../../base/time.ts";
-import type { GatePort, Ports } from "../../host/ports.ts";
+import type { DatabasePort, GatePort, Ports } from "../../host/ports.ts";
 import { HostAddresses } from "./addresses.ts";
 import { SimAddresses } from "./agent.ts";
 import { openBootNotes } from "./boot_notes.ts";
@@ -52,7 +52,10 @@ export class SimHost {
   readonly index: number;
   readonly name: string;
   readonly clock: HostClock;
-  readonly store: DatabaseStore;
+  /** The database, and how a daemon opens it. Both may be replaced before the first boot. */
+  store: DatabaseStore;
+  openDatabase = (incarnation: Incarnation): DatabasePort =>
+    new SimDatabase(this.store, incarnation);
   readonly watchdog: HostWatchdog;
   readonly keeper: HostKeeper;
   readonly processes: HostProcesses;
@@ -151,7 +154,7 @@ export class SimHost {
       random: { bytes: (length) => random.bytes(length) },
       udp: new SimUdp(udp, this.index, incarnation),
       tcp: new SimTcp(tcp, this.index, incarnation),
-      database: new SimDatabase({ store: this.store, incarnation, isPowered: () => this.#powered }),
+      database: this.openDatabase(incarnation),
       disk: new SimDiskPort(disks, this.index, incarnation),
       watchdog: new SimWatchdog(this.watchdog, incarnation),
       process: new SimProcesses(world, {

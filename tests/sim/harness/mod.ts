@@ -5,7 +5,6 @@
  * @module
  */
 export { HostClock } from "../../../mod/sim/host/clock.ts";
-export { DatabaseStore } from "../../../mod/sim/host/database.ts";
 export { type DiskPath, SimDisk, SimDisks } from "../../../mod/sim/disks/disk.ts";
 export { type HostEnd, SimHost } from "../../../mod/sim/host/host.ts";
 export { type Deliver, HostFuse, SimFuse } from "./fuse/fuse.ts";
@@ -37,7 +36,7 @@ export {
 export { runResources } from "./runs/resources.ts";
 export { drawPlan, type RunPlan } from "./runs/plan.ts";
 export { TAIL_MODES, type TailMode, withTail } from "./tail/tail_plan.ts";
-export type { TailCounts } from "../../../mod/sim/tail/host_tail.ts";
+export type { TailCounts } from "./tail/host_tail.ts";
 export { drawInstances } from "./instances/plan.ts";
 export { drawGroups } from "./runs/groups_plan.ts";
 export { drawCrowd, printCrowdRule, printDcFault, printProperties } from "./runs/crowd_plan.ts";

@@ -11,6 +11,7 @@ import type {
 import { BLOCK_BYTES } from "../../../mod/host/tail/tail_format.ts";
 import { drawPlan, play, withTail, type WorldOptions } from "../harness/mod.ts";
 import { ask, host, makeSite } from "../fixture.ts";
+import { storeOf } from "../harness/store/mod.ts";
 
 /** A batch without entries, which the daemon writes concurrently with them. */
 const DERIVED: DatabaseBatch = { compact: { base: { index: 0, term: 0, chain: 0 }, spec: null } };
@@ -33,7 +34,7 @@ class Bench {
   constructor(seed: number, options: Partial<WorldOptions> = {}) {
     this.site = makeSite(seed, { tailFileShare: 1, tailFileBytes: 32 * BLOCK_BYTES, ...options });
     this.host = host(this.site, 0);
-    this.tail = this.host.store.tail;
+    this.tail = storeOf(this.host).tail;
     this.tail.onViolation = (what) => assert.fail(`seed ${seed}: ${what}`);
     this.restart();
   }
@@ -128,7 +129,7 @@ for (const fault of ["dropped", "misdirected", "flipped"] as const) {
     if (fault !== "flipped") bench.tail.lie(fault);
     bench.append(4);
     if (fault === "flipped") assert.ok(bench.tail.damage());
-    assert.ok(!bench.host.store.isWhole);
+    assert.ok(!storeOf(bench.host).isWhole);
     assert.match(String(bench.restart()), /^record \d of the tail file is damaged/);
   });
 }

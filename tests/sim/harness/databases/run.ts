@@ -24,6 +24,7 @@ import { strike } from "../runs/faults.ts";
 import { DatabaseInstances } from "./instances.ts";
 import type { DatabasePlan, Reboot, WriterFault } from "./plan.ts";
 import { DATABASE, SimServers } from "./servers.ts";
+import { useFaultyStores } from "../store/mod.ts";
 
 const ID = databaseResource(DATABASE);
 const COMPANIONS = { address: resourceId("ip:10.9.0.1"), program: resourceId("exec:program") };
@@ -77,6 +78,7 @@ class DatabaseRun {
         onLife: (node, what) => this.#onLife(node, what),
       },
     });
+    useFaultyStores(this.#cluster.site);
     const checks = this.#checks = new Checks(this.#cluster);
     checks.writers.add(ID);
     this.#admin = new Admin(this.#cluster);

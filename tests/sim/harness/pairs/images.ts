@@ -7,12 +7,13 @@
 import type { DrbdImage } from "../copies/drbd.ts";
 import type { Server } from "../databases/servers.ts";
 import type { WitnessCopy } from "../../../../mod/sim/disks/disk.ts";
-import { DatabaseStore } from "../../../../mod/sim/host/database.ts";
 import type { PairStage } from "./stage.ts";
 import { type HostRole, peerOf, ROLES } from "./topology.ts";
+import { FaultyStore } from "../store/faulty_store.ts";
+import { storeOf } from "../store/mod.ts";
 
 interface HostImage {
-  readonly store: DatabaseStore;
+  readonly store: FaultyStore;
   readonly disk: DrbdImage | null;
   readonly database: Server["data"];
 }
@@ -31,8 +32,8 @@ export class PairImages {
     this.#witness = stage.witness?.copy();
     for (const role of ROLES) {
       const { drbd, server } = stage.copiesOn(role);
-      const store = new DatabaseStore(stage.cluster.world, `image of ${role}`);
-      store.take(stage.node(role).host.store);
+      const store = new FaultyStore(stage.cluster.world, `image of ${role}`);
+      store.take(storeOf(stage.node(role).host));
       this.#hosts.set(role, {
         store,
         disk: drbd.isWhole ? drbd.image() : null,
@@ -55,7 +56,7 @@ export class PairImages {
     if (!hasEverything) return false;
 
     const { drbd, server } = stage.copiesOn(role);
-    stage.node(role).host.store.take(image.store);
+    storeOf(stage.node(role).host).take(image.store);
     stage.disk.pair.exchange(drbd, image.disk);
     server.data = image.database;
     return true;

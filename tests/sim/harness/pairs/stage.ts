@@ -27,6 +27,7 @@ import { DATABASE, type Server, SimServers } from "../databases/servers.ts";
 import type { SimDisk } from "../../../../mod/sim/disks/disk.ts";
 import { type PairPlan, SERVICE_KINDS, type ServiceKind } from "./plan.ts";
 import { type HostRole, PairTopology, peerOf, ROLES } from "./topology.ts";
+import { useFaultyStores } from "../store/mod.ts";
 
 /** The resource of each service that answers its clients. */
 export const SERVICE_IDS: Readonly<Record<ServiceKind, ResourceId>> = {
@@ -82,6 +83,7 @@ export class PairStage {
         onLife: (node, what) => this.#onLife(node, what),
       },
     });
+    useFaultyStores(cluster.site);
     const checks = this.checks = new Checks(cluster);
     this.admin = new Admin(cluster);
 

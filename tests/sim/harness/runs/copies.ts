@@ -30,6 +30,7 @@ import { linger } from "../host/lingering.ts";
 import type { CopyPlan } from "./copies_plan.ts";
 import { strikeCopies } from "./copy_faults.ts";
 import { strike } from "./faults.ts";
+import { useFaultyStores } from "../store/mod.ts";
 
 /** How long a healed cluster may take to settle. */
 const LIVENESS_MS = 90_000;
@@ -115,6 +116,7 @@ class CopiesRun {
         },
       },
     });
+    useFaultyStores(this.#cluster.site);
     this.#checks = new Checks(this.#cluster);
     this.#admin = new Admin(this.#cluster);
     this.#disk = new SimReplicatedDisk(this.#cluster, {

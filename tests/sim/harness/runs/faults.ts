@@ -7,10 +7,11 @@
 import type { ResourceId } from "../../../../mod/base/id.ts";
 import type { Prng } from "../../../../mod/base/prng.ts";
 import type { Millis } from "../../../../mod/base/time.ts";
-import type { Lie } from "../../../../mod/sim/host/bad_places.ts";
+import type { Lie } from "../store/bad_places.ts";
 import { SHARED_DISK, type SimCluster } from "../../../../mod/sim/cluster.ts";
 import { IO_ERROR } from "../../../../mod/sim/host/database.ts";
-import type { TailMoment } from "../../../../mod/sim/tail/host_tail.ts";
+import type { TailMoment } from "../tail/host_tail.ts";
+import { storeOf } from "../store/mod.ts";
 
 /** One fault, which begins at `at`. If it has a duration `ms`, it ends after that time. */
 export type Fault =
@@ -186,7 +187,7 @@ export function drawStoreFaults(prng: Prng, options: FaultOptions): Fault[] {
 function maySpare(cluster: SimCluster, at: number, seal: boolean): boolean {
   const members = cluster.all.filter(({ spec }) => spec !== null);
   // Never damage the database of a cluster's only member, because its data exists nowhere else.
-  if (members.length < 2 || !members.every(({ host }) => host.store.isWhole)) return false;
+  if (members.length < 2 || !members.every(({ host }) => storeOf(host).isWhole)) return false;
   if (cluster.nodes.length > 2) return true;
   if (seal) return false;
   if (cluster.spec.witness === null) return true;
@@ -290,12 +291,13 @@ export function strike(cluster: SimCluster, fault: Fault, struck: Struck): void 
       return failDisk(cluster, fault);
     case "lie":
       if (!maySpare(cluster, fault.node, false)) return;
-      host?.store.lie(fault.lie);
+      if (host !== null) storeOf(host).lie(fault.lie);
       later?.(() => host?.crashDaemon());
       return;
     case "full":
-      host?.store.failCommits("database or disk is full");
-      later?.(() => host?.store.failCommits(null));
+      if (host === null) return;
+      storeOf(host).failCommits("database or disk is full");
+      later?.(() => storeOf(host).failCommits(null));
       return;
     case "exit":
       return plant.crashProcess(
@@ -313,7 +315,7 @@ export function strike(cluster: SimCluster, fault: Fault, struck: Struck): void 
 
 function armTail(cluster: SimCluster, fault: Extract<Fault, { fault: TailKind }>): void {
   const { host } = cluster.node(fault.node);
-  const { tail } = host.store;
+  const { tail } = storeOf(host);
   if (fault.fault === "tail-error") tail.failsOnce = true;
   else tail.trap = { during: fault.during, strike: () => host.powerCut(fault.ms) };
 }
@@ -322,9 +324,9 @@ function armTail(cluster: SimCluster, fault: Extract<Fault, { fault: TailKind }>
 function damage(cluster: SimCluster, { node, seal }: Extract<Fault, { fault: "damage" }>): void {
   if (!maySpare(cluster, node, seal)) return;
   const { host } = cluster.node(node);
-  const { tail } = host.store;
+  const { tail } = storeOf(host);
   const isInTail = !seal && tail.prng.chance(0.5) && tail.damage();
-  if (!isInTail) host.store.damage("a row fails its CRC-32", { seal });
+  if (!isInTail) storeOf(host).damage("a row fails its CRC-32", { seal });
   host.crashDaemon();
 }
 
@@ -343,7 +345,7 @@ function isolate(cluster: SimCluster, { node, ms }: Extract<Fault, { fault: "iso
 /** After `ms`, restores the node's database to its state at the beginning of the fault. */
 function rollBack(cluster: SimCluster, { node, ms }: Extract<Fault, { fault: "rollback" }>): void {
   const { host } = cluster.node(node);
-  const putBack = host.store.copy();
+  const putBack = storeOf(host).copy();
   cluster.world.after(ms, () => {
     if (!maySpare(cluster, node, false)) return;
     // A database must not be replaced while a daemon uses it.
@@ -359,12 +361,12 @@ function failDisk(
   if (!maySpare(cluster, node, false)) return;
   const { host } = cluster.node(node);
   if (read) {
-    host.store.damage(IO_ERROR);
+    storeOf(host).damage(IO_ERROR);
     return host.crashDaemon();
   }
-  if (ms === 0) return host.store.failOnce();
-  host.store.failCommits(IO_ERROR, "damaged");
-  cluster.world.after(ms, () => host.store.failCommits(null));
+  if (ms === 0) return storeOf(host).failOnce();
+  storeOf(host).failCommits(IO_ERROR, "damaged");
+  cluster.world.after(ms, () => storeOf(host).failCommits(null));
 }
 
 function degrade(cluster: SimCluster, fault: Extract<Fault, { fault: "loss" | "slow" }>): void {

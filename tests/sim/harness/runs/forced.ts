@@ -12,6 +12,8 @@ import type { Fact } from "../../../../mod/streams.ts";
 import type { Admin } from "../../../../mod/sim/admin.ts";
 import type { Checks } from "../../../../mod/sim/checks.ts";
 import type { SimCluster, SimNode } from "../../../../mod/sim/cluster.ts";
+import { dismiss } from "../host/spares.ts";
+import { storeOf } from "../store/mod.ts";
 
 /** Time before an unanswered request is retried. */
 const PATIENCE_MS = 3000;
@@ -39,9 +41,9 @@ export class Forced {
    * because a node with a damaged database must wait for the others.
    */
   begin(survivor: SimNode): void {
-    if (!survivor.host.store.isWhole) return;
+    if (!storeOf(survivor.host).isWhole) return;
     this.survivor = survivor;
-    for (const node of this.#cluster.all) if (node !== survivor) this.#cluster.dismiss(node);
+    for (const node of this.#cluster.all) if (node !== survivor) dismiss(node);
   }
 
   onFact(node: SimNode, fact: Fact): void {

@@ -14,6 +14,7 @@ import type { Fact, Request } from "../../../../mod/streams.ts";
 import type { Admin } from "../../../../mod/sim/admin.ts";
 import { memberAt, type SimCluster, type SimNode } from "../../../../mod/sim/cluster.ts";
 import { restartDaemon } from "../../../../mod/sim/restart.ts";
+import { admitSpare, dismiss } from "../host/spares.ts";
 
 /** Time before an unanswered request is retried. */
 const PATIENCE_MS = 3000;
@@ -107,7 +108,7 @@ export class Membership {
     if (!this.#wanted) return this.#goOut(spare, runtime, { id: member?.id ?? null, isNew });
     if (isNew) {
       this.#lastId = member.id;
-      this.#cluster.admit(spare, member.id, spec);
+      admitSpare(this.#cluster, spare, { id: member.id, spec });
     } else if (member === undefined && this.#isTime()) {
       const { links, peer } = memberAt(this.#cluster.all.indexOf(spare));
       const change = { change: "add-learner", name: spare.name, links, peer } as const;
@@ -173,7 +174,7 @@ export class Membership {
       // The removed host is no longer a member, but a resource may still be assigned to it. Switch
       // the host off, so that its death can be confirmed.
       if (!referred(this.#lastId) || !this.#isTime()) return;
-      if (spare.spec !== null) this.#cluster.dismiss(spare);
+      if (spare.spec !== null) dismiss(spare);
       this.#askedAt = world.now;
       return this.#admin.order(`confirm-dead ${this.#lastId}`);
     }

@@ -17,12 +17,13 @@ import { Forced } from "./forced.ts";
 import { InstanceChecks } from "../instances/checks.ts";
 import { Membership } from "./membership.ts";
 import { Mounts } from "../fuse/mounts.ts";
-import { noTailCounts, type TailCounts } from "../../../../mod/sim/tail/host_tail.ts";
+import { noTailCounts, type TailCounts } from "../tail/host_tail.ts";
 import { RESTART_MS } from "../../../../mod/base/timing.ts";
 import { CALM_MS, type RunPlan } from "./plan.ts";
 import { fenceAll } from "./power_faults.ts";
 import { type Recorded, Registers } from "./registers.ts";
 import { mountTree } from "../fuse/mounted_tree.ts";
+import { storeOf, useFaultyStores } from "../store/mod.ts";
 
 /** The result of a run. */
 export interface RunResult extends Readonly<TailCounts> {
@@ -126,8 +127,14 @@ class Run {
         },
       },
     });
+    useFaultyStores(this.#cluster.site);
     if (plan.scribes + plan.lockers > 0) mountTree(this.#cluster);
     this.#checks = new Checks(this.#cluster);
+    for (const node of this.#cluster.all) {
+      storeOf(node.host).tail.onViolation = (what) => {
+        this.#checks.fail("a log is recovered as it was written", `${node.name}: ${what}`);
+      };
+    }
     this.#clients = new Clients(this.#cluster, this.#checks);
     this.#contenders = new Contenders(this.#cluster, this.#checks, plan.contenders);
     this.#mounts = new Mounts(this.#cluster, this.#checks, plan);
@@ -198,7 +205,7 @@ class Run {
   #tailCounts(): TailCounts {
     const sums = noTailCounts();
     for (const key of Object.keys(sums) as (keyof TailCounts)[]) {
-      for (const { host } of this.#cluster.all) sums[key] += host.store.tail.counts[key];
+      for (const { host } of this.#cluster.all) sums[key] += storeOf(host).tail.counts[key];
     }
     return sums;
   }
@@ -235,8 +242,8 @@ class Run {
     site.plant.migrationsFail = false;
     for (const node of all) {
       if (node.spec !== null) node.host.powerOn();
-      node.host.store.failCommits(null);
-      node.host.store.tail.trap = null;
+      storeOf(node.host).failCommits(null);
+      storeOf(node.host).tail.trap = null;
       for (const id of this.#ids) site.plant.sicken(id, node.host.index, null);
     }
   }

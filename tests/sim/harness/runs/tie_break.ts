@@ -15,6 +15,7 @@ import { type Area, BLOCK_BYTES } from "../../../../mod/sim/disks/disk.ts";
 import type { DiskFault, TieBreakPlan } from "./tie_break_plan.ts";
 import { WitnessMoves } from "./witness_moves.ts";
 import { Writers } from "./writers.ts";
+import { useFaultyStores } from "../store/mod.ts";
 
 /** How long a healed cluster may take to settle. */
 const LIVENESS_MS = 60_000;
@@ -118,6 +119,7 @@ class TieBreakRun {
         onLife: (node, what) => line(node, "host", what),
       },
     });
+    useFaultyStores(this.#cluster.site);
     this.#checks = new Checks(this.#cluster);
     this.#admin = new Admin(this.#cluster);
     this.#witness = new WitnessMoves(this.#cluster);

@@ -30,6 +30,7 @@ import { SWITCH_MODES, type SwitchMode } from "../../../../mod/sim/host/power.ts
 import { expected, faultsOf, managerOf, shown } from "./scenario_look.ts";
 import { Programs, renewKey } from "./scenario_mount.ts";
 import { mountTree } from "../fuse/mounted_tree.ts";
+import { useFaultyStores } from "../store/mod.ts";
 
 /** Thrown for a scenario line that cannot be parsed or whose expectation was not met. */
 export class ScenarioFault extends Error {
@@ -164,6 +165,7 @@ class Stage {
         onLife: (node, what) => say(node, `host ${what}`),
       },
     });
+    useFaultyStores(this.#cluster.site);
     if (mounts) mountTree(this.#cluster);
     this.#checks = new Checks(this.#cluster);
     this.#order = new OrderChecks(this.#cluster, this.#checks);

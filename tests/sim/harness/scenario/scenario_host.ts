@@ -12,6 +12,8 @@ import type { HostSize } from "../../../../mod/sim/host/load.ts";
 import { switchSection } from "../../../../mod/sim/host/power.ts";
 import { PROBE_MODES } from "../../../../mod/sim/host/probes.ts";
 import { restartDaemon } from "../../../../mod/sim/restart.ts";
+import { cloneNode } from "../host/spares.ts";
+import { storeOf } from "../store/mod.ts";
 
 /** Time between the steps of a join. */
 const NUDGE_MS = 100;
@@ -103,13 +105,13 @@ export class Hands {
       case "verify":
         return runtime?.request({ request: "config.verify", tag: "scenario" }), null;
       case "clone":
-        return cluster.clone(node), null;
+        return cloneNode(cluster, node), null;
       case "drift":
         checks.allowDrift(node);
         host.crashDaemon();
-        return host.store.drift() ? null : "the tree contains no file";
+        return storeOf(host).drift() ? null : "the tree contains no file";
       case "keep":
-        this.#kept.set(name, host.store.copy());
+        this.#kept.set(name, storeOf(host).copy());
         return null;
       case "put-back":
         host.crashDaemon();
@@ -121,7 +123,7 @@ export class Hands {
 
   #harm(command: string, node: SimNode, args: readonly string[]): string | null {
     const [argument = ""] = args;
-    const { store } = node.host;
+    const store = storeOf(node.host);
     switch (command) {
       case "quit":
         return node.host.processes.quit(argument as ResourceId), null;

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { assert } from "../../base/assert.ts";
+import { assert } from "../../../../mod/base/assert.ts";
 import type {
   CommitOptions,
   Database,
@@ -12,31 +12,26 @@ import type {
   DatabaseContent,
   HistoryRequest,
   VerifyDone,
-} from "../../host/ports.ts";
-import { type CommitDone, CommitRouter } from "../../host/tail/commit_router.ts";
+} from "../../../../mod/host/ports.ts";
+import { type CommitDone, CommitRouter } from "../../../../mod/host/tail/commit_router.ts";
 import {
   lastAfter,
   LogTail,
   type TailFile,
   type TailWrite,
   type Transaction,
-} from "../../host/tail/log_tail.ts";
-import { draw, drawSlow } from "../options.ts";
-import type { Happening } from "../world.ts";
-import { type DatabaseStore, IO_ERROR } from "../host/database.ts";
-import type { Incarnation } from "../host/incarnation.ts";
+} from "../../../../mod/host/tail/log_tail.ts";
+import { draw, drawSlow } from "../../../../mod/sim/options.ts";
+import type { Happening } from "../../../../mod/sim/world.ts";
+import { IO_ERROR } from "../../../../mod/sim/host/database.ts";
+import type { Incarnation } from "../../../../mod/sim/host/incarnation.ts";
 import type { TailMoment } from "./host_tail.ts";
-
-/** A database whose transactions can change the epoch of the tail file. */
-export interface TransactionalDatabase extends Database {
-  /** True once a transaction has failed. */
-  readonly hasFailed: boolean;
-  transact(transaction: Transaction, done: CommitDone): void;
-}
+import type { OpenDatabase } from "../../../../mod/sim/host/database_port.ts";
+import type { FaultyStore } from "../store/faulty_store.ts";
 
 /** The host and the daemon that a database belongs to. */
 export interface DatabaseOwner {
-  readonly store: DatabaseStore;
+  readonly store: FaultyStore;
   readonly incarnation: Incarnation;
   /** False once the host has lost power. */
   readonly isPowered: () => boolean;
@@ -46,14 +41,14 @@ export interface DatabaseOwner {
 export class TailedDatabase implements Database {
   readonly appendsBeside = true;
   readonly #owner: DatabaseOwner;
-  readonly #database: TransactionalDatabase;
+  readonly #database: OpenDatabase;
   readonly #router = new CommitRouter((transaction, done) => this.#transact(transaction, done));
   /** The last index of the log after the newest acknowledged commit, and after each later one. */
   #ends: number[] = [];
   #file: SimTailFile | null = null;
   #closed = false;
 
-  constructor(owner: DatabaseOwner, database: TransactionalDatabase) {
+  constructor(owner: DatabaseOwner, database: OpenDatabase) {
     this.#owner = owner;
     this.#database = database;
   }

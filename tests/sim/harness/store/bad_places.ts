@@ -12,8 +12,8 @@
  *
  * @module
  */
-import type { Prng } from "../../base/prng.ts";
-import type { DatabaseBatch, StoredEntry } from "../../host/ports.ts";
+import type { Prng } from "../../../../mod/base/prng.ts";
+import type { DatabaseBatch, StoredEntry } from "../../../../mod/host/ports.ts";
 
 /**
  * How a disk mishandles a write that it acknowledges. `dropped`: nothing was written.

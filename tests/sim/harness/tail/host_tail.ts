@@ -7,13 +7,13 @@
  *
  * @module
  */
-import type { Prng } from "../../base/prng.ts";
-import type { StoredEntry } from "../../host/ports.ts";
-import type { TailWrite } from "../../host/tail/log_tail.ts";
-import { BLOCK_BYTES, EPOCH_MAX } from "../../host/tail/tail_format.ts";
-import { recoverTail } from "../../host/tail/tail_recovery.ts";
-import type { Lie } from "../host/bad_places.ts";
-import type { World } from "../world.ts";
+import type { Prng } from "../../../../mod/base/prng.ts";
+import type { StoredEntry } from "../../../../mod/host/ports.ts";
+import type { TailWrite } from "../../../../mod/host/tail/log_tail.ts";
+import { BLOCK_BYTES, EPOCH_MAX } from "../../../../mod/host/tail/tail_format.ts";
+import { recoverTail } from "../../../../mod/host/tail/tail_recovery.ts";
+import type { Lie } from "../store/bad_places.ts";
+import type { World } from "../../../../mod/sim/world.ts";
 
 const SECTOR_BYTES = 512;
 /** Every record is at least this long, so its checksum covers these bytes. */
