@@ -1,4 +1,3 @@
 /** The command line. @module */
 export { plainStatus } from "./plain_status.ts";
 export { run } from "./run.ts";
-export type { Io } from "./io.ts";

@@ -13,7 +13,7 @@ export type { LogEntry } from "./fuse/virtual/cluster_log.ts";
 export type { Members } from "./fuse/virtual/members.ts";
 export type { Point } from "./history/point.ts";
 export { unifiedHunks } from "./history/line_diff.ts";
-export { diffBetween, type Past, rowsByPath, treeAt } from "./history/tree_at.ts";
+export { diffBetween, rowsByPath, treeAt } from "./history/tree_at.ts";
 export { pathFault } from "./state/path.ts";
 export { judgeLoss } from "./raft/recovery.ts";
 export { vmidOf } from "./state/vmid_index.ts";

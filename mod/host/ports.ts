@@ -69,7 +69,6 @@ export type {
   DiskReport,
   OpenHow,
   PreemptRequest,
-  RegisterRequest,
   Registration,
   ReservationCapabilities,
   ReservationCommand,

@@ -23,7 +23,6 @@ export {
   withNames,
 } from "./host_key.ts";
 export {
-  ackFile,
   doneNote,
   KEY_FILE,
   keyId,
@@ -32,7 +31,6 @@ export {
   offerOf,
   printNote,
   readNote,
-  ringFor,
   waitingFor,
 } from "./key_note.ts";
 export {
@@ -44,13 +42,5 @@ export {
   readDescription,
   undoFindings,
 } from "./preconditions.ts";
-export { parseTicket, printTicket, ticketKey } from "./ticket.ts";
-export {
-  type Answer,
-  decodeAnswer,
-  decodeHello,
-  encodeAnswer,
-  encodeHello,
-  type Hello,
-  JOIN_VERSION,
-} from "./wire.ts";
+export { parseTicket, ticketKey } from "./ticket.ts";
+export { decodeAnswer, encodeHello, JOIN_VERSION } from "./wire.ts";

@@ -5,7 +5,6 @@
  * @module
  */
 export { NodeCore, type NodeEffect, type NodeEvent, type NodeOptions } from "./core.ts";
-export { HEARD_BY, SERVED_BY } from "./wiring.ts";
 export type {
   BackupStatus,
   EventLine,
@@ -18,4 +17,3 @@ export { Board } from "./latest_facts.ts";
 export { overviewOf } from "./status.ts";
 export { endedBy, resourceOf, resourcesOf, resourcesStamp } from "./resource_status.ts";
 export { type TakeoverTime, takeoverTimes } from "./takeover_times.ts";
-export type { StatusSource } from "./status_source.ts";

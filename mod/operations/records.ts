@@ -18,7 +18,7 @@ import type { Departure, RecordKind, Succession } from "./record_kind.ts";
 import { SCHEDULED_KIND } from "./scheduled/kind.ts";
 import { VOLUME_KIND } from "./volumes/stored.ts";
 
-export type { RecordKind, Succession } from "./record_kind.ts";
+export type { RecordKind } from "./record_kind.ts";
 
 /** One kind for each of `RECORD_FOLDERS`. */
 export const RECORD_KINDS: readonly RecordKind<unknown>[] = [

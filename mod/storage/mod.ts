@@ -6,18 +6,10 @@ export {
   type CopyEvent,
   type CopyQuestion,
   type CopyStep,
-  type DrbdVerb,
 } from "./copies/decisions.ts";
-export type { CopyNode, DiskChange, KnownDisk } from "./copies/copy_node.ts";
-export { awaitsRelease, type Claimant, judgeClaim, refusalByRecord } from "./databases/claim.ts";
-export { judgeFollowing, judgeTail, LEAVE_MS, nextOfFollower } from "./databases/follower.ts";
-export {
-  type Follower,
-  type Marker,
-  nextOfWriter,
-  withSent,
-  type WriterScene,
-} from "./databases/writer.ts";
+export type { DiskChange, KnownDisk } from "./copies/copy_node.ts";
+export { LEAVE_MS } from "./databases/follower.ts";
+export type { Follower, Marker } from "./databases/writer.ts";
 export {
   type ComparisonCounts,
   comparisonOutcome,
@@ -73,11 +65,10 @@ export {
   LABEL_BLOCK,
   REGISTER_BLOCK,
   SLOT_BLOCK,
-  slotOffset,
 } from "./layout/layout.ts";
 export { panelOf } from "./tie_break/witness_disks.ts";
 export { testsText } from "./disk/self_test.ts";
-export { classifyKeys, WRITE_EXCLUSIVE_REGISTRANTS } from "./reservation_keys.ts";
+export { classifyKeys } from "./reservation_keys.ts";
 export { REOPEN_BEATS } from "./disk/enrol.ts";
 export {
   DOWN,
@@ -90,14 +81,8 @@ export {
   UNMARKED,
 } from "./databases/keeper/instance.ts";
 export { InstanceKeeper } from "./databases/keeper/keeper.ts";
-export {
-  type DatabaseParts,
-  type DatabaseQuestion,
-  type KeeperParts,
-  reasonOf,
-  updateRecord,
-} from "./databases/keeper/parts.ts";
-export { attempt, type Pending, perform, wait, type Work } from "./databases/keeper/work.ts";
+export { type DatabaseParts, type DatabaseQuestion, reasonOf } from "./databases/keeper/parts.ts";
+export { perform } from "./databases/keeper/work.ts";
 export {
   advanceMigration,
   chooseStep,
@@ -115,7 +100,6 @@ export {
   type MajorityRequests,
   type RecordHost,
   RecordStore,
-  type RecordWrite,
   type RequestDone,
 } from "./sole_owner/record_store.ts";
 export { chooseResize, findLeadingBytes, type Resize } from "./copies/growth.ts";

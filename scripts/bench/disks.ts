@@ -8,13 +8,14 @@ import { timingOf } from "../../mod/base/timing.ts";
 import { DirectFile } from "../../mod/host/linux/disk/direct_io.ts";
 import { DiskProcessPort } from "../../mod/host/linux/disk/port.ts";
 import type { Disk, DiskFailure } from "../../mod/host/ports.ts";
-import { slotOffset, WRITE_EXCLUSIVE_REGISTRANTS } from "../../mod/storage/mod.ts";
 import { benchCopies } from "./copies.ts";
 import { milliseconds, percentile, row } from "./machine_limits.ts";
 import { Lab } from "../lab/lab.ts";
 import { labMissing } from "../lab/missing.ts";
 import { LocalCluster, type LocalNode, pause } from "../../tests/support/local_cluster.ts";
 import { pentad } from "../../tests/support/pentad_command.ts";
+import { slotOffset } from "../../mod/storage/layout/layout.ts";
+import { WRITE_EXCLUSIVE_REGISTRANTS } from "../../mod/storage/reservation_keys.ts";
 
 /**
  * Durations of SCSI reservation commands in milliseconds, as `lab/pr_bench_main.ts` prints them.

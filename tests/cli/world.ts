@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import type { DiskPort } from "../../mod/host/ports.ts";
 import { serveApi } from "../../mod/api/serve.ts";
-import { type Io, run } from "../../mod/cli/mod.ts";
+import { run } from "../../mod/cli/mod.ts";
 import type { Settings } from "../../mod/base/settings.ts";
 import { openOffline } from "../../mod/daemon/history/offline_node.ts";
 import { pentad as command } from "../support/pentad_command.ts";
 import { FakeNode } from "../api/fakes/fake_node.ts";
+import type { Io } from "../../mod/cli/io.ts";
 
 /** Output and exit code of a run. */
 export interface Ran {

@@ -6,16 +6,15 @@ import { reason } from "../../mod/base/reason.ts";
 import { instant } from "../../mod/base/time.ts";
 import { Wall } from "../../mod/base/wall.ts";
 import {
-  type Answer,
   decodeAnswer,
   encodeHello,
-  type Hello,
   JOIN_VERSION,
   JoinCore,
   type JoinEffect,
   parseTicket,
 } from "../../mod/join/mod.ts";
 import type { MemberState, Outcome, Request } from "../../mod/streams.ts";
+import type { Answer, Hello } from "../../mod/join/wire.ts";
 
 export const SPEC: ClusterSpec = {
   id: clusterId("ab".repeat(16)),

@@ -4,20 +4,12 @@ import { bootId, nodeId } from "../../mod/base/id.ts";
 import { Prng } from "../../mod/base/prng.ts";
 import { problem } from "../../mod/base/problem/problem.ts";
 import { instant } from "../../mod/base/time.ts";
-import {
-  type Answer,
-  decodeAnswer,
-  decodeHello,
-  encodeAnswer,
-  encodeHello,
-  type Hello,
-  type JoinEffect,
-  parseTicket,
-  printTicket,
-} from "../../mod/join/mod.ts";
+import { decodeAnswer, encodeHello, type JoinEffect, parseTicket } from "../../mod/join/mod.ts";
 import { Channel } from "../../mod/config/transport/channel.ts";
 import type { Request } from "../../mod/streams.ts";
 import { answers, asked, codes, Gate, HELLO, refusal, SPEC, T0 } from "./gate.ts";
+import { printTicket } from "../../mod/join/ticket.ts";
+import { type Answer, decodeHello, encodeAnswer, type Hello } from "../../mod/join/wire.ts";
 
 Deno.test("JoinCore.step() welcomes a machine once its learner is committed, and on a retry", () => {
   const gate = new Gate();

@@ -8,7 +8,6 @@ import { bootId, nodeId } from "../../mod/base/id.ts";
 import { type KeyRing, sameRing } from "../../mod/base/cluster/key_ring.ts";
 import { instant } from "../../mod/base/time.ts";
 import {
-  ackFile,
   doneNote,
   KEY_FILE,
   keyId,
@@ -17,11 +16,11 @@ import {
   offerOf,
   printNote,
   readNote,
-  ringFor,
 } from "../../mod/join/mod.ts";
 import { Renewal } from "../../mod/join/renewal.ts";
 import type { JoinEffect } from "../../mod/join/mod.ts";
 import type { Change } from "../../mod/streams.ts";
+import { ackFile, ringFor } from "../../mod/join/key_note.ts";
 
 const [OLD, NEW, OTHER] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [
   Uint8Array,

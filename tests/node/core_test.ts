@@ -7,8 +7,9 @@ import { withPauses } from "../../mod/base/slices.ts";
 import type { StoredRow } from "../../mod/host/ports.ts";
 import type { NodeEffect } from "../../mod/node/mod.ts";
 import { Wall } from "../../mod/base/wall.ts";
-import { Board, HEARD_BY, NodeCore, overviewOf, SERVED_BY } from "../../mod/node/mod.ts";
+import { Board, NodeCore, overviewOf } from "../../mod/node/mod.ts";
 import { encodeEntry } from "../../mod/config/wire/messages.ts";
+import { HEARD_BY, SERVED_BY } from "../../mod/node/wiring.ts";
 
 const SPEC: ClusterSpec = {
   id: clusterId("0".repeat(32)),

@@ -6,15 +6,10 @@ import { encodeText } from "../../mod/base/codec/bytes.ts";
 import { ProblemError } from "../../mod/base/problem/problem.ts";
 import { DATABASE_KIND } from "../../mod/operations/databases/kind.ts";
 import { DISK_KIND } from "../../mod/operations/disks/kind.ts";
-import {
-  recordsIn,
-  type Succession,
-  whyNeeded,
-  withoutNodes,
-  withSuccessor,
-} from "../../mod/operations/records.ts";
-import { judgeClaim, refusalByRecord } from "../../mod/storage/mod.ts";
+import { recordsIn, whyNeeded, withoutNodes, withSuccessor } from "../../mod/operations/records.ts";
 import { COPY, DATABASE, DISK, SAMPLES, treeOf } from "./samples.ts";
+import type { Succession } from "../../mod/operations/record_kind.ts";
+import { judgeClaim, refusalByRecord } from "../../mod/storage/databases/claim.ts";
 
 const OF_B: Succession = {
   node: "nodeB",

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { formatReason, reason } from "../../../mod/base/reason.ts";
 import { ENDED_HERE, type NodeStatus, type StatusDocument } from "../../../mod/node/view.ts";
-import type { Io } from "../../../mod/cli/mod.ts";
 import { type Format, Printer } from "../../../mod/cli/output/print.ts";
 import { exitOf, localTime, printStatus } from "../../../mod/cli/output/status.ts";
 import { OUTDATED, UNSTARTABLE } from "../../../mod/base/problem/running_faults.ts";
 import { notesOf, warningsOf } from "../../../mod/explain/mod.ts";
 import { healthy } from "../../api/fakes/healthy.ts";
+import type { Io } from "../../../mod/cli/io.ts";
 
 interface Look {
   readonly format?: Format;

@@ -8,13 +8,12 @@ import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import {
   diffBetween,
   historyLine,
-  type Past,
   pathsNamed,
   transactionOf,
   treeAt,
   undoOf,
 } from "../../../mod/config/mod.ts";
-import { rowsByPath } from "../../../mod/config/history/tree_at.ts";
+import { type Past, rowsByPath } from "../../../mod/config/history/tree_at.ts";
 import { Replica, UNDO_BYTES_MAX } from "../../../mod/config/state/state_machine.ts";
 import { encodeEntry, FILE_BYTES_MAX } from "../../../mod/config/wire/messages.ts";
 import type { HistoryRecord, StoredRow } from "../../../mod/host/ports.ts";

@@ -1,10 +1,6 @@
 /** The status document of a simulated node. @module */
-import {
-  overviewOf,
-  resourcesOf,
-  type StatusDocument,
-  type StatusSource,
-} from "../../../mod/node/mod.ts";
+import { overviewOf, resourcesOf, type StatusDocument } from "../../../mod/node/mod.ts";
+import type { StatusSource } from "../../../mod/node/status_source.ts";
 
 const HEAD = {
   name: "",

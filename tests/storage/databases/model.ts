@@ -18,13 +18,10 @@ import {
 } from "../../../mod/base/cluster/replicated_database.ts";
 import type { Prng } from "../../../mod/base/prng.ts";
 import { DATABASE_KIND } from "../../../mod/operations/databases/kind.ts";
-import {
-  judgeClaim,
-  judgeFollowing,
-  nextOfFollower,
-  nextOfWriter,
-} from "../../../mod/storage/mod.ts";
 import { isUndoable } from "./undo.ts";
+import { judgeClaim } from "../../../mod/storage/databases/claim.ts";
+import { judgeFollowing, nextOfFollower } from "../../../mod/storage/databases/follower.ts";
+import { nextOfWriter } from "../../../mod/storage/databases/writer.ts";
 
 interface Data extends Omit<Position, "index"> {
   readonly log: readonly number[];

@@ -16,18 +16,15 @@ import {
 } from "../../../mod/base/cluster/replicated_database.ts";
 import { Prng } from "../../../mod/base/prng.ts";
 import { DATABASE_KIND } from "../../../mod/operations/databases/kind.ts";
+import { withEpoch } from "../../../mod/storage/databases/lineage.ts";
+import { DatabaseCluster } from "./model.ts";
+import { type Claimant, judgeClaim } from "../../../mod/storage/databases/claim.ts";
 import {
-  type Claimant,
-  judgeClaim,
   judgeFollowing,
   judgeTail,
   nextOfFollower,
-  nextOfWriter,
-  withSent,
-  type WriterScene,
-} from "../../../mod/storage/mod.ts";
-import { withEpoch } from "../../../mod/storage/databases/lineage.ts";
-import { DatabaseCluster } from "./model.ts";
+} from "../../../mod/storage/databases/follower.ts";
+import { nextOfWriter, withSent, type WriterScene } from "../../../mod/storage/databases/writer.ts";
 
 const SEEDS = Number(Deno.env.get("PENTAD_TEST_SEEDS") ?? 150);
 const STEPS = 1500;

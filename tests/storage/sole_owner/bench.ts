@@ -1,13 +1,9 @@
 /** Node `a` with one record, and a majority whose answers a test delays, drops or reorders. */
 import assert from "node:assert/strict";
 import type { OwnableRecord } from "../../../mod/base/replication/sole_owner.ts";
-import {
-  type RecordHost,
-  RecordStore,
-  type RecordWrite,
-  type RequestDone,
-} from "../../../mod/storage/mod.ts";
+import { type RecordHost, RecordStore, type RequestDone } from "../../../mod/storage/mod.ts";
 import type { OwnableKind } from "../../../mod/storage/sole_owner/kinds.ts";
+import type { RecordWrite } from "../../../mod/storage/sole_owner/record_store.ts";
 
 export const NAME = "data";
 

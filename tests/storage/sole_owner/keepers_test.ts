@@ -11,12 +11,12 @@ import {
   DOWN,
   type Instance,
   InstanceKeeper,
-  type KeeperParts,
   type KeptInstance,
   OWNABLE_DATABASE,
   perform,
 } from "../../../mod/storage/mod.ts";
 import { NAME, OwnerBench } from "./bench.ts";
+import type { KeeperParts } from "../../../mod/storage/databases/keeper/parts.ts";
 
 const FIRST = { epoch: 1, origin: 0, index: 10, writer: "a", isWhole: false };
 const POSITION = { id: "shop", epoch: 1, origin: 0, index: 50 };

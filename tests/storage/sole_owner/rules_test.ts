@@ -11,19 +11,13 @@ import type { OwnableRecord } from "../../../mod/base/replication/sole_owner.ts"
 import { DATABASE_KIND } from "../../../mod/operations/databases/kind.ts";
 import { DISK_KIND } from "../../../mod/operations/disks/kind.ts";
 import type { RecordKind } from "../../../mod/operations/record_kind.ts";
-import {
-  awaitsRelease,
-  type Claimant,
-  judgeClaim,
-  judgeFollowing,
-  nextOfFollower,
-  nextOfWriter,
-  OWNABLE_DATABASE,
-  OWNABLE_DISK,
-} from "../../../mod/storage/mod.ts";
+import { OWNABLE_DATABASE, OWNABLE_DISK } from "../../../mod/storage/mod.ts";
 import { flawOf } from "../../../mod/storage/copies/disk_proofs.ts";
 import { replicatedDisk } from "../../support/replicated_disk.ts";
 import { OwnerBench } from "./bench.ts";
+import { awaitsRelease, type Claimant, judgeClaim } from "../../../mod/storage/databases/claim.ts";
+import { judgeFollowing, nextOfFollower } from "../../../mod/storage/databases/follower.ts";
+import { nextOfWriter } from "../../../mod/storage/databases/writer.ts";
 
 const SOLE = { node: "a", id: "1" };
 const FIRST: Position = { id: "shop", epoch: 1, origin: 0, index: 50 };

@@ -4,5 +4,4 @@
  * @module
  */
 export { decodeRequest } from "./decode.ts";
-export { encodeNotice, encodeReply, fittingEntries } from "./encode.ts";
-export { type Agreement, negotiate } from "./init.ts";
+export { encodeNotice, encodeReply } from "./encode.ts";

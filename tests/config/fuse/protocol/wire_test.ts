@@ -11,12 +11,12 @@ import {
   decodeRequest,
   encodeNotice,
   encodeReply,
-  fittingEntries,
-  negotiate,
 } from "../../../../mod/config/fuse/protocol/mod.ts";
 import { decodeNotice, decodeReply, uniqueOf } from "../../../sim/harness/fuse/answer.ts";
 import { encodeRequest } from "../../../sim/harness/fuse/request.ts";
 import * as arbitrary from "../arbitrary.ts";
+import { fittingEntries } from "../../../../mod/config/fuse/protocol/encode.ts";
+import { negotiate } from "../../../../mod/config/fuse/protocol/init.ts";
 
 const HOSTILE = 100_000;
 const CALLER = { uid: 1000, gid: 33, pid: 4711 };

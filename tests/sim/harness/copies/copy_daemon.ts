@@ -10,7 +10,6 @@ import { openDiskRecords } from "../../../../mod/runtime/mod.ts";
 import {
   type CopyDecision,
   CopyDecisions,
-  type CopyNode,
   type CopyQuestion,
   type CopyStep,
   type KnownDisk,
@@ -23,6 +22,7 @@ import { type DaemonParts, RecordRequests, type Resume } from "../host/record_re
 import { draw, type Range } from "../../../../mod/sim/options.ts";
 import { uuidOf } from "./drbd.ts";
 import { DISK, type SimReplicatedDisk } from "./replicated_disk.ts";
+import type { CopyNode } from "../../../../mod/storage/copies/copy_node.ts";
 
 /** Time until the daemon learns that DRBD's state has changed. */
 const STATE_MS: Range = [0.5, 40];

@@ -7,7 +7,6 @@
  */
 import type { ResourceId } from "../../../../mod/base/id.ts";
 import type { Prng } from "../../../../mod/base/prng.ts";
-import type { DrbdVerb } from "../../../../mod/storage/mod.ts";
 import type { Checks } from "../../../../mod/sim/checks.ts";
 import type { SimCluster } from "../../../../mod/sim/cluster.ts";
 import { MINOR } from "../../../../mod/sim/copies/records.ts";
@@ -15,6 +14,7 @@ import { draw, type Range } from "../../../../mod/sim/options.ts";
 import { FROZEN_HOW } from "../../../../mod/sim/plant.ts";
 import { type DrbdHost, DrbdPair } from "./drbd.ts";
 import { HelperProcesses } from "./helpers.ts";
+import type { DrbdVerb } from "../../../../mod/storage/copies/decisions.ts";
 
 /** The name of the disk. */
 export const DISK = "data";

@@ -14,23 +14,20 @@ import type { Millis } from "../../../../mod/base/time.ts";
 import { touches } from "../../../../mod/base/tree_paths.ts";
 import { isSuspected, openDatabaseRecords } from "../../../../mod/runtime/mod.ts";
 import {
-  attempt,
   type DatabaseQuestion,
   InstanceKeeper,
-  type KeeperParts,
   type KeptInstance,
   LEAVE_MS,
   perform,
   type RecordStore,
-  updateRecord,
-  wait,
-  type Work,
 } from "../../../../mod/storage/mod.ts";
 import type { Fact } from "../../../../mod/streams.ts";
 import { RecordRequests, type Resume } from "../host/record_requests.ts";
 import { KeeperOfRelease, openRecordsOfRelease } from "./release.ts";
 import { ServerDriver, type ServerDriverParts } from "./server_driver.ts";
 import { DATABASE } from "./servers.ts";
+import { type KeeperParts, updateRecord } from "../../../../mod/storage/databases/keeper/parts.ts";
+import { attempt, wait, type Work } from "../../../../mod/storage/databases/keeper/work.ts";
 
 const TICK_MS: Millis = 100;
 

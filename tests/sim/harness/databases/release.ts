@@ -6,22 +6,20 @@ import {
   type ReplicatedDatabase,
 } from "../../../../mod/base/cluster/replicated_database.ts";
 import { DATABASE_ANSWERS, type DatabaseEvent } from "../../../../mod/ha/mod.ts";
-import { describeRecordHost, type NodeRuntime } from "../../../../mod/runtime/mod.ts";
+import type { NodeRuntime } from "../../../../mod/runtime/mod.ts";
 import {
-  attempt,
-  type KeeperParts,
   type KeptInstance,
   type MajorityRequests,
-  nextOfFollower,
-  nextOfWriter,
   OWNABLE_DATABASE,
   perform,
   RecordStore,
   UNMARKED,
-  updateRecord,
-  wait,
-  type Work,
 } from "../../../../mod/storage/mod.ts";
+import { describeRecordHost } from "../../../../mod/runtime/record_stores.ts";
+import { nextOfFollower } from "../../../../mod/storage/databases/follower.ts";
+import { nextOfWriter } from "../../../../mod/storage/databases/writer.ts";
+import { type KeeperParts, updateRecord } from "../../../../mod/storage/databases/keeper/parts.ts";
+import { attempt, wait, type Work } from "../../../../mod/storage/databases/keeper/work.ts";
 
 /** The release knows no other fields, and drops them when it rewrites the record. */
 function recordOfRelease(database: ReplicatedDatabase): ReplicatedDatabase {

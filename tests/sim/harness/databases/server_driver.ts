@@ -10,14 +10,12 @@ import {
   type Instance,
   type KeptServer,
   type Marker,
-  type Pending,
   perform,
-  wait,
-  type Work,
 } from "../../../../mod/storage/mod.ts";
 import type { DaemonParts } from "../host/record_requests.ts";
 import { draw, type Range } from "../../../../mod/sim/options.ts";
 import type { Server, SimServers } from "./servers.ts";
+import { type Pending, wait, type Work } from "../../../../mod/storage/databases/keeper/work.ts";
 
 const COMMAND_MS: Range = [2, 40];
 const QUERY_MS: Range = [0.5, 3];

@@ -22,7 +22,7 @@ import type {
   FuseReply,
   LockRange,
 } from "../../../../mod/config/fuse/protocol/requests.ts";
-import type { Agreement } from "../../../../mod/config/fuse/protocol/mod.ts";
+import type { Agreement } from "../../../../mod/config/fuse/protocol/init.ts";
 
 /** One directory entry. It has attributes only with READDIRPLUS, and not for `.` and `..`. */
 export interface Listed {

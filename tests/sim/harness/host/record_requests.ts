@@ -5,12 +5,13 @@ import type { Prng } from "../../../../mod/base/prng.ts";
 import type { Millis } from "../../../../mod/base/time.ts";
 import { timingOf } from "../../../../mod/base/timing.ts";
 import type { NodeRuntime } from "../../../../mod/runtime/mod.ts";
-import type { MajorityRequests, RecordWrite } from "../../../../mod/storage/mod.ts";
+import type { MajorityRequests } from "../../../../mod/storage/mod.ts";
 import type { Fact, Tag } from "../../../../mod/streams.ts";
 import { wholeFile } from "../../../../mod/sim/admin.ts";
 import type { SimNode } from "../../../../mod/sim/cluster.ts";
 import type { World } from "../../../../mod/sim/world.ts";
 import type { Incarnation } from "../../../../mod/sim/host/incarnation.ts";
+import type { RecordWrite } from "../../../../mod/storage/sole_owner/record_store.ts";
 
 /** One incarnation of a node's daemon. */
 export interface DaemonParts {

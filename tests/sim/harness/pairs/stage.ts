@@ -11,7 +11,6 @@ import { decodeText } from "../../../../mod/base/codec/bytes.ts";
 import { type ResourceId, resourceId } from "../../../../mod/base/id.ts";
 import { PADDING_FILE, PADDING_OFF } from "../../../../mod/base/padding.ts";
 import { ENGINES } from "../../../../mod/ha/mod.ts";
-import { slotOffset } from "../../../../mod/storage/mod.ts";
 import type { Fact } from "../../../../mod/streams.ts";
 import { Admin } from "../../../../mod/sim/admin.ts";
 import { DATACENTER_FILE } from "../../../../mod/ha/files/datacenter.ts";
@@ -28,6 +27,7 @@ import type { SimDisk } from "../../../../mod/sim/disks/disk.ts";
 import { type PairPlan, SERVICE_KINDS, type ServiceKind } from "./plan.ts";
 import { type HostRole, PairTopology, peerOf, ROLES } from "./topology.ts";
 import { useFaultyStores } from "../store/mod.ts";
+import { slotOffset } from "../../../../mod/storage/layout/layout.ts";
 
 /** The resource of each service that answers its clients. */
 export const SERVICE_IDS: Readonly<Record<ServiceKind, ResourceId>> = {

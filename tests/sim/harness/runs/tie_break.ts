@@ -10,12 +10,12 @@ import { Admin } from "../../../../mod/sim/admin.ts";
 import { Checks, type Violation } from "../../../../mod/sim/checks.ts";
 import { SimCluster, type SimNode } from "../../../../mod/sim/cluster.ts";
 import { strike } from "./faults.ts";
-import { slotOffset } from "../../../../mod/storage/mod.ts";
 import { type Area, BLOCK_BYTES } from "../../../../mod/sim/disks/disk.ts";
 import type { DiskFault, TieBreakPlan } from "./tie_break_plan.ts";
 import { WitnessMoves } from "./witness_moves.ts";
 import { Writers } from "./writers.ts";
 import { useFaultyStores } from "../store/mod.ts";
+import { slotOffset } from "../../../../mod/storage/layout/layout.ts";
 
 /** How long a healed cluster may take to settle. */
 const LIVENESS_MS = 60_000;

@@ -2,7 +2,6 @@
 import {
   type CopyDecision,
   CopyDecisions,
-  type CopyNode,
   type CopyQuestion,
   type CopyStep,
   type DrbdState,
@@ -13,6 +12,7 @@ import { uuidOf } from "../copies/drbd.ts";
 import { DISK } from "../copies/replicated_disk.ts";
 import type { Device } from "./device.ts";
 import { Queue, type Task } from "./tasks.ts";
+import type { CopyNode } from "../../../../mod/storage/copies/copy_node.ts";
 
 export class CopyService implements CopyNode {
   readonly self: string;
