@@ -7,8 +7,8 @@
  */
 import fs from "node:fs/promises";
 import { Buffer } from "node:buffer";
-import { errnoName } from "../../mod/config/fuse/protocol/errno.ts";
 import { TextLineStream } from "./lines.ts";
+import { errnoName } from "../sim/harness/fuse/errno_name.ts";
 
 /** One operation. `bytes` are in base64. */
 export interface ClientCall {

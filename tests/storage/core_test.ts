@@ -6,14 +6,13 @@ import { StorageCore } from "../../mod/storage/core.ts";
 import { initialRegister } from "../../mod/storage/layout/format.ts";
 import {
   decodePulse,
-  decodeRegister,
   encodeLabel,
   REGISTER_BLOCK,
   slotOffset,
 } from "../../mod/storage/layout/layout.ts";
 import { FRESH } from "../../mod/host/linux/disk/fake_lun_state.ts";
 import type { WitnessRegister } from "../../mod/streams.ts";
-import { bothUp, nodesOf, pairSpec, SETTLE, TIMING, UUID, World } from "./world.ts";
+import { bothUp, decodeRegister, nodesOf, pairSpec, SETTLE, TIMING, UUID, World } from "./world.ts";
 
 const BEAT = TIMING.beatMs;
 

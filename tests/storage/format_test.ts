@@ -8,7 +8,8 @@ import {
   TAIL_BYTES,
 } from "../../mod/storage/layout/format.ts";
 import { BLOCK_BYTES } from "../../mod/storage/layout/block.ts";
-import { decodeRegister, LABEL_BLOCK } from "../../mod/storage/layout/layout.ts";
+import { LABEL_BLOCK } from "../../mod/storage/layout/layout.ts";
+import { decodeRegister } from "./world.ts";
 
 const CLUSTER = clusterId("ab".repeat(16));
 const INPUT = {

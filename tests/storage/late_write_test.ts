@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { nodeId } from "../../mod/base/id.ts";
 import { register } from "../../mod/host/linux/disk/fake_lun_state.ts";
 import { BLOCK_BYTES } from "../../mod/storage/layout/block.ts";
-import { decodeRegister } from "../../mod/storage/layout/layout.ts";
-import { bothUp, busyPair, nodesOf, SETTLE, UUID, World } from "./world.ts";
+import { bothUp, busyPair, decodeRegister, nodesOf, SETTLE, UUID, World } from "./world.ts";
 
 function registerOf(world: World) {
   const found = decodeRegister(world.data.slice(BLOCK_BYTES, 2 * BLOCK_BYTES), UUID);

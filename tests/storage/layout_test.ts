@@ -5,12 +5,12 @@ import { type BootId, clusterId, nodeId } from "../../mod/base/id.ts";
 import {
   decodeLabel,
   decodePulse,
-  decodeRegister,
   encodeLabel,
   encodePulse,
   encodeRegister,
   type PulseSlot,
 } from "../../mod/storage/layout/layout.ts";
+import { decodeRegister } from "./world.ts";
 
 const UUID = "00112233445566778899aabbccddeeff";
 const OTHER = "ffeeddccbbaa99887766554433221100";

@@ -70,7 +70,6 @@ export interface TcpFrontOptions {
   /** Logs an event with this text. */
   readonly tell: (text: string) => void;
   readonly headMs?: number;
-  readonly wrongTokenMs?: number;
   readonly idleMs?: number;
 }
 
@@ -191,7 +190,7 @@ export class TcpFront {
   async #onWrongToken({ remoteAddr: { hostname } }: TcpConn): Promise<void> {
     this.#wrong = { count: this.#wrong.count + 1, from: hostname };
     if (this.#telling === undefined) this.#tell();
-    await new Promise((done) => setTimeout(done, this.#options.wrongTokenMs ?? WRONG_TOKEN_MS));
+    await new Promise((done) => setTimeout(done, WRONG_TOKEN_MS));
   }
 
   #tell(): void {

@@ -86,11 +86,6 @@ export function packagedPlaces(root: string): Places {
  */
 export const PACKAGE_MARK = "/usr/share/pentad/package";
 
-/** Returns the text of the systemd unit `unit`, changed to run the executable at `program`. */
-export function unitFor(unit: string, program: string): string {
-  return unit.replace("/usr/local/bin/pentad", program);
-}
-
 /**
  * Returns the paths of the symlinks that mark an upgrade or rollback as in progress. Each points to
  * the version that was in use before.

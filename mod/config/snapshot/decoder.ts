@@ -198,7 +198,7 @@ function rowFault(
  * checked when it arrives, so that after hundreds of thousands of rows only the directories are
  * left to check.
  */
-class TreeCheck {
+export class TreeCheck {
   readonly #inodes = new Set<number>();
   readonly #names = new Map<number, Set<string>>();
   /** The inode of each directory's parent, by the inode of the directory. */
@@ -238,17 +238,4 @@ class TreeCheck {
     }
     return null;
   }
-}
-
-/**
- * Returns why these database rows (one per file or directory) do not form a valid tree, as a
- * message fragment; null if they do.
- */
-export function treeFault(rows: readonly StoredRow[]): string | null {
-  const check = new TreeCheck();
-  for (const row of rows) {
-    const fault = check.add(row);
-    if (fault !== null) return fault;
-  }
-  return check.finish();
 }

@@ -41,11 +41,6 @@ export interface DrillParts {
   readonly recorder: Pick<Recorder, "write">;
   /** Kills the services of this node, and restarts the node after `ms` milliseconds. */
   readonly playDead: (ms: number) => void;
-  /**
-   * Resets the host immediately; throws if that is impossible. Tests supply their own
-   * implementation.
-   */
-  readonly resetHost?: () => void;
 }
 
 /** Carries out the drills that concern this node, and reports those that concern other nodes. */
@@ -143,7 +138,7 @@ export class Drills {
       await settledIn(state, DRILL_NOTICE_MS);
     }
     try {
-      (this.#parts.resetHost ?? resetHost)();
+      resetHost();
     } catch (error) {
       // The reset failed, so hang the daemon instead, which makes the watchdog reset the host.
       this.#say(

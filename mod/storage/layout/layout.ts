@@ -235,12 +235,6 @@ export function encodeRegister(
   return closeBlock(place, "register of a group", { schema: GROUP_REGISTER, value });
 }
 
-/** Decodes the witness register, which is block 1 of the disk `uuid`. */
-export function decodeRegister(block: Uint8Array, uuid: string): Decoded<WitnessRegister> {
-  const stored = decodeStored(block, uuid);
-  return stored.found === "ok" ? { found: "ok", value: stored.value.register } : stored;
-}
-
 /**
  * Decodes the witness register of the disk `uuid`, together with its ballot (the value that orders
  * writes across several disks).

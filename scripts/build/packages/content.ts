@@ -11,7 +11,6 @@ import {
   PACKAGE_MARK,
   packagedPlaces,
   UNIT,
-  unitFor,
   WITNESS_UNIT,
 } from "../../../mod/cli/install/places.ts";
 import type { Paper } from "../papers.ts";
@@ -121,4 +120,9 @@ export function checksum(algorithm: "md5" | "sha1" | "sha256", data: Uint8Array)
 /** Compresses a text without storing a name or timestamp, as gzip -9n does. */
 export function gzipped(data: string | Uint8Array, level = 9): Uint8Array {
   return new Uint8Array(gzipSync(data, { level }));
+}
+
+/** Returns the text of the systemd unit `unit`, changed to run the executable at `program`. */
+function unitFor(unit: string, program: string): string {
+  return unit.replace("/usr/local/bin/pentad", program);
 }

@@ -11,7 +11,7 @@ import {
   type Snapshot,
   SnapshotEncoder,
 } from "../../../mod/config/snapshot/encoder.ts";
-import { SnapshotReader, treeFault } from "../../../mod/config/snapshot/decoder.ts";
+import { SnapshotReader, TreeCheck } from "../../../mod/config/snapshot/decoder.ts";
 import { Transfer, WINDOW_CHUNKS } from "../../../mod/config/snapshot/sender.ts";
 import { Tree, TREE_BYTES_MAX } from "../../../mod/config/state/tree.ts";
 import {
@@ -350,3 +350,16 @@ Deno.test("a full 128 MiB tree is encoded one chunk at a time, and no chunk exce
   }
   assert.ok(sum > 128 * FILE_BYTES_MAX);
 });
+
+/**
+ * Returns why these database rows (one per file or directory) do not form a valid tree, as a
+ * message fragment; null if they do.
+ */
+function treeFault(rows: readonly StoredRow[]): string | null {
+  const check = new TreeCheck();
+  for (const row of rows) {
+    const fault = check.add(row);
+    if (fault !== null) return fault;
+  }
+  return check.finish();
+}

@@ -33,12 +33,3 @@ export const ERRNO: Readonly<Record<Errno, number>> = {
   ETIMEDOUT: 110,
   ESTALE: 116,
 };
-
-const NAMES: ReadonlyMap<number, string> = new Map(
-  Object.entries(ERRNO).map(([name, number]) => [number, name]),
-);
-
-/** The name of an error number, or null if pentad does not use it. */
-export function errnoName(number: number): Errno | null {
-  return (NAMES.get(number) ?? null) as Errno | null;
-}

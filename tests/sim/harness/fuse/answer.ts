@@ -5,7 +5,6 @@
  * @module
  */
 import { decodeName } from "../../../../mod/base/codec/bytes.ts";
-import { errnoName } from "../../../../mod/config/fuse/protocol/errno.ts";
 import { LittleReader } from "../../../../mod/config/fuse/protocol/little_endian.ts";
 import {
   FILE_TYPES,
@@ -23,6 +22,7 @@ import type {
   LockRange,
 } from "../../../../mod/config/fuse/protocol/requests.ts";
 import type { Agreement } from "../../../../mod/config/fuse/protocol/init.ts";
+import { errnoName } from "./errno_name.ts";
 
 /** One directory entry. It has attributes only with READDIRPLUS, and not for `.` and `..`. */
 export interface Listed {
