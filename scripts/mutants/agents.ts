@@ -155,8 +155,8 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
   {
     name: "an address conflict is not noticed",
     file: "host/linux/net/arp_ndp.ts",
-    find: "if (same(sender, address)) return mac;",
-    put: "if (same(sender, address)) return null;",
+    find: "if (equalBytes(sender, address)) return mac;",
+    put: "if (equalBytes(sender, address)) return null;",
     shape: "tests/host/net/address_wire_test.ts",
     seeds: 1,
   },

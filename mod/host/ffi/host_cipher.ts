@@ -16,6 +16,7 @@ import {
   TAG_BYTES,
 } from "../../base/codec/seal.ts";
 import { MESSAGE_SLABS } from "../../base/codec/slabs.ts";
+import { equalBytes } from "../../base/codec/bytes.ts";
 
 const LIBRARY = "libcrypto.so.3";
 /** Constants from openssl/crypto.h and openssl/evp.h. */
@@ -161,12 +162,8 @@ function isRight(cipher: Cipher): boolean {
     clear: bytes.subarray(0, 5),
   };
   const [sealed, expected] = [cipher, RUNTIME_CIPHER].map((each) => each.seal(input, bytes, 0));
-  if (!sealed || !expected || !isSame(sealed, expected)) return false;
+  if (!sealed || !expected || !equalBytes(sealed, expected)) return false;
   const plain = cipher.open(input, sealed);
   sealed[0] = 1 ^ (sealed[0] ?? 0);
-  return plain !== null && isSame(plain, bytes) && cipher.open(input, sealed) === null;
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
+  return plain !== null && equalBytes(plain, bytes) && cipher.open(input, sealed) === null;
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { equalBytes } from "../../../base/codec/bytes.ts";
 
 /** Ethertypes, from linux/if_ether.h. */
 export const ETH_P_ARP = 0x0806;
@@ -93,7 +94,7 @@ export function claimantIn(
   const mac = address.length === 4
     ? (type === ETH_P_ARP ? arpClaimant(body, address) : null)
     : (type === ETH_P_IPV6 ? ndClaimant(frame, address) : null);
-  return mac === null || same(mac, own) ? null : formatMac(mac);
+  return mac === null || equalBytes(mac, own) ? null : formatMac(mac);
 }
 
 /** Formats a hardware address, for example as `02:00:5e:10:00:01`. */
@@ -113,9 +114,9 @@ function arpClaimant(body: Uint8Array, address: Uint8Array): Uint8Array | null {
     body.subarray(14, 18),
     body.subarray(24, 28),
   ];
-  if (same(sender, address)) return mac;
+  if (equalBytes(sender, address)) return mac;
   const probes = body[7] === REQUEST && sender.every((byte) => byte === 0);
-  return probes && same(target, address) ? mac : null;
+  return probes && equalBytes(target, address) ? mac : null;
 }
 
 function ndClaimant(frame: Uint8Array, address: Uint8Array): Uint8Array | null {
@@ -123,7 +124,7 @@ function ndClaimant(frame: Uint8Array, address: Uint8Array): Uint8Array | null {
   if (body.length < 24 || frame[ETHERNET + 6] !== ICMPV6 || frame[ETHERNET + 7] !== 255) {
     return null;
   }
-  if (!same(body.subarray(8, 24), address)) return null;
+  if (!equalBytes(body.subarray(8, 24), address)) return null;
   const mac = frame.subarray(6, 12);
   if (body[0] === ADVERTISEMENT) return mac;
   const from = frame.subarray(ETHERNET + 8, ETHERNET + 24);
@@ -190,8 +191,4 @@ function groupOf(multicast: Uint8Array): Bytes {
   group.set([0x33, 0x33]);
   group.set(multicast.subarray(12), 2);
   return group;
-}
-
-function same(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }
