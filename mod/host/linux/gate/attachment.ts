@@ -6,10 +6,11 @@
  */
 import { HERE } from "../../ffi/abi.ts";
 import { cString } from "../../ffi/libc.ts";
-import { attribute, concat, creationRequest, u32 } from "../net/netlink.ts";
+import { attribute, creationRequest, u32 } from "../net/netlink.ts";
 import { askKernel, linkOf } from "../net/virtual_address.ts";
 import { errnoText } from "../system/errno_text.ts";
 import { attachFirst, closeDescriptor, describe, openById } from "./bpf.ts";
+import { concat } from "../../../base/codec/bytes.ts";
 
 /** A link's other filters must have later priorities than this one. */
 export const GATE_PRIORITY = 1;
@@ -71,7 +72,7 @@ export function describeRefusal(code: number): string {
 export function addFilter(program: number, link: number): number {
   // struct tcmsg { u8 family, pad[3]; i32 index; u32 handle, parent, info; }
   const add = (type: number, place: readonly number[], attributes: readonly Uint8Array[]) => {
-    const body = concat([...[0, link, ...place].map(u32), ...attributes]);
+    const body = concat(...[0, link, ...place].map(u32), ...attributes);
     return askKernel((seq) => creationRequest(type, body, seq));
   };
 
@@ -86,6 +87,6 @@ export function addFilter(program: number, link: number): number {
   return add(
     RTM_NEWTFILTER,
     [describe(program, "program").id, INGRESS_FILTERS, GATE_PRIORITY << 16 | ANY_PROTOCOL],
-    [attribute(TCA_KIND, cString("bpf")), attribute(TCA_OPTIONS, concat(options))],
+    [attribute(TCA_KIND, cString("bpf")), attribute(TCA_OPTIONS, concat(...options))],
   );
 }

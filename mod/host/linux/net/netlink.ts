@@ -6,6 +6,7 @@
  * @module
  */
 import type { SocketFilter } from "../../ffi/socket.ts";
+import { concat } from "../../../base/codec/bytes.ts";
 
 /** The netlink protocol of rtnetlink(7), from linux/netlink.h. */
 export const NETLINK_ROUTE = 0;
@@ -142,7 +143,7 @@ export interface NetlinkNews {
 export function subscriberAddress(): Uint8Array<ArrayBuffer> {
   // struct sockaddr_nl { u16 family, pad; u32 pid, groups; }
   const groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
-  return concat([u32(AF_NETLINK), u32(0), u32(groups)]) as Uint8Array<ArrayBuffer>;
+  return concat(u32(AF_NETLINK), u32(0), u32(groups)) as Uint8Array<ArrayBuffer>;
 }
 
 /** Builds a request for all interfaces, or for all their addresses. */
@@ -155,7 +156,7 @@ export function dumpRequest(what: "links" | "addresses", seq: number): Uint8Arra
 export function namedLinkRequest(name: string, seq: number): Uint8Array<ArrayBuffer> {
   const named = attribute(IFLA_IFNAME, new TextEncoder().encode(`${name}\0`));
   const head = { type: RTM_GETLINK, flags: NLM_F_REQUEST | NLM_F_ACK, seq };
-  return message(head, concat([new Uint8Array(16), named]));
+  return message(head, concat(new Uint8Array(16), named));
 }
 
 /** Builds a request for one interface of another network namespace. */
@@ -164,7 +165,7 @@ export function foreignLinkRequest(link: ForeignLink, seq: number): Uint8Array<A
   const body = [u32(0), u32(link.index), u32(0), u32(0)];
   const target = attribute(IFLA_TARGET_NETNSID, u32(link.namespace));
   const head = { type: RTM_GETLINK, flags: NLM_F_REQUEST | NLM_F_ACK, seq };
-  return message(head, concat([...body, target]));
+  return message(head, concat(...body, target));
 }
 
 /** Builds a request for the addresses of such an interface. It needs a socket with strict checks. */
@@ -173,7 +174,7 @@ export function foreignAddressRequest(link: ForeignLink, seq: number): Uint8Arra
   const body = [u32(0), u32(link.index)];
   const target = attribute(IFA_TARGET_NETNSID, u32(link.namespace));
   const head = { type: RTM_GETADDR, flags: NLM_F_REQUEST | NLM_F_DUMP, seq };
-  return message(head, concat([...body, target]));
+  return message(head, concat(...body, target));
 }
 
 /**
@@ -185,7 +186,7 @@ export function foreignAddressRequest(link: ForeignLink, seq: number): Uint8Arra
  */
 function cacheInfo(seconds: number, v4: boolean): Uint8Array {
   const valid = Math.min(seconds, INFINITY_LIFE_TIME);
-  return concat([u32(v4 ? valid : 0), u32(valid), u32(0), u32(0)]);
+  return concat(u32(v4 ? valid : 0), u32(valid), u32(0), u32(0));
 }
 
 const CHANGE_FLAGS = { add: NLM_F_CREATE | NLM_F_EXCL, renew: NLM_F_REPLACE, remove: 0 } as const;
@@ -218,7 +219,7 @@ export function changeRequest(
   }
   return message(
     { type: stays ? RTM_NEWADDR : RTM_DELADDR, flags, seq },
-    concat([body, ...attributes]),
+    concat(body, ...attributes),
   );
 }
 
@@ -286,7 +287,7 @@ function linkRequest(
   view.setUint32(8, flags, true);
   view.setUint32(12, change, true);
   const head = { type: RTM_NEWLINK, flags: NLM_F_REQUEST | NLM_F_ACK, seq };
-  return message(head, concat([body, attributes]));
+  return message(head, concat(body, attributes));
 }
 
 /** Builds a request of any type that creates something, unless that exists. */
@@ -447,16 +448,6 @@ function message(
 
 function broadcastOf(address: Uint8Array, prefix: number): Uint8Array {
   return address.map((byte, at) => byte | (0xff >> Math.min(8, Math.max(0, prefix - 8 * at))));
-}
-
-export function concat(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
 }
 
 function align(length: number): number {
