@@ -6,6 +6,7 @@
  * @module
  */
 import { isBetween } from "./replicated_disk.ts";
+import { isObject } from "../codec/json.ts";
 
 /** Maximum number of epochs in a record. */
 export const EPOCHS_MAX = 16;
@@ -121,7 +122,7 @@ function optional(check: Check): Check {
 
 function having(fields: Readonly<Record<string, Check>>): Check {
   return (value) =>
-    isRecord(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
+    isObject(value) && Object.entries(fields).every(([name, check]) => check(value[name]));
 }
 
 const PLACE = { epoch: isCount, origin: isCount, index: isCount };
@@ -151,7 +152,7 @@ const FIELDS: Readonly<Record<keyof DataRecord, Check>> = {
   claim: having({ position: isPosition, isWhole: isFlag, run: isWord, epoch: isCount }),
   epoch: isCount,
   survey: isCount,
-  instances: (notes) => isRecord(notes) && Object.values(notes).every(isNotes),
+  instances: (notes) => isObject(notes) && Object.values(notes).every(isNotes),
   basis: (basis) => basis === "restored" || basis === "accepted",
 };
 
@@ -176,8 +177,4 @@ export function withNotes<R extends DataRecord>(record: R, node: string, notes: 
 export function withAllNotes<R extends DataRecord>(record: R, notes: InstanceNotes): R {
   return Object.keys(record.instances ?? {})
     .reduce((changed, node) => withNotes(changed, node, notes), record);
-}
-
-export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -15,13 +15,12 @@ import {
   type DataRecord,
   dataRecordOf,
   EPOCHS_MAX,
-  isRecord,
   notesOf,
   withAllNotes,
   withNotes,
 } from "./database_lineage.ts";
 import { isBetween } from "./replicated_disk.ts";
-import { parseJson } from "../codec/json.ts";
+import { isObject, parseJson } from "../codec/json.ts";
 import { locateFile } from "../stored/stored_file.ts";
 import { TREE_FILES } from "../stored/tree_files.ts";
 
@@ -118,7 +117,7 @@ export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
   const { writer, current, generation, at, rejected, checks, addresses, sole } = Object(value);
   if (sole !== undefined && !isSoleGrant(sole)) return null;
   if (addresses !== undefined && !areAddresses(addresses)) return null;
-  if (!isRecord(current) || !isRecord(checks) || !Array.isArray(rejected)) return null;
+  if (!isObject(current) || !isObject(checks) || !Array.isArray(rejected)) return null;
   const nodes = Object.keys(checks);
   const isPart = (names: readonly unknown[]) =>
     names.every((name) => typeof name === "string" && nodes.includes(name));
@@ -145,7 +144,7 @@ export function parseDatabase(bytes: Uint8Array): ReplicatedDatabase | null {
 }
 
 function areAddresses(value: unknown): boolean {
-  return isRecord(value) &&
+  return isObject(value) &&
     Object.values(value).every((text) => typeof text === "string" && parseIp(text) !== null);
 }
 

@@ -4,8 +4,7 @@
  *
  * @module
  */
-import { isRecord } from "../cluster/database_lineage.ts";
-import { parseJson } from "../codec/json.ts";
+import { isObject, parseJson } from "../codec/json.ts";
 import { PROTECTED_FILE } from "../tree_paths.ts";
 
 export const RECORD_DAMAGED = `"${PROTECTED_FILE}" is damaged`;
@@ -33,7 +32,7 @@ function isPlan(plan: unknown): boolean {
     [data, config, jobs, waive, units, packages, users, ...parts].every(areTexts) &&
     Array.isArray(directories) &&
     directories.every((each) => areTexts([each?.path, each?.role]) && /^\/./.test(each.path)) &&
-    isRecord(hosts) && Object.values(hosts).every(isRecord) && (disk === null || isRecord(disk));
+    isObject(hosts) && Object.values(hosts).every(isObject) && (disk === null || isObject(disk));
 }
 
 function areTexts(list: unknown): boolean {

@@ -5,7 +5,6 @@
  *
  * @module
  */
-import { isRecord } from "../cluster/database_lineage.ts";
 import { decodeText, encodeText, textLength } from "../codec/bytes.ts";
 import { parseIp } from "../ip.ts";
 import { isWithin } from "./places.ts";
@@ -13,6 +12,7 @@ import { PROTECT_WHOLE_SERVER } from "./remedies.ts";
 import type { Finding, Requirement } from "./requirement.ts";
 import { findStem } from "../stored/stored_file.ts";
 import { TREE_FILES } from "../stored/tree_files.ts";
+import { isObject } from "../codec/json.ts";
 
 export const REQUIREMENTS_FOLDER = findStem(TREE_FILES.requirements);
 const VERSION = TREE_FILES.requirements.version;
@@ -149,16 +149,16 @@ export function parseRequirements(bytes: Uint8Array | null): RequirementsRecord 
   if (typeof version === "number" && version > VERSION) return null;
 
   const needs = readEntries<Requirement>(requirements, REQUIREMENT_FIELDS);
-  const findings = Object.entries(isRecord(hosts) ? hosts : {})
+  const findings = Object.entries(isObject(hosts) ? hosts : {})
     .map(([node, list]) => [node, readEntries<HostFinding>(list, HOST_FIELDS)] as const);
-  const isWhole = needs.length === requirements?.length && isRecord(hosts) &&
+  const isWhole = needs.length === requirements?.length && isObject(hosts) &&
     findings.every(([node, { length }]) => length === Object(hosts[node]).length);
   return {
     requirements: [...isWhole ? [] : UNREADABLE_RECORD.requirements, ...dropBundled(needs)],
     hosts: Object.fromEntries(findings),
     waived: readTexts(waived),
-    ...(isRecord(clients) && { clients: readClients(clients) }),
-    ...(isRecord(footprint) && { footprint: readFootprint(footprint) }),
+    ...(isObject(clients) && { clients: readClients(clients) }),
+    ...(isObject(footprint) && { footprint: readFootprint(footprint) }),
   };
 }
 
@@ -167,7 +167,7 @@ function readTexts(list: unknown): string[] {
 }
 
 function readClients(fields: Partial<Record<keyof ClientsRecord, unknown>>): ClientsRecord {
-  const times = Object.entries(isRecord(fields.answeredAt) ? fields.answeredAt : {})
+  const times = Object.entries(isObject(fields.answeredAt) ? fields.answeredAt : {})
     .flatMap(([node, at]) => typeof at === "string" && Date.parse(at) > 0 ? [[node, at]] : []);
   return {
     answeredAt: Object.fromEntries(times),

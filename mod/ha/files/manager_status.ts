@@ -21,6 +21,7 @@ import { isReasonCode, type Reason } from "../../base/reason.ts";
 import type { Millis } from "../../base/time.ts";
 import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import type { DeathProof, ServiceState } from "../../streams.ts";
+import { isObject } from "../../base/codec/json.ts";
 
 /** Path of the file with the manager's decisions in the replicated tree. */
 export const STATUS_FILE = TREE_FILES.managerStatus.path;
@@ -480,10 +481,6 @@ function entriesOf(value: unknown): [string, Record<string, unknown>][] | null {
     entries.push([key, each]);
   }
   return entries;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function parseJson(text: string): Record<string, unknown> | null {

@@ -8,13 +8,13 @@
  *
  * @module
  */
-import { isRecord } from "../../base/cluster/database_lineage.ts";
 import type { OwnableRecord } from "../../base/replication/sole_owner.ts";
 import { touches } from "../../base/tree_paths.ts";
 import type { BootNotes } from "../../host/ports.ts";
 import type { Fact } from "../../streams.ts";
 import type { OwnableKind } from "./kinds.ts";
 import { type OwnerNote, OwnerNotes } from "./owner_note.ts";
+import { isObject } from "../../base/codec/json.ts";
 
 /** Receives the outcome of a request: false after a conflict, and null if no majority has answered. */
 export type RequestDone = (isDone: boolean | null) => void;
@@ -357,7 +357,7 @@ function isSameGrant({ sole }: OwnableRecord, other: OwnableRecord | null): bool
 /** Returns a text that is the same for equal records, whatever the order of their fields. */
 function printSorted(record: OwnableRecord): string {
   return JSON.stringify(record, (_key, value: unknown) => {
-    if (!isRecord(value)) return value;
+    if (!isObject(value)) return value;
     return Object.fromEntries(Object.keys(value).toSorted().map((key) => [key, value[key]]));
   });
 }
