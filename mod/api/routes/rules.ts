@@ -30,6 +30,7 @@ import { ruleWorldOf } from "../rule_remarks.ts";
 import { FAULT } from "../schemas.ts";
 import { type Call, DONE, done, json, type Route, route } from "../route.ts";
 import { readText, updateFile } from "../transact.ts";
+import { splitItems } from "../../base/text/words.ts";
 
 const NAME = z.string().regex(
   /^[A-Za-z][A-Za-z0-9_-]{0,63}$/,
@@ -48,10 +49,6 @@ function orText<T extends z.ZodType>(schema: T, parse: (text: string) => unknown
   return z.union([schema, text]);
 }
 
-function listIn(text: string): string[] {
-  return text.split(/[\s,;]+/).filter((word) => word !== "");
-}
-
 const RESOURCE_IDS = z.array(z.string().refine(isResourceId, "must be kind:name")).min(1).max(
   10_000,
 );
@@ -61,13 +58,13 @@ const NODES = z.array(
   .min(1).max(64);
 const SWITCH = orText(z.boolean(), (text) => switchOf(text) ?? text);
 const PROPERTIES = z.strictObject({
-  resources: orText(RESOURCE_IDS, listIn)
+  resources: orText(RESOURCE_IDS, splitItems)
     .meta({
       description:
         "ordering: the first one starts first and stops last. group:NAME stands for the " +
         "members of a group",
     }),
-  nodes: orText(NODES, listIn).nullable()
+  nodes: orText(NODES, splitItems).nullable()
     .meta({ description: "node-affinity: nodes with the highest priority are preferred" }),
   strict: SWITCH.nullable()
     .meta({

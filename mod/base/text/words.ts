@@ -1,4 +1,4 @@
-/** Splits a command line into words as a shell does, without expanding anything. @module */
+/** Splits a list into items, and a command line into words as a shell does, expanding nothing. @module */
 import { shellWord } from "./shell_word.ts";
 
 /**
@@ -50,4 +50,9 @@ export function withChangedWords(line: string, changes: readonly string[]): stri
   const all = new Map(named.map((each) => [each.split("=", 1)[0] ?? "", each]));
   const left = [...all].filter(([name, each]) => each !== `${name}=`);
   return left.map(([, each]) => shellWord(each)).join(" ");
+}
+
+/** Splits a list whose items are separated by spaces, commas or semicolons. */
+export function splitItems(text = ""): string[] {
+  return text.split(/[\s,;]+/).filter((item) => item !== "");
 }

@@ -26,8 +26,9 @@ import {
 import { propertiesOf, quoted, type Section, switchOf } from "../files/section_config.ts";
 import { groupNameIn, isGroupName } from "../rules/resource_groups.ts";
 import { PRIORITY_MAX } from "../rules/rules.ts";
-import { listOf, readProbe } from "./probes.ts";
+import { readProbe } from "./probes.ts";
 import { CHECK_KINDS, CHECK_PROPERTIES, type CheckKind, keysOfCheck } from "./properties.ts";
+import { splitItems } from "../../base/text/words.ts";
 
 export { CHECKS_FILE };
 
@@ -138,7 +139,7 @@ function unknownKeyIn(properties: Properties, kind: CheckKind): string | null {
 }
 
 function readSubjects(properties: Properties): Subjects | string {
-  const namesIn = (key: string) => [...new Set(listOf(properties.get(key)))];
+  const namesIn = (key: string) => [...new Set(splitItems(properties.get(key)))];
   const [words, nodes] = [namesIn("resources"), namesIn("nodes")];
   const groups = [
     ...namesIn("groups").map((word) => groupNameIn(word) ?? word),

@@ -2,7 +2,7 @@
 import { parseAddress } from "../../base/address.ts";
 import { parseIp } from "../../base/ip.ts";
 import { typographicFault } from "../../base/text/typographic.ts";
-import { splitWords } from "../../base/text/words.ts";
+import { splitItems, splitWords } from "../../base/text/words.ts";
 import type { Probe, StatusRange } from "../../host/ports.ts";
 import { quoted, switchOf } from "../files/section_config.ts";
 import type { CheckKind } from "./properties.ts";
@@ -36,11 +36,6 @@ export function readProbe(kind: CheckKind, properties: Properties): Probe | stri
   }
 }
 
-/** Splits a property that lists several values. */
-export function listOf(text = ""): string[] {
-  return text.split(/[\s,;]+/).filter((word) => word !== "");
-}
-
 function readCommand(properties: Properties): Probe | string {
   const command = splitWords(properties.get("command") ?? "");
   if (command === null || command.length === 0) return '"command" is missing or cannot be read';
@@ -66,7 +61,7 @@ function readHttp(properties: Properties): Probe | string {
 
 function statusRangesOf(text: string): StatusRange[] | null {
   const ranges: StatusRange[] = [];
-  for (const word of listOf(text)) {
+  for (const word of splitItems(text)) {
     const [, low, high = low] = /^([1-5]\d\d)(?:-([1-5]\d\d))?$/.exec(word) ?? [];
     if (low === undefined || Number(low) > Number(high)) return null;
     ranges.push([Number(low), Number(high)]);
@@ -75,7 +70,7 @@ function statusRangesOf(text: string): StatusRange[] | null {
 }
 
 function readPing(properties: Properties): Probe | string {
-  const hosts = [...new Set(listOf(properties.get("hosts")))];
+  const hosts = [...new Set(splitItems(properties.get("hosts")))];
   if (hosts.length === 0 || hosts.length > HOSTS_MAX) {
     return `"hosts" must list 1 to ${HOSTS_MAX} addresses or host names`;
   }

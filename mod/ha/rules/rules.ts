@@ -24,6 +24,7 @@ import { nearest } from "../../base/text/nearest.ts";
 import { spelledIn } from "../../base/text/node_names.ts";
 import { TREE_FILES } from "../../base/stored/tree_files.ts";
 import { propertiesOf, type Section, switchOf } from "../files/section_config.ts";
+import { splitItems } from "../../base/text/words.ts";
 
 export const RULES_FILE = TREE_FILES.rules.path;
 /** Maximum number of rules in a cluster. */
@@ -225,7 +226,9 @@ function withDependence(
 
 function withLeader(rule: ResourceRule, follows: string | undefined): ResourceRule | string {
   if (follows === undefined) return rule;
-  if (listOf(follows).length !== 1) return "follows must name one resource; add a rule for each";
+  if (splitItems(follows).length !== 1) {
+    return "follows must name one resource; add a rule for each";
+  }
   if (!isResourceId(follows)) return resourceIdFault(follows);
   if (rule.resources.includes(follows)) return `${follows} cannot follow itself`;
   return { ...rule, follows };
@@ -260,13 +263,9 @@ function spelled(
   );
 }
 
-function listOf(text: string): string[] {
-  return text.split(/[\s,;]+/).filter((each) => each !== "");
-}
-
 function resourcesOf(text: string): ResourceId[] | string {
   const resources: ResourceId[] = [];
-  const words = listOf(text);
+  const words = splitItems(text);
   if (words.length === 0) return "the rule contains no resources";
   if (words.length > RULE_RESOURCES_MAX) {
     return `the rule contains more than ${RULE_RESOURCES_MAX} resources`;
@@ -285,7 +284,7 @@ function resourcesOf(text: string): ResourceId[] | string {
  */
 export function nodesOf(text: string): Map<string, number> | string {
   const nodes = new Map<string, number>();
-  for (const word of listOf(text)) {
+  for (const word of splitItems(text)) {
     const [name = "", priority = "0", ...rest] = word.split(":");
     if (!isNodeName(name) || rest.length > 0) {
       return `"${word.slice(0, 80)}" is not of the form node[:priority]`;

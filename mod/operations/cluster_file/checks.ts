@@ -7,7 +7,6 @@ import {
   readChecks,
   switchOf,
 } from "../../ha/mod.ts";
-import { listOf } from "../../ha/checks/probes.ts";
 import { type CheckEdit, editChecks } from "../checks/edit.ts";
 import { checkTexts } from "../checks/operations.ts";
 import { recordIn } from "../files/definitions.ts";
@@ -16,6 +15,7 @@ import { differingKeys, type Entries, type Entry, entryOf, type Texts } from "./
 import type { GivenFile } from "./given.ts";
 import type { Plan } from "./plan.ts";
 import { damaged } from "./section_table.ts";
+import { splitItems } from "../../base/text/words.ts";
 
 /** Throws if the file has an error, because then what is written differs from what is in force. */
 export function checkEntries(ground: Ground): Entries {
@@ -39,7 +39,7 @@ function checkEntry(kind: string, texts: Texts): Entry {
     const text = texts[key] ?? null;
     if (text === null) return [key, undefined];
     if (type === "switch") return [key, switchOf(text) || undefined];
-    return [key, type === "list" ? listOf(text) : type === "number" ? Number(text) : text];
+    return [key, type === "list" ? splitItems(text) : type === "number" ? Number(text) : text];
   });
   return entryOf({ kind, ...Object.fromEntries(fields) });
 }

@@ -17,16 +17,16 @@ import {
   flag,
   isProxmoxGuest,
   isSectionName,
-  listOf,
   nodeList,
   type Normalize,
   oneOf,
 } from "./values.ts";
+import { splitItems } from "../../base/text/words.ts";
 
 type Schema = ReadonlyMap<string, Normalize>;
 
 const RULE: Schema = new Map<string, Normalize>([
-  ["resources", (value) => listOf(value).filter(isProxmoxGuest).sort().join()],
+  ["resources", (value) => splitItems(value).filter(isProxmoxGuest).sort().join()],
   ["disable", (value) => flag(value) === "1" ? "1" : null],
   ["comment", (value) => comment(escaped(value).trim())],
 ]);
@@ -104,7 +104,7 @@ function isOwnRule({ type, id, properties }: Definition): boolean {
 }
 
 export function membersOf({ properties }: Definition): string[] {
-  return listOf(properties.get("resources") ?? "");
+  return splitItems(properties.get("resources") ?? "");
 }
 
 /** With fewer resources than this, a rule is invalid. */

@@ -6,6 +6,7 @@
  */
 import { encodeText, textLength } from "../../base/codec/bytes.ts";
 import { switchOf } from "../../ha/mod.ts";
+import { splitItems } from "../../base/text/words.ts";
 
 export type Normalize = (value: string) => string | null;
 
@@ -20,10 +21,6 @@ export function isProxmoxGuest(id: string): boolean {
 /** True for a name that Proxmox VE accepts for a rule or a group. */
 export function isSectionName(name: string): boolean {
   return /^[a-z][\w-]+$/i.test(name);
-}
-
-export function listOf(value: string): string[] {
-  return value.split(/[\s,;]+/).filter((each) => each !== "");
 }
 
 export function oneOf(...words: readonly string[]): Normalize {
@@ -55,7 +52,7 @@ export function escaped(text: string): string {
 
 /** Nodes with priorities, such as `a:2,b`. Proxmox VE 8 writes them in any order. */
 export function nodeList(value: string): string | null {
-  const nodes = listOf(value);
+  const nodes = splitItems(value);
   if (nodes.length === 0 || !nodes.every((node) => NODE.test(node))) return null;
   return nodes.map((node) => node.replace(/:0*/, ":").replace(/:$/, "")).sort().join();
 }
