@@ -17,7 +17,7 @@ import { BODY_LIMIT_MS, peekBody, readJson, readQuery } from "./http/body.ts";
 import { mustMatchResponse, refuseUnknownCondition } from "./http/condition.ts";
 import { nameOf, withEffect } from "./http/effect.ts";
 import { EventPieces } from "./http/event_pieces.ts";
-import { FirstAnswers } from "./http/first_answers.ts";
+import { FirstAnswers, type JsonReply } from "./http/first_answers.ts";
 import { noRoute } from "./http/no_route.ts";
 import { readerFault } from "./http/readers.ts";
 import { openapi } from "./openapi.ts";
@@ -27,7 +27,6 @@ import {
   type Call,
   json,
   JSON_TYPE,
-  type JsonReply,
   mediaTypesOf,
   NOTHING,
   type Route,

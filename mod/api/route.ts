@@ -11,7 +11,7 @@ import type { TextUpdate } from "../operations/files/resource_edits.ts";
 import type { CommittedRequests } from "./committed_requests.ts";
 import type { HostCheck } from "./diagnosis/host_check.ts";
 import type { EventPieces } from "./http/event_pieces.ts";
-import type { FirstAnswers } from "./http/first_answers.ts";
+import type { FirstAnswers, JsonReply } from "./http/first_answers.ts";
 import type { RunningNode } from "./node/running_node.ts";
 import type { OperationRunner } from "./operations/runner.ts";
 
@@ -159,16 +159,6 @@ export const DONE = z.strictObject({
   warnings: WARNINGS.optional(),
   operation: z.string().optional().describe("The operation in which a move waits for running jobs"),
 });
-
-/**
- * A JSON response that has not been built yet, for the routes that are called most often. The server
- * adds its own headers first, because the runtime builds a changed response twice.
- */
-export interface JsonReply {
-  readonly text: string;
-  readonly status: number;
-  readonly etag: string;
-}
 
 /** Returns an HTTP response that contains `value` as JSON. */
 export function json(

@@ -1,5 +1,6 @@
 /** What a request was, for the history, and whether it changed anything, for the client. @module */
-import type { Call, JsonReply, Route } from "../route.ts";
+import type { Call, Route } from "../route.ts";
+import type { JsonReply } from "./first_answers.ts";
 
 export const CHANGED_HEADER = "Pentad-Changed";
 

@@ -17,8 +17,11 @@ interface Answer {
   readonly headers: [string, string][];
 }
 
-/** A JSON response that has not been built yet. */
-interface JsonReply {
+/**
+ * A JSON response that has not been built yet, for the routes that are called most often. The server
+ * adds its own headers first, because the runtime builds a changed response twice.
+ */
+export interface JsonReply {
   readonly text: string;
   readonly status: number;
   readonly etag: string;

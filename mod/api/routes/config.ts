@@ -11,11 +11,12 @@ import { readBody } from "../http/body.ts";
 import { type Condition, conditionOf, etagOf, isFresh } from "../http/condition.ts";
 import { readEntries } from "../http/listing.ts";
 import { mustRepeat } from "../repeated_change.ts";
-import { type Call, json, type JsonReply, type Route, route } from "../route.ts";
+import { type Call, json, type Route, route } from "../route.ts";
 import type { TreeEntry } from "../node/running_node.ts";
 import { ENTRY } from "../schemas.ts";
 import { mustOwn, propose, writeWhole } from "../transact.ts";
 import { decodeTreePath, rawBelow } from "../tree_path.ts";
+import type { JsonReply } from "../http/first_answers.ts";
 
 const PREFIX = "/v1/config";
 const READ = z.strictObject({ read: z.enum(["local", "quorum"]).default("local") });
