@@ -176,10 +176,10 @@ function mutantStep(kind: MutantKind, selection: string): Step {
 
 /**
  * Most of the twin's tests can share the machine, which saves the series hours. Those of CI stay
- * alone, because its machine may be slower, and so do those with an emulated PC.
+ * alone, because its machine may be slower, and so do those with an emulated PC or with two beds.
  */
 function heavyStep(file: string): Step {
-  const isTwin = file.startsWith("tests/twin/") && !file.includes("/emulated/");
+  const isTwin = file.startsWith("tests/twin/") && !/\/(?:emulated|states)\//.test(file);
   const lane = isTwin && SERIES_ONLY.includes(file) ? { twin: true } : { heavy: true };
   return inLab({ ...testStep(file, file), ...lane });
 }
