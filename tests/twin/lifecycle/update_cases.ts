@@ -7,6 +7,7 @@
 import assert from "node:assert/strict";
 import type { StoredOperation } from "../../../mod/operations/journal.ts";
 import { until } from "../../../scripts/lab/shell.ts";
+import { shellBlocks } from "../../support/manual.ts";
 import { APT, prints, sees } from "../actions/action.ts";
 import { type Bed, COMMAND_LIMIT_S, finishAll, type Node, NODES } from "../bed/bed.ts";
 import { FAULTS, gather } from "../faults.ts";
@@ -18,9 +19,8 @@ export const LIBRARY = "zlib1g";
 export const ASK_FOR_REBOOT =
   "hook postinst '[ $(hostname) = plain ] || touch /run/reboot-required'";
 const MANUAL = Deno.readTextFileSync(new URL("../../../docs/updates.md", import.meta.url));
-const [PLAN = "", UPDATE = "", OWN_COMMAND = ""] = MANUAL.matchAll(/^```sh\n(.*?)\n```/gms).map((
-  [, block],
-) => block);
+const [PLAN = "", UPDATE = ""] = MANUAL.matchAll(/^```sh\n(.*?)\n```/gms).map(([, block]) => block);
+const OWN_COMMAND = shellBlocks("updates.md", "Your own command").join("").trim();
 const NGINX_UNIT = "usr/lib/systemd/system/nginx.service";
 
 /** Returns the open update; null if there is none, and undefined if no node answers. */
