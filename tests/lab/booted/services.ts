@@ -23,7 +23,8 @@ export interface BootedService {
   readonly program: string;
 }
 
-const PSQL = "runuser -u postgres -- /usr/lib/postgresql/17/bin/psql -XAtq -v ON_ERROR_STOP=1";
+export const PSQL =
+  "runuser -u postgres -- /usr/lib/postgresql/17/bin/psql -XAtq -v ON_ERROR_STOP=1";
 
 export const SERVICES: Readonly<Record<ServiceName, BootedService>> = {
   nginx: {

@@ -52,8 +52,8 @@ interface BareSiteOptions
     Partial<Pick<MachinesOptions, "files">> {
   /** By default, the minimal one. */
   readonly image?: DebianImage;
-  /** These run on the nodes' disks before their first boot. */
-  readonly scripts?: Readonly<Record<NodeName, string>>;
+  /** These run on the machines' disks before their first boot. */
+  readonly scripts?: Readonly<Partial<Record<MachineName, string>>>;
 }
 
 export class BootedSite {
@@ -93,8 +93,8 @@ export class BootedSite {
 
   /** Boots new machines that have only the package, in a lab with room for `spares` further ones. */
   static async makeBare(options: BareSiteOptions, spares: number): Promise<BootedSite> {
-    const witness = `${INSTALL_PENTAD}; systemctl disable pentad`;
-    const script = (node: NodeName) => `${INSTALL_PENTAD}\n${options.scripts?.[node] ?? ""}`;
+    const script = (name: MachineName) => `${INSTALL_PENTAD}\n${options.scripts?.[name] ?? ""}`;
+    const witness = `${script("witness")}\nsystemctl disable pentad`;
     const lab = await bootMachines({
       ...options,
       spares,

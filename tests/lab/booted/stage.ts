@@ -23,7 +23,7 @@ import { type BootedSite, findNode, NODE_NAMES, type NodeName } from "./site.ts"
 const HELD_MAIN = new URL("./held_main.ts", import.meta.url).pathname;
 const HELD_LIMIT_MS = 600_000;
 /** A new session costs a lab host so much that an eager client would keep it overloaded. */
-const PATIENCE_MS = 5000;
+export const PATIENCE_MS = 5000;
 /** The interval of the requests, and so the resolution of a gap. */
 export const REQUEST_MS = 333;
 

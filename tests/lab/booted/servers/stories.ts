@@ -25,7 +25,7 @@ export const STORIES: Readonly<Record<string, (site: BootedSite) => Promise<void
 };
 
 /** Boots a source, which a kept site may have already. */
-async function bootSource(site: BootedSite, name: keyof typeof INSTALLERS): Promise<Source> {
+export async function bootSource(site: BootedSite, name: keyof typeof INSTALLERS): Promise<Source> {
   const source = new Source(site.lab, name);
   if (infoAt(source.host.disk) === null) {
     await INSTALLERS[name](source);
