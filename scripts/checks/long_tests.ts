@@ -14,7 +14,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab", "machines", "san", "thin_copies", "judgement"),
   ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin", "booted/single_unit"),
   ...nameTests("lab", "booted/servers/shared_kernel", "booted/snapshots/released"),
-  ...nameTests("lab", "booted/gates/gates"),
+  ...nameTests("lab", "booted/gates/gates", "booted/upgrade/upgrade"),
   ...nameTests(
     "lab",
     "volumes/alone",

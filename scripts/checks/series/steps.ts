@@ -8,7 +8,7 @@ const TWIN_PLANS = 5;
 /** The scenes that differ in the second and third round. All others are the same, and are played once. */
 export const VARYING_SCENES: readonly string[] = ["site-shutdown", "site-power-cut", "wrong-clock"];
 /** The stories of whole servers; a test compares this list with `stories.ts`, which is slow to load. */
-export const SERVER_STORIES: readonly string[] = ["debian-12", "source-cuts", "host-cuts", "node"];
+export const SERVER_STORIES: readonly string[] = ["debian-12", "host-cuts", "node"];
 /** These share one server, which takes long to fill. A test compares this list with their script. */
 export const RESTORE_STORIES: readonly string[] = ["ransomware", "cuts", "manual"];
 

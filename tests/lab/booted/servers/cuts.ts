@@ -1,4 +1,9 @@
-/** Cuts a machine's power once in each task of `protect` and `unprotect` that works on files. @module */
+/**
+ * Cuts the power of the host that runs a task, once in each task of `protect` and `unprotect` that works
+ * on files. A cut of the source needs no real DRBD, so only the twin has those.
+ *
+ * @module
+ */
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../../../../scripts/lab/shell.ts";
@@ -45,16 +50,8 @@ interface Operation {
   readonly problem?: { readonly why: string } | null;
 }
 
-interface Round {
-  readonly site: BootedSite;
-  readonly office: Source;
-  /** The host is the one that runs the task. */
-  readonly victim: "source" | "host";
-}
-
 /** A cut may take a command back. The other side must then serve, and a repetition must succeed. */
-export async function cutEachTask(round: Round): Promise<void> {
-  const { site, office, victim } = round;
+export async function cutEachTask(site: BootedSite, office: Source): Promise<void> {
   await using ledger = await Ledger.start(site.lab, office.address);
 
   for (const [verb, { input, tasks, serving }] of Object.entries(COMMANDS)) {
@@ -63,7 +60,7 @@ export async function cutEachTask(round: Round): Promise<void> {
       const { size } = uncut;
       await site.nodes.nodeA.until("it is whole", isWhole, BEGIN_SECONDS);
       const { id } = await site.nodes.nodeA.ask("POST", `/v1/${verb}`, input, BEGIN_SECONDS);
-      const { status, problem } = await followOperation(round, id, uncut);
+      const { status, problem } = await followOperation(site, id, uncut);
       log(`${verb} is ${status}${problem ? `: ${problem.why}` : ""}`);
 
       isDone = status === "done";
@@ -71,7 +68,7 @@ export async function cutEachTask(round: Round): Promise<void> {
       const side = isDone ? serving.done : serving.undone;
       await office.expectServing(side);
       log(await ledger.check());
-      if (victim === "host") assert.equal(await office.run("find /etc -name '*pentad*'"), "");
+      assert.equal(await office.run("find /etc -name '*pentad*'"), "");
       if (side === "server") await site.heal();
       else if (verb === "unprotect") await deleteVolumes(site, office.name);
     }
@@ -80,8 +77,11 @@ export async function cutEachTask(round: Round): Promise<void> {
 }
 
 /** Cuts the `uncut` tasks as they come up, and returns the operation once it has ended. */
-async function followOperation(round: Round, id: string, uncut: Set<string>): Promise<Operation> {
-  const { site, office, victim } = round;
+async function followOperation(
+  site: BootedSite,
+  id: string,
+  uncut: Set<string>,
+): Promise<Operation> {
   for (let previous = "";;) {
     const operation = await awaitChange(site, id, previous);
     const { status, progress, node } = operation;
@@ -93,13 +93,9 @@ async function followOperation(round: Round, id: string, uncut: Set<string>): Pr
     const { min, max } = CUT_AFTER_MS;
     const afterMs = Math.round(min + Math.random() * (max - min));
     await delay(afterMs);
-    log(`${victim === "host" ? node : office.name} loses power, ${afterMs} ms after "${progress}"`);
-    if (victim === "source") {
-      await office.reset();
-    } else {
-      await site.cutPower(node);
-      await site.boot(node);
-    }
+    log(`${node} loses power, ${afterMs} ms after "${progress}"`);
+    await site.cutPower(node);
+    await site.boot(node);
   }
 }
 

@@ -18,8 +18,7 @@ apt-get -y full-upgrade; apt-get -y reinstall grub-pc; dpkg --audit; sync`;
 
 export const STORIES: Readonly<Record<string, (site: BootedSite) => Promise<void>>> = {
   "debian-12": playDepot,
-  "source-cuts": (site) => playCuts(site, "source"),
-  "host-cuts": (site) => playCuts(site, "host"),
+  "host-cuts": playCuts,
   // It comes last, because it changes nodeA for good.
   "node": playNode,
 };
@@ -36,9 +35,9 @@ export async function bootSource(site: BootedSite, name: keyof typeof INSTALLERS
   return source;
 }
 
-async function playCuts(site: BootedSite, victim: "source" | "host"): Promise<void> {
+async function playCuts(site: BootedSite): Promise<void> {
   const office = await bootSource(site, "office");
-  await cutEachTask({ site, office, victim });
+  await cutEachTask(site, office);
   await office.host.cut();
 }
 
