@@ -3,12 +3,14 @@ import { resourceId } from "../../../mod/base/id.ts";
 import { after, EPOCH } from "../../../mod/base/time.ts";
 import { boottime, signalProcess } from "../../../mod/host/ffi/pidfd.ts";
 import { ControlGroups } from "../../../mod/host/linux/process/cgroup.ts";
-import { parseStat, readStat, valueOf } from "../../../mod/host/linux/process/proc.ts";
+import { isBlank, parseStat, readStat, valueOf } from "../../../mod/host/linux/process/proc.ts";
 import { isAlive } from "../../support/processes.ts";
 import { pause } from "../../../mod/host/linux/process/process_tracker.ts";
 import { boundLog, readRecords, writeRecords } from "../../../mod/host/linux/process/session.ts";
 import type { ProcessHealth, ProcessSpec } from "../../../mod/host/ports.ts";
+import { must } from "../../../scripts/lab/shell.ts";
 import { processSuite } from "../../contract/process_suite.ts";
+import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { commands, LinuxProcessWorld, STUBBORN, UNMARKED } from "../process_world.ts";
 
 processSuite("LinuxProcessPort", () => new LinuxProcessWorld());
@@ -473,4 +475,40 @@ Deno.test("if the keeper cannot be started, the caller gets the reason", async (
     const why = await keeper.ask({ verb: "disarm" });
     assert.match(why ?? "", /^the keeper cannot be reached: Is a directory/);
   });
+});
+
+/** Moves down its stack, unmaps the top with the arguments, and waits for the end of its input. */
+const DISCARD_ARGUMENTS = `#include <alloca.h>
+#include <sys/mman.h>
+#include <unistd.h>
+static void discard(unsigned long at) {
+  munmap((void *)(at & -sysconf(_SC_PAGESIZE)), 1);
+  write(1, "done", 4);
+  _exit(read(0, &at, 1));
+}
+int main(int count, char **arguments) {
+  *(volatile char *)alloca(1 << 18) = 0;
+  discard((unsigned long)arguments[0]);
+}`;
+
+Deno.test({
+  name: "a process that has discarded its arguments is not taken for one in execve(2)",
+  ignore: isSkipped("a process without arguments", programsMissing("gcc")),
+  async fn() {
+    using cleanup = new DisposableStack();
+    const folder = Deno.makeTempDirSync({ prefix: "pentad-discard-" });
+    cleanup.defer(() => Deno.removeSync(folder, { recursive: true }));
+    Deno.writeTextFileSync(`${folder}/discard.c`, DISCARD_ARGUMENTS);
+    await must("gcc", "-O0", "-o", `${folder}/discard`, `${folder}/discard.c`);
+
+    const options = { clearEnv: true, stdin: "piped", stdout: "piped" } as const;
+    await using child = new Deno.Command(`${folder}/discard`, options).spawn();
+    for await (const _ of child.stdout) break;
+
+    for (const file of ["cmdline", "environ"]) {
+      assert.equal(await Deno.readTextFile(`/proc/${child.pid}/${file}`), "");
+    }
+    assert.equal(await isBlank(child.pid), false);
+    await child.stdin.close();
+  },
 });

@@ -28,6 +28,7 @@ const STATE = 0;
 const PARENT = 1;
 const SESSION = 3;
 const START = 19;
+const ENVIRONMENT_END = 48;
 
 /**
  * Reads /proc/PID/stat of the calling process, or of a child that was started in the same turn of
@@ -135,11 +136,21 @@ export async function environmentOf(pid: number): Promise<string | typeof UNREAD
 
 /**
  * True if a process shows neither arguments nor environment. This happens briefly during execve(2),
- * between the old program's memory and the new one's (fs/proc/base.c, environ_open).
+ * between the old program's memory and the new one's (fs/proc/base.c, environ_open). A process
+ * that has discarded both, as those of user-mode Linux do, does not count: waiting for it to show them
+ * would delay every start and stop on its host.
  */
 export async function isBlank(pid: number): Promise<boolean> {
+  const endBefore = await readEnvironmentEnd(pid);
   const shown = await readProcFile(`/proc/${pid}/cmdline`);
-  return shown === "" && await environmentOf(pid) === "";
+  if (shown !== "" || await environmentOf(pid) !== "") return false;
+  return endBefore === null || endBefore !== await readEnvironmentEnd(pid);
+}
+
+/** Returns the address at which a process's environment ends; null if unknown, as during execve(2). */
+async function readEnvironmentEnd(pid: number): Promise<number | null> {
+  const text = await readProcFile(`/proc/${pid}/stat`);
+  return typeof text === "string" && Number(fieldsOf(text)[ENVIRONMENT_END]) || null;
 }
 
 /**
