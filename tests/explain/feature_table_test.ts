@@ -12,7 +12,13 @@ import type { StatusDocument } from "../../mod/node/view.ts";
 import { OPERATIONS } from "../../mod/operations/all.ts";
 import { healthy } from "../api/fakes/healthy.ts";
 import * as localTrials from "../daemon/states/local_trials.ts";
-import { CHANGING_TRIALS, ROUTES, UPDATE_TRIAL, WATCHING_TRIALS } from "../twin/states/trials.ts";
+import {
+  CHANGING_TRIALS,
+  RESTORE_TRIALS,
+  ROUTES,
+  UPDATE_TRIAL,
+  WATCHING_TRIALS,
+} from "../twin/states/trials.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 const ROWS: readonly Feature[] = Object.values(FEATURES);
@@ -86,7 +92,13 @@ Deno.test("every part of the daemon has its rows", () => {
 });
 
 Deno.test("every row has exactly one trial, and the twin visits every state", () => {
-  const groups = [...Object.values(localTrials), WATCHING_TRIALS, CHANGING_TRIALS, UPDATE_TRIAL];
+  const groups = [
+    ...Object.values(localTrials),
+    WATCHING_TRIALS,
+    CHANGING_TRIALS,
+    RESTORE_TRIALS,
+    UPDATE_TRIAL,
+  ];
   assert.deepEqual(groups.flatMap(Object.keys).toSorted(), Object.keys(FEATURES).toSorted());
   assert.deepEqual(ROUTES.flat().toSorted(), Object.keys(PAIR_STATES).toSorted());
 });

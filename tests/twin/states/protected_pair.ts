@@ -98,8 +98,10 @@ export class ProtectedPair {
       case "no-standby":
         await this.#protectSpare();
         await this.#loseStandby();
-        return await this.#until("nodeB's copy is old", ({ disks = [] }) => {
-          return disks.every(({ current }) => current.length === 1);
+        // The copy is outdated as soon as DRBD notices, some seconds before the node counts as down.
+        return await this.#until("nodeB is down, and its copy is old", ({ nodes, disks = [] }) => {
+          const isDown = nodes.some(({ state }) => state === "down");
+          return isDown && disks.every(({ current }) => current.length === 1);
         });
       case "no-witness":
         await this.bed.shell("client", "systemctl stop pentad-witness");

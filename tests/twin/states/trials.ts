@@ -155,9 +155,6 @@ export const CHANGING_TRIALS = {
     );
   },
 
-  "restore": (pair, cell) => tryRestore(pair, cell, ""),
-  "restore-paths": (pair, cell) => tryRestore(pair, cell, "/srv/shop/orders"),
-
   async "protect"(pair, cell) {
     const { name, protect } = await pair.startSpare();
     const outcome = await cell.command(
@@ -181,6 +178,12 @@ export const CHANGING_TRIALS = {
     if (outcome === "works") pair.spare = null;
     return outcome;
   },
+} satisfies Trials;
+
+/** A restore restarts the service and unmounts its disk, so the trials that watch those must have ended. */
+export const RESTORE_TRIALS = {
+  "restore": (pair, cell) => tryRestore(pair, cell, ""),
+  "restore-paths": (pair, cell) => tryRestore(pair, cell, "/srv/shop/orders"),
 } satisfies Trials;
 
 /** This trial moves the service, so nothing runs beside it. */

@@ -10,7 +10,13 @@ import { LOOP_DEVICES } from "../bed/backup_server.ts";
 import { Bed, findMissing } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
 import { ProtectedPair } from "./protected_pair.ts";
-import { CHANGING_TRIALS, ROUTES, UPDATE_TRIAL, WATCHING_TRIALS } from "./trials.ts";
+import {
+  CHANGING_TRIALS,
+  RESTORE_TRIALS,
+  ROUTES,
+  UPDATE_TRIAL,
+  WATCHING_TRIALS,
+} from "./trials.ts";
 
 const NAME =
   "in each state, each feature of a protected service does what the table and status say";
@@ -22,6 +28,7 @@ async function visitState(pair: ProtectedPair, state: PairState): Promise<readon
 
   const visit = new StateVisit(pair, state, said);
   await Promise.all([visit.tryTogether(WATCHING_TRIALS), visit.tryInTurn(CHANGING_TRIALS)]);
+  await visit.tryInTurn(RESTORE_TRIALS);
   const undeclared = await pair.findUndeclaredFiles();
   await visit.tryInTurn(UPDATE_TRIAL);
   return [...visit.faults, ...undeclared];
