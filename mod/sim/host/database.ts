@@ -78,8 +78,11 @@ export class DatabaseStore {
   /** Counts the rows. */
   verify(): VerifyReport {
     const rows = {
-      ...{ log: this.entries.length, tree: this.rows.size, locks: this.#locks.size },
-      ...{ requests: this.#requests.size, history: this.#history.size },
+      log: this.entries.length,
+      tree: this.rows.size,
+      locks: this.#locks.size,
+      requests: this.#requests.size,
+      history: this.#history.size,
     };
     return { rows, applied: this.applied.index, damaged: [], count: 0 };
   }

@@ -150,7 +150,9 @@ export async function isBlank(pid: number): Promise<boolean> {
 /** Returns the address at which a process's environment ends; null if unknown, as during execve(2). */
 async function readEnvironmentEnd(pid: number): Promise<number | null> {
   const text = await readProcFile(`/proc/${pid}/stat`);
-  return typeof text === "string" && Number(fieldsOf(text)[ENVIRONMENT_END]) || null;
+  if (typeof text !== "string") return null;
+  const end = Number(fieldsOf(text)[ENVIRONMENT_END]);
+  return end > 0 ? end : null;
 }
 
 /**
