@@ -6,6 +6,7 @@
  */
 import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS } from "../../ha/mod.ts";
+import { canRun } from "../../host/linux/process/proc.ts";
 import { serverProcess } from "../control/server_restarts.ts";
 import type { LocalDatabase } from "./parts.ts";
 import type { Instance } from "./server.ts";
@@ -33,21 +34,25 @@ export class ServerMonitor {
   /** Returns the driver's answer within `limitMs`. */
   check(local: LocalDatabase, limitMs: Millis): Promise<number> {
     const { failed, silent } = DATABASE_ANSWERS;
+    const seen = { couldRun: false };
     return this.#silence.judge(() => {
       const { promise, resolve } = Promise.withResolvers<number>();
       const timer = setTimeout(() => resolve(silent), limitMs);
-      this.#ask(local).then(resolve, () => resolve(failed));
+      this.#ask(local, seen).then(resolve, () => resolve(failed));
       return promise.finally(() => clearTimeout(timer));
-    });
+    }, () => seen.couldRun);
   }
 
-  /** A server that refuses pentad's login is alive. */
-  async #ask({ server, agent }: LocalDatabase): Promise<number> {
+  /** A server that refuses pentad's login is alive. `seen` is filled even if no answer follows. */
+  async #ask({ server, agent }: LocalDatabase, seen: { couldRun: boolean }): Promise<number> {
     const { yes, no, silent } = DATABASE_ANSWERS;
-    if (await serverProcess(agent) === null) return no;
+    const found = await serverProcess(agent);
+    if (found === null) return no;
     const last = this.#last;
     if (last !== null && last.instance.role !== "writer") return no;
     if (last !== null && performance.now() - last.at < FRESH_MS) return yes;
+
+    seen.couldRun = await canRun(Number(found.pid));
     return await server.answers?.() ?? true ? yes : silent;
   }
 }

@@ -62,6 +62,12 @@ export async function isUndead({ pid, start }: ProcessName): Promise<boolean | t
   return fields[STATE] === "Z" && Number(fields[START]) === start;
 }
 
+/** False if a process is gone, is stopped by a signal, or waits for a disk. */
+export async function canRun(pid: number): Promise<boolean> {
+  const text = await readProcFile(`/proc/${pid}/stat`);
+  return typeof text === "string" && ["R", "S"].includes(fieldsOf(text)[STATE] ?? "");
+}
+
 function fieldsOf(text: string): readonly string[] {
   return text.slice(text.lastIndexOf(")") + 2).split(" ");
 }
