@@ -6,6 +6,7 @@
  */
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
+import { UNIT_DIRECTORY } from "../../../../mod/base/server/source/parking.ts";
 import { until } from "../../../../scripts/lab/shell.ts";
 import { BEGIN_SECONDS, isWhole } from "../../forming.ts";
 import { type BootedSite, NODE_NAMES, type NodeName } from "../site.ts";
@@ -39,6 +40,12 @@ const COMMANDS = {
   },
 } as const;
 
+/** A server has the units of its network in a directory of pentad's own. A source keeps nothing. */
+const FIND_LEFTOVERS = {
+  server: `find /etc -name '*pentad*' ! -path '${UNIT_DIRECTORY}/*'`,
+  source: "find /etc -name '*pentad*'",
+} as const;
+
 /** A task is cut at a random time in this range. Its worker needs the first seconds to start. */
 const CUT_AFTER_MS = { min: 3000, max: 7000 };
 const LOOK_MS = 700;
@@ -68,7 +75,7 @@ export async function cutEachTask(site: BootedSite, office: Source): Promise<voi
       const side = isDone ? serving.done : serving.undone;
       await office.expectServing(side);
       log(await ledger.check());
-      assert.equal(await office.run("find /etc -name '*pentad*'"), "");
+      assert.equal(await office.run(FIND_LEFTOVERS[side]), "");
       if (side === "server") await site.heal();
       else if (verb === "unprotect") await deleteVolumes(site, office.name);
     }
