@@ -7,8 +7,8 @@
  *
  * A mutant is pentad's own code with one known way to break a guarantee. Each mutant must be
  * caught, either by the simulator within a stated number of seeds, or by a test. A mutant that
- * survives shows that a check is missing. A mutant whose text is no longer found in the code shows
- * that the list is out of date.
+ * survives shows that a check is missing. A mutant whose text is no longer found in the code, or
+ * that fails over an unknown name, shows that the list is out of date.
  *
  * @module
  */
@@ -21,6 +21,8 @@ import { kindOf, partOf, sampleOf } from "./checks/mutant_sample.ts";
 import { parseArguments, refuseArguments, wholeArgument } from "./usage.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname;
+/** Any test fails with such an error, so it does not show that one checks the mutant's rule. */
+const UNKNOWN_NAME = /\b(?:ReferenceError|SyntaxError): |TypeError: .* is not a function/;
 
 const { values, positionals: wanted } = parseArguments({
   allowPositionals: true,
@@ -96,6 +98,10 @@ async function isCaught(copy: string, mutant: Mutant): Promise<boolean> {
   const how = /^(seed|error:) .*/m.exec(text)?.[0] ??
     firstLine(new TextDecoder().decode(stderr));
   const caught = code !== 0;
+  if (caught && UNKNOWN_NAME.test(how)) {
+    console.log(`STALE   ${name}: it uses a name that the code no longer has: ${how}`);
+    return false;
+  }
   if (caught && !await passesWithout(copy, mutant)) {
     console.log(`BLIND   ${name}: ${mutant.shape} fails without it too: ${how}`);
     return false;

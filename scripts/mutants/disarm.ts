@@ -72,7 +72,7 @@ export const MODE_MUTANTS: readonly Mutant[] = [
     name: "arming clears the unguarded flag of every node",
     file: "ha/manager/disarmed_plan.ts",
     find: "nodes.set(id, { ...entry, unguarded: true });",
-    put: "nodes.set(id, { ...entry, unguarded: !arm });",
+    put: 'nodes.set(id, { ...entry, unguarded: modeOrder(situation) !== "arm" });',
     shape: DISARM,
     seeds: 1,
   },

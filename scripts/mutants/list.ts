@@ -388,7 +388,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: "echo counted from its arrival",
     file: "heartbeat/core.ts",
     find: "this.#proof.recordAck(peer.member.id, sentAt);",
-    put: "this.#proof.heard(peer.member.id, now);",
+    put: "this.#proof.recordAck(peer.member.id, now);",
     shape: THREE,
     seeds: 50,
   },
