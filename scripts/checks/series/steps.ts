@@ -14,7 +14,8 @@ export const RESTORE_STORIES: readonly string[] = ["ransomware", "cuts", "manual
 
 /** These belong to no tier. They are divided, because `--resume` repeats a failed step as a whole. */
 const LONGEST: readonly Step[] = [
-  ...["protect/faults", "protect/databases", "replication/faults", "booted/large/story"]
+  ...["failures", "cuts"].map((half) => labScriptStep("protect/faults", half)),
+  ...["protect/databases", "replication/faults", "booted/large/story"]
     .map((name) => labScriptStep(name)),
   labScriptStep("booted/recovery/stories"),
   ...SERVER_STORIES.map((story) => labScriptStep("booted/servers/stories", "--only", story)),

@@ -1,5 +1,5 @@
 /**
- * `deno run -A tests/lab/protect/faults_main.ts [FAULT…]`: `pentad protect` on real hosts is refused,
+ * `deno run -A tests/lab/protect/faults_main.ts [FAULT]`: `pentad protect` on real hosts is refused,
  * fails, is cancelled in each task, and loses power. The service runs on h2, the second node by name.
  * PENTAD_LAB_TASKS, a regular expression, selects the tasks to interrupt.
  *
@@ -197,6 +197,8 @@ async function cutInEach(words: string, all: readonly string[], victim = source)
   while (tasks.length > 0) {
     const task = await reach(id, tasks);
     if (task === null) break;
+    // Until the stop is recorded, a cut leads to a takeover, which takes the command back.
+    if (task === "stopping the resources") await untilStopping();
     await victim.host.cut();
     site.tell(`power cut of ${victim.name} in "${(await positionOf(id)).task}"`);
     tasks = tasks.slice(tasks.indexOf(task) + 1);
@@ -204,6 +206,12 @@ async function cutInEach(words: string, all: readonly string[], victim = source)
   }
   assert.equal(await outcome(id), "done");
   await site.whole();
+}
+
+async function untilStopping(): Promise<void> {
+  await observer.until("nginx stops", ({ resources }) => {
+    return !resources.some(({ id, state }) => id === "systemd:nginx" && state === "started");
+  }, BEGIN_SECONDS);
 }
 
 async function returnToSource(): Promise<void> {
@@ -272,6 +280,16 @@ async function standbyCuts(): Promise<void> {
   await tidyUp();
 }
 
+/** Each half is a step of the series. */
+const HALVES = {
+  failures: [refusals, fullDisk, failedStart, interruptions],
+  cuts: [takeover, powerCuts, standbyCuts],
+};
+const chosen = Object.entries(HALVES).flatMap(([half, faults]) =>
+  faults.filter(({ name }) => Deno.args.every((word) => word === half || word === name))
+);
+assert.ok(chosen.length > 0, `name one fault, or one of: ${Object.keys(HALVES).join(", ")}`);
+
 await Site.use(async (formed) => {
   site = formed;
   [standby, source] = site.nodes;
@@ -281,9 +299,7 @@ await Site.use(async (formed) => {
   await site.run(source, `${SITE}; mkdir '/srv/my files'; echo mine > '/srv/my files/a'`);
   await onBoth("systemctl --quiet enable --now nginx");
   await client.goOn(home);
-  const faults = [refusals, fullDisk, failedStart, interruptions, takeover, powerCuts, standbyCuts];
-  for (const fault of faults) {
-    if (Deno.args.length > 0 && !Deno.args.includes(fault.name)) continue;
+  for (const fault of chosen) {
     await fault();
     site.tell(`${fault.name}: all ${client.count} confirmed writes are there`);
   }
