@@ -26,7 +26,8 @@ const LIMIT_S = 180;
 const WORKER = new URL("../../../twin/servers/source/worker_main.ts", import.meta.url).pathname;
 
 /** Reads /etc/switch, which leaves the link `lan` that carries the source's frames without a tag. */
-const SWITCH = String.raw`modprobe -a ipv6 veth bridge bonding 8021q
+const SWITCH = String.raw`[ -d /proc/sys/net/ipv6 ] || modprobe ipv6
+modprobe -a veth bridge bonding 8021q
 ip netns add switch
 ip link set vec0 netns switch; ip link set vec1 netns switch
 for number in 0 1; do
