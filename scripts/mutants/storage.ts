@@ -222,8 +222,9 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: "result of a preemption not checked",
     file: "storage/tie_break/arbiter.ts",
     find: "if (!isProtected(state, key)) return",
-    put: "if (round > 0) return null;\n    if (!isProtected(state, key)) return",
+    put: 'if (round > 0) return { end: "gone", proven };\n    if (!isProtected(state, key)) return',
     shape: AGAIN,
+    only: "counts as fenced only once",
     seeds: 1,
   },
   {

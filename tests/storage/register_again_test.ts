@@ -106,6 +106,33 @@ Deno.test("a node that re-registers just as it is ejected still detects the ejec
   assert.ok(ejected > 100, `${ejected} ejections`);
 });
 
+Deno.test("a node counts as fenced only once the disk no longer lists a key of it", () => {
+  for (const [returns, fenced, nodes] of [[1, 1, [2]], [Infinity, 0, [1, 2]]] as const) {
+    const { world, a, b } = pair(42);
+    a.dead = true;
+
+    // After so many preemptions, the node has a new key before the other one looks again.
+    let count = 0;
+    let { state } = world;
+    const former = state.registrations.find(({ key }) => parseKey(key)?.node === 1);
+    assert.ok(former);
+    Object.defineProperty(world.disk(0), "state", {
+      get: () => state,
+      set(next: typeof state) {
+        const again = { ...former, key: makeKey(CLUSTER, nodeId(1), 77 + count) };
+        state = count++ < returns
+          ? { ...next, registrations: [...next.registrations, again] }
+          : next;
+      },
+    });
+    world.request(b, FENCE);
+    world.run(SETTLE);
+
+    const proofs = b.told("storage.fenced").filter(({ disks }) => disks === null);
+    assert.deepEqual([proofs.length, nodesOf(world)], [fenced, nodes], `${returns} returns`);
+  }
+});
+
 Deno.test("an ejected node re-registers once it has been idle, even if it runs new resources by then", () => {
   const { world, a, b } = bothUp(new World(38));
   heard(world, [a, b], 5);
