@@ -23,7 +23,8 @@ const STORES = [POSTGRESQL, DISK];
 const CHECKS = 2 * STORES.length + 1;
 const IDLE_WATCHDOG = "soft_noboot=1";
 /** Keeps pentad from replacing that watchdog. After a boot, `host.sh` does the same. */
-const NOTE_AS_SOUND = "echo $(cat /proc/sys/kernel/random/boot_id) " +
+const NOTE_AS_SOUND =
+  "install -d -m 700 /run/pentad; echo $(cat /proc/sys/kernel/random/boot_id) " +
   "$(stat -c %i /sys/module/softdog) soft_noboot=0 > /run/pentad/softdog";
 /** On Debian, systemd creates this directory at each boot. */
 const SOCKET_FOLDER = "install -d -o postgres /run/postgresql";
