@@ -21,6 +21,8 @@ import { kindOf, partOf, sampleOf } from "./checks/mutant_sample.ts";
 import { parseArguments, refuseArguments, wholeArgument } from "./usage.ts";
 
 const ROOT = new URL("..", import.meta.url).pathname;
+/** A mutant may loop for ever. The time on the clock says nothing, because mutants run at a low priority. */
+const PROCESSOR_SECONDS_MAX = 600;
 /** Any test fails with such an error, so it does not show that one checks the mutant's rule. */
 const UNKNOWN_NAME = /\b(?:ReferenceError|SyntaxError): |TypeError: .* is not a function/;
 
@@ -91,12 +93,16 @@ async function isCaught(copy: string, mutant: Mutant): Promise<boolean> {
     Deno.writeTextFileSync(path, source.replace(find, () => put));
   }
   const started = performance.now();
-  const { code, stdout, stderr } = await play(copy, mutant);
+  const { code, signal, stdout, stderr } = await play(copy, mutant);
   restore(sources);
   const seconds = ((performance.now() - started) / 1000).toFixed(1);
   const text = new TextDecoder().decode(stdout);
   const how = /^(seed|error:) .*/m.exec(text)?.[0] ??
     firstLine(new TextDecoder().decode(stderr));
+  if (signal === "SIGXCPU") {
+    console.log(`HUNG    ${name}: its test has used ${PROCESSOR_SECONDS_MAX} s of processor time`);
+    return false;
+  }
   const caught = code !== 0;
   if (caught && UNKNOWN_NAME.test(how)) {
     console.log(`STALE   ${name}: it uses a name that the code no longer has: ${how}`);
@@ -113,14 +119,15 @@ async function isCaught(copy: string, mutant: Mutant): Promise<boolean> {
 
 /** Runs the seeds or the test that must catch a mutant. */
 function play(copy: string, mutant: Mutant): Promise<Deno.CommandOutput> {
-  return new Deno.Command(Deno.execPath(), {
-    args: typeof mutant.shape === "string" ? testOf(mutant.shape, mutant.only) : [
-      ...[...RUN_SEEDS, `scripts/${mutant.simulator ?? "sim.ts"}`, "--quiet"],
-      ...["--seed", String(mutant.from ?? 1)],
-      // A mutant's seeds were chosen without tail files, unless its own flags ask for them.
-      ...(mutant.simulator === undefined ? ["--tail", "off"] : []),
-      ...["--count", String(mutant.seeds), ...mutant.shape],
-    ],
+  const words = typeof mutant.shape === "string" ? testOf(mutant.shape, mutant.only) : [
+    ...[...RUN_SEEDS, `scripts/${mutant.simulator ?? "sim.ts"}`, "--quiet"],
+    ...["--seed", String(mutant.from ?? 1)],
+    // A mutant's seeds were chosen without tail files, unless its own flags ask for them.
+    ...(mutant.simulator === undefined ? ["--tail", "off"] : []),
+    ...["--count", String(mutant.seeds), ...mutant.shape],
+  ];
+  return new Deno.Command("prlimit", {
+    args: [`--cpu=${PROCESSOR_SECONDS_MAX}:`, Deno.execPath(), ...words],
     cwd: copy,
     // With the same random cases each time, a mutant that was caught once is always caught.
     env: { NO_COLOR: "1", [SEED_VARIABLE]: "1" },

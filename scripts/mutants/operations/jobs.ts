@@ -105,6 +105,8 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     find: "isStored && running.length === 0",
     put: "isStored",
     shape: "tests/operations/jobs/waiting_test.ts",
+    // A move looks for running jobs a second time, and would go round in circles.
+    only: "/v1/unprotect",
     seeds: 1,
   },
   {
