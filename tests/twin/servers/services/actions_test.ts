@@ -17,14 +17,20 @@ import { command, expectProtected, resetSource, testOffice } from "../steps.ts";
 
 const SOURCE = "office";
 const violations: Violation[] = [];
-const OBSERVER: Observer = {
-  say: console.log,
-  report(found) {
-    for (const { service, text } of found) console.log(`VIOLATION ${service}: ${text}`);
-    violations.push(...found);
-    return Promise.resolve();
-  },
-};
+/** A command that has timed out still hangs in the server, but no longer at the end of the test. */
+const SHOW_WAITS = `ps -eLo pid,tid,stat,wchan:32,comm
+timeout 10 mariadb -e 'show full processlist; show engine innodb status\\G'`;
+
+function observe(bed: Bed): Observer {
+  return {
+    say: console.log,
+    async report(found) {
+      for (const { service, text } of found) console.log(`VIOLATION ${service}: ${text}`);
+      violations.push(...found);
+      if (found.length > 0) console.log((await bed.run("client", overSsh(SOURCE, SHOW_WAITS))).out);
+    },
+  };
+}
 
 /** Its administrator logs in by SSH, and knows nothing of pentad. */
 class ServerSide extends Side {
@@ -119,7 +125,9 @@ testOffice("a whole server takes its administrator's commands like a plain one",
         await bed.shell(host, `${seed}\nsystemctl -q enable ${unit}`);
       }
     }));
-    twins.push(...SERVICES.map((each) => new Twin(bed, each, OBSERVER, new ServerSide(bed, each))));
+    twins.push(
+      ...SERVICES.map((each) => new Twin(bed, each, observe(bed), new ServerSide(bed, each))),
+    );
     for (const twin of twins) {
       await twin.addProbes("its host", FACTS[twin.service].probes.map((each) => sees(each)));
     }
