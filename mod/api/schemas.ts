@@ -515,6 +515,9 @@ function haFields() {
         description:
           "Present while the witness cannot show that the other node has not gone on alone",
       }),
+      confirmed_dead: z.array(z.string()).readonly().optional().meta({
+        description: "Nodes whose death has been confirmed, but whose lease may still last",
+      }),
       still_electable: z.string().optional().meta({
         description: "A node that was removed by force, and that its witness would still elect",
       }),

@@ -701,9 +701,11 @@ function ofDown(
     ? `nothing will happen until you run pentad ha arm; ${log}`
     : state === "error"
     ? `pentad keeps retrying, at least every five minutes; to retry now, run pentad ha start ${id}; ${log}`
+    : state === "fence" && node !== null && ha.confirmed_dead?.includes(node)
+    ? `the death of ${node} is confirmed; wait a few seconds, until its lease has ended`
     : state === "fence" && node !== null && FORMER.test(node)
-    ? `that node is no longer a member; if you have confirmed its death, wait a few seconds; ` +
-      `otherwise, if it is off for good, run pentad node confirm-dead ${wordOf(node)}`
+    ? "that node is no longer a member; make sure that it is off for good, and run " +
+      `pentad node confirm-dead ${wordOf(node)} --yes`
     : awaited !== null
     ? log
     : state === "recovery"

@@ -269,6 +269,7 @@ function memberStatus(source: StatusSource, head: StatusHead): Overview {
       mode: ha.mode,
       ...listUnguarded(source),
       ...readElectable(source),
+      ...listConfirmed(source),
       dead: ha.nodes.filter(({ state }) => state === "dead").map(({ node }) => nameOf(spec, node)),
       out: ha.out.map(({ node, name }) => formerName(spec, node, name).split(" ")[0] ?? name),
       faults: someOf(ha.faults),
@@ -286,6 +287,13 @@ function readElectable({ spec, node }: StatusSource): Pick<HaModeStatus, "still_
   const bytes = node.config.read(ELECTABLE_FILE);
   const name = bytes && findElectable(decodeText(bytes) ?? "", spec);
   return name === null ? {} : { still_electable: name };
+}
+
+function listConfirmed({ spec, node }: StatusSource): Pick<HaModeStatus, "confirmed_dead"> {
+  const names = node.ha.view().nodes
+    .filter(({ state, confirmed }) => state === "fence" && confirmed)
+    .map((each) => nameOf(spec, each.node));
+  return names.length === 0 ? {} : { confirmed_dead: names };
 }
 
 /** Names the nodes whose silence would prove nothing, by the reason for that. */

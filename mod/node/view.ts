@@ -364,6 +364,8 @@ export interface HaModeStatus {
   readonly unwitnessed?: true | undefined;
   /** A node that was removed by force, and that its witness would still elect; absent if none. */
   readonly still_electable?: string | undefined;
+  /** Nodes whose death has been confirmed, but whose lease may still last; absent if none. */
+  readonly confirmed_dead?: readonly string[] | undefined;
   /** Members that are proven dead; their resources continue on other nodes. */
   readonly dead: readonly string[];
   /**

@@ -2,6 +2,7 @@
 import { AWAITS_BOOT, AWAITS_SHUTDOWN, UNREADY } from "../../base/problem/running_faults.ts";
 import type { Millis } from "../../base/time.ts";
 import type { NodeStatus, ResourceStatus, Situation, StatusDocument } from "../../node/view.ts";
+import { FORMER } from "../outlook.ts";
 import { findNodeWait, type NodeWait } from "../services/waiting.ts";
 import { awaitedBy } from "../starts.ts";
 import { FEATURES_LIMITED } from "../states/limits.ts";
@@ -74,7 +75,28 @@ export function tellOfHostLoss(scene: Scene): Account[] {
     const leaving = scene.services.filter((service) => isLeaving(service, host, status));
     if (leaving.length > 0) add(leaving, describeFailover(leaving, host, status));
   }
+
+  const released = scene.services.filter((service) => isLeavingFormerHost(service, status));
+  if (released.length > 0) add(released, describeRelease(released));
   return accounts;
+}
+
+function isLeavingFormerHost({ members }: ServiceState, { ha }: StatusDocument): boolean {
+  return ha.mode !== "disarmed" &&
+    members.some(({ node, state }) =>
+      state === "fence" && node !== null && FORMER.test(node) && ha.confirmed_dead?.includes(node)
+    );
+}
+
+function describeRelease(services: readonly ServiceState[]): Situation {
+  const { names, agree } = subjectOf(services);
+  return {
+    grade: "warn",
+    cause: "failover",
+    facts: [`${names} ${agree("is", "are")} leaving a removed host, whose death is confirmed.`],
+    activity: `pentad starts ${agree("it", "them")} as soon as that host's lease has ended.`,
+    steps: [],
+  };
 }
 
 /** True in the seconds between a peer's silence and the witness's vote, in which there is no quorum. */

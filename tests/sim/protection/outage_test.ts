@@ -1,6 +1,14 @@
 /** What the status says about a pair that has lost a part, or whose site has lost power. */
 import assert from "node:assert/strict";
-import { findNodeWait, notesOf, protectionSummary, warningsOf } from "../../../mod/explain/mod.ts";
+import { requestId } from "../../../mod/base/id.ts";
+import {
+  briefingOf,
+  findNodeWait,
+  notesOf,
+  protectionSummary,
+  sentencesOf,
+  warningsOf,
+} from "../../../mod/explain/mod.ts";
 import { resourcesOf } from "../../../mod/node/mod.ts";
 import type { DiskStatus, StatusDocument } from "../../../mod/node/view.ts";
 import { groupStatus } from "../../../mod/explain/group_status.ts";
@@ -64,6 +72,32 @@ Deno.test("without the witness, the first line says what still holds", () => {
   stage.cutWitness("nodeB");
   stage.run(SETTLE_MS);
   assert.match(formatFirstLine(stage.status("nodeB")), /waiting for nodeA: without a quorum/);
+});
+
+Deno.test("once the death of a removed host is confirmed, the status no longer asks for that", () => {
+  const stage = makePair();
+  stage.node("nodeA").host.powerCut(null);
+  stage.run(SETTLE_MS);
+  const ask = { commit: true, id: requestId("00000000000000ff"), author: "root@nodeB", time: 0 };
+  stage.node("nodeB").runtime?.request({
+    request: "config.force-single",
+    tag: "force",
+    ask: { ...ask, reason: "force-single" },
+  });
+  for (let ms = 0; ms < SETTLE_MS && stage.status("nodeB").ha.out.length === 0; ms += 50) {
+    stage.run(50);
+  }
+  const tell = () => briefingOf(stage.status("nodeB")).situations.flatMap(sentencesOf).join("\n");
+  assert.match(tell(), /run pentad node confirm-dead nodeA --yes/);
+
+  stage.admin.order("confirm-dead nodeA");
+  stage.run(200);
+  assert.match(tell(), /^web is leaving a removed host, whose death is confirmed/);
+  for (let ms = 0; ms < SETTLE_MS; ms += 50) {
+    assert.doesNotMatch(tell() + JSON.stringify(warningsOf(stage.status("nodeB"))), /confirm-dead/);
+    stage.run(50);
+  }
+  assert.ok(stage.runs(WEB));
 });
 
 Deno.test("a host that returns alone names the other, and never denies its watchdog", () => {
