@@ -24,7 +24,7 @@ const ROOT = new URL("..", import.meta.url).pathname;
 /** A mutant may loop for ever. The time on the clock says nothing, because mutants run at a low priority. */
 const PROCESSOR_SECONDS_MAX = 600;
 /** Any test fails with such an error, so it does not show that one checks the mutant's rule. */
-const UNKNOWN_NAME = /\b(?:ReferenceError|SyntaxError): |TypeError: .* is not a function/;
+const UNKNOWN_NAME = /ReferenceError: |TypeError: .* is not a function/;
 
 const { values, positionals: wanted } = parseArguments({
   allowPositionals: true,
