@@ -427,7 +427,7 @@ Deno.test("warningsOf() refers to a former member by the ID that confirm-dead ac
     }).map(({ fix }) => fix);
   const [arming, fence] = fixes("node 7");
   assert.match(arming ?? "", /confirm-dead 7$/);
-  assert.match(fence ?? "", /confirm-dead 7$/, "nothing else ends that");
+  assert.match(fence ?? "", /confirm-dead 7 --yes$/, "nothing else ends that");
   const [member, its] = fixes("nodeB");
   assert.match(member ?? "", /confirm-dead nodeB$/);
   assert.match(
