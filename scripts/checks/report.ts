@@ -9,6 +9,7 @@ const ERROR_LENGTH_MAX = 200;
 const MACHINE_LIMITS: readonly RegExp[] = [
   /\bno \/dev\/(?:watchdog|kvm|ipmi0)$/,
   /\bsystemd does not run here$/,
+  /\bno CAP_SYS_RESOURCE$/,
   /\bno user-mode kernel for \w+$/,
 ];
 
