@@ -7,8 +7,7 @@
  */
 import type { Millis } from "../../base/time.ts";
 import { DATABASE_ANSWERS } from "../../ha/mod.ts";
-import { readProcessorWaitMs } from "../../host/linux/system/load.ts";
-import { pagingNow, PagingWatch } from "../../host/linux/system/paging.ts";
+import { pagingNow, PagingWatch, readStalledMs } from "../../host/linux/system/paging.ts";
 
 /** After this long, a server is better off on the other host, whatever keeps it silent. */
 export const OVERLOAD_GRACE_MS: Millis = 300_000;
@@ -20,10 +19,10 @@ const WAITING_SHARE = 0.5;
 
 export class SilenceJudge {
   readonly #readPaging: typeof pagingNow;
-  readonly #readWaitMs: typeof readProcessorWaitMs;
+  readonly #readWaitMs: () => Millis;
   #silentSince: Millis | null = null;
 
-  constructor(readPaging = pagingNow, readWaitMs = readProcessorWaitMs) {
+  constructor(readPaging = pagingNow, readWaitMs = () => readStalledMs("cpu")) {
     this.#readPaging = readPaging;
     this.#readWaitMs = readWaitMs;
   }

@@ -133,11 +133,6 @@ export function pressureOf(text: string): number | null {
   return percent === undefined ? null : fraction(Number(percent) / 100);
 }
 
-/** Returns how long some process on this host has waited for a processor; 0 if that is not measured. */
-export function readProcessorWaitMs(): number {
-  return Number(/total=(\d+)/.exec(polledText("/proc/pressure/cpu") ?? "")?.[1] ?? 0) / 1000;
-}
-
 /**
  * Parses the `cpu` line of /proc/stat. Its fields are: user nice system idle iowait irq softirq
  * steal.

@@ -77,12 +77,17 @@ function refaultsNow(): number {
 /** Reads the counters: proc_pid_stat(5), and the kernel's psi.rst. */
 export function pagingNow(): Paging {
   const stat = polledText(`/proc/self/task/${Deno.pid}/stat`) ?? "";
-  const stalled = /total=(\d+)/.exec(polledText("/proc/pressure/memory") ?? "")?.[1] ?? 0;
   return {
     at: performance.now(),
     majorFaults: Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[9] ?? 0),
-    stalledMs: Number(stalled) / 1000,
+    stalledMs: readStalledMs("memory"),
   };
+}
+
+/** Returns how long some process on this host has waited for a resource; 0 if that is not measured. */
+export function readStalledMs(resource: "cpu" | "memory"): Millis {
+  return Number(/total=(\d+)/.exec(polledText(`/proc/pressure/${resource}`) ?? "")?.[1] ?? 0) /
+    1000;
 }
 
 /** Locks the code of this process. Does nothing where the host refuses that. */
