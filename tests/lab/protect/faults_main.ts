@@ -1,5 +1,5 @@
 /**
- * `deno run -A tests/lab/protect/faults_main.ts [FAULT]`: `pentad protect` on real hosts is refused,
+ * `deno run -A tests/lab/protect/faults_main.ts [FAULT…]`: `pentad protect` on real hosts is refused,
  * fails, is cancelled in each task, and loses power. The service runs on h2, the second node by name.
  * PENTAD_LAB_TASKS, a regular expression, selects the tasks to interrupt.
  *
@@ -285,10 +285,11 @@ const HALVES = {
   failures: [refusals, fullDisk, failedStart, interruptions],
   cuts: [takeover, powerCuts, standbyCuts],
 };
+const words = Deno.args.length > 0 ? Deno.args : Object.keys(HALVES);
 const chosen = Object.entries(HALVES).flatMap(([half, faults]) =>
-  faults.filter(({ name }) => Deno.args.every((word) => word === half || word === name))
+  faults.filter(({ name }) => words.includes(half) || words.includes(name))
 );
-assert.ok(chosen.length > 0, `name one fault, or one of: ${Object.keys(HALVES).join(", ")}`);
+assert.ok(chosen.length > 0, `name a fault, or one of: ${Object.keys(HALVES).join(", ")}`);
 
 await Site.use(async (formed) => {
   site = formed;
