@@ -40,7 +40,8 @@ function outlookShape() {
       in_ms: z.number(),
     })).optional().meta({
       description:
-        "If the node is silent: the automatic ways to prove it dead, and the time remaining for each",
+        "If the node is silent: the ways to prove it dead that need no further command, and the " +
+        "time remaining for each",
     }),
     own_proofs: z.array(z.strictObject({ id: z.string(), in_ms: z.number() })).optional().meta({
       description:

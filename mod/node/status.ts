@@ -537,6 +537,7 @@ function proofsOf(source: StatusSource, member: NodeId, armed: boolean): readonl
     armed: isSilent || entry?.state === "fence" ? entry?.armed === true : armed,
     isUnpadded: isUnpadded(source, member),
     unguarded: entry !== undefined && isUnguarded(entry),
+    isConfirmed: isSilent && !isHeard && entry?.confirmed === true,
     disks: disks.some(({ state }) => state === "ready"),
     fences: !isHeard && data.length > 0 &&
       data.every(({ state, reservation }) => state === "ready" && reservation !== null),

@@ -565,7 +565,7 @@ export interface NodeStatus {
    */
   readonly dead_in_ms: number | null;
   /**
-   * What can prove the member's death without an administrator, and how soon, fastest first; for a
+   * What can prove the member's death without a further command, and how soon, fastest first; for a
    * member that is not silent, as if it died now. Empty if nothing can, or if the death is already
    * proven. Older daemons omit this field.
    */

@@ -109,17 +109,22 @@ const FROM_OUTSIDE: readonly DeathProof[] = ["storage", "fence-agent", "wait"];
 /**
  * Returns the expected proofs of death for a node that has been silent for `silentMs`, soonest
  * first. For an online node, `silentMs` is 0, and the result assumes that it dies now. `unguarded`
- * means that HA is disarmed, in which case the node's silence proves nothing.
+ * means that HA is disarmed, in which case the node's silence proves nothing. An administrator's
+ * confirmation is such a proof too, because it counts only once the node's lease has ended.
  */
 export function proofsAhead(
-  { silentMs, unguarded, ...means }: ProofMeans & {
+  { silentMs, unguarded, isConfirmed = false, ...means }: ProofMeans & {
     readonly silentMs: Millis;
     readonly unguarded: boolean;
+    readonly isConfirmed?: boolean;
   },
   timing: Timing,
 ): readonly ProofAhead[] {
-  return proofTimes({ ...means, armed: means.armed && !unguarded }, timing)
-    .filter(({ proof }) => FROM_OUTSIDE.includes(proof))
+  const automatic = proofTimes({ ...means, armed: means.armed && !unguarded }, timing)
+    .filter(({ proof }) => FROM_OUTSIDE.includes(proof));
+  const confirmed = { proof: "confirmed", value: timing.leaseMs + timing.slackMs } as const;
+  return [...(isConfirmed ? [confirmed] : []), ...automatic]
+    .sort((a, b) => a.value - b.value)
     .map(({ proof, value }) => ({ proof, in_ms: Math.round(Math.max(0, value - silentMs)) }));
 }
 

@@ -62,8 +62,7 @@ export function findNodeWait(status: StatusDocument): NodeWait | null {
       return { ...waitForDeath(status, node.name, down), awaited, obstacle };
     }
 
-    const isUnproven = needsConfirmation(node) &&
-      ![...ha.dead, ...ha.confirmed_dead ?? []].includes(node.name);
+    const isUnproven = needsConfirmation(node) && !ha.dead.includes(node.name);
     const resources = down.filter(({ node: host, state }) =>
       host === node.name && (state === "freeze" || (state === "fence" && isUnproven))
     );

@@ -27,10 +27,19 @@ const DISK: DiskStatus = {
   work: null,
   faults: [],
 };
+const REQUEST_TO_CONFIRM = /run pentad node confirm-dead|only after (its|the) death/;
+const WEB_AT_HOME = {
+  rules: rule("node-affinity: home", { resources: WEB, nodes: "nodeA" }),
+  resources: { [WEB]: { command: "web" } },
+};
 
 function makePair(witness?: "remote"): Stage {
-  const rules = rule("node-affinity: home", { resources: WEB, nodes: "nodeA" });
-  return new Stage(1, { nodes: 2, witness, rules, resources: { [WEB]: { command: "web" } } });
+  return new Stage(1, { nodes: 2, witness, ...WEB_AT_HOME });
+}
+
+function tellAll(status: StatusDocument): string {
+  const sentences = briefingOf(status).situations.flatMap(sentencesOf);
+  return [...sentences, JSON.stringify(warningsOf(status))].join("\n");
 }
 
 function formatFirstLine(status: StatusDocument): string {
@@ -87,18 +96,47 @@ Deno.test("once the death of a removed host is confirmed, the status no longer a
   for (let ms = 0; ms < SETTLE_MS && stage.status("nodeB").ha.out.length === 0; ms += 50) {
     stage.run(50);
   }
-  const tell = () => briefingOf(stage.status("nodeB")).situations.flatMap(sentencesOf).join("\n");
+  const tell = () => tellAll(stage.status("nodeB"));
   assert.match(tell(), /run pentad node confirm-dead nodeA --yes/);
 
   stage.admin.order("confirm-dead nodeA");
   stage.run(200);
   assert.match(tell(), /^web is leaving a removed host, whose death is confirmed/);
   for (let ms = 0; ms < SETTLE_MS; ms += 50) {
-    assert.doesNotMatch(tell() + JSON.stringify(warningsOf(stage.status("nodeB"))), /confirm-dead/);
+    assert.doesNotMatch(tell(), /confirm-dead/);
     stage.run(50);
   }
   assert.ok(stage.runs(WEB));
 });
+
+for (const why of ["no watchdog", "no witness"] as const) {
+  Deno.test(`a member's confirmed death is not asked for again: ${why}`, () => {
+    const stage = why === "no witness"
+      ? makePair("remote")
+      : new Stage(1, { nodes: 3, withoutWatchdog: ["nodeA"], ...WEB_AT_HOME });
+    if (why === "no witness") stage.cutWitness("nodeA");
+    stage.run(SETTLE_MS);
+    const asks = () => REQUEST_TO_CONFIRM.test(tellAll(stage.status("nodeB")));
+
+    stage.node("nodeA").host.powerCut(null);
+    for (let ms = 0; ms < SETTLE_MS && !(asks() && stage.status("nodeB").quorate); ms += 50) {
+      stage.run(50);
+    }
+    assert.ok(asks());
+
+    // The real command returns once the manager has taken the order.
+    stage.admin.order("confirm-dead nodeA");
+    for (let ms = 0; ms < SETTLE_MS && !stage.status("nodeB").ha.confirmed_dead; ms += 10) {
+      stage.run(10);
+    }
+    assert.ok(!stage.runs(WEB));
+    for (let ms = 0; ms < SETTLE_MS; ms += 50) {
+      assert.ok(!asks(), tellAll(stage.status("nodeB")));
+      stage.run(50);
+    }
+    assert.ok(stage.runs(WEB));
+  });
+}
 
 Deno.test("a host that returns alone names the other, and never denies its watchdog", () => {
   const stage = makePair();
