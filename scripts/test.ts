@@ -60,6 +60,10 @@ import { parseArguments, refuseArguments, wholeArgument } from "./usage.ts";
 /** The series has fewer steps than this, so further parts would be empty. */
 const PARTS_MAX = 1000;
 
+interface NamedLog extends RunLog {
+  readonly path: string;
+}
+
 /** The steps of a run, and those that it leaves out, each with the reason. */
 interface Selection {
   readonly steps: readonly Step[];
@@ -107,18 +111,27 @@ function readPart(text: string): [part: number, parts: number] {
   const [, part = "", parts = ""] = /^(\d+)\/(\d+)$/.exec(text) ??
     refuseArguments("--part takes a part and the number of parts, such as 2/5");
   const count = wholeArgument("part", parts, PARTS_MAX);
+  if (Number(part) === 0) refuseArguments(`the parts are numbered from 1 to ${count}`);
   return [wholeArgument("part", part, count), count];
 }
 
 /** Reads the files of `--join`, or that of `--resume` unless it is new. */
-function readLogs(): RunLog[] {
+function readLogs(): NamedLog[] {
   if (values.join && joined.length === 0) refuseArguments("--join needs the files of --resume");
   if (!values.join && joined.length > 0) refuseArguments(`"${joined[0]}" is no option`);
 
   const resumed = values.resume !== undefined && readableText(values.resume) ? [values.resume] : [];
-  return [...new Set(values.join ? joined : resumed)].map((path) =>
-    readRunLog(path) ?? refuseArguments(`${path} was not written by --resume`)
-  );
+  return [...new Set(values.join ? joined : resumed)].map(readLog);
+}
+
+function readLog(path: string): NamedLog {
+  try {
+    const log = readRunLog(path);
+    for (const line of log.damaged) console.log(`${path}:${line} is damaged, and does not count`);
+    return { ...log, path };
+  } catch (error) {
+    return refuseArguments(`cannot read ${path}: ${(error as Error).message}`);
+  }
 }
 
 function checkCombination(): void {
@@ -139,9 +152,11 @@ function chooseSeed(): number {
   const given = values.seed === undefined ? [] : [wholeArgument("seed", values.seed, SEED_MAX)];
   const [first, ...others] = new Set([...logs.map((log) => log.seed), ...given]);
   if (others.length > 0) {
-    refuseArguments(
-      `a run has one seed, but the files and options name ${[first, ...others].join(" and ")}`,
-    );
+    const sources = [
+      ...logs.map((log) => `${log.path} has ${log.seed}`),
+      ...given.map((each) => `--seed is ${each}`),
+    ];
+    refuseArguments(`a run has one seed, but ${sources.join(", and ")}`);
   }
   return first ?? (isSeries ? randomInt(1, SEED_MAX) : testSeed());
 }
@@ -216,7 +231,12 @@ async function run({ steps, omitted }: Selection): Promise<boolean> {
 function printJoinedReport(): boolean {
   const { lines, passed, measured } = joinRuns(series, runs);
   console.log([`seed ${seed}`, ...lines].join("\n"));
-  if (values.record) recordDurations(series, measured);
+  if (!values.record) return passed;
+
+  if (passed || runs.every((run) => run.part === "1/1")) {
+    recordDurations(series, measured);
+    console.log(`durations.tsv now has the durations of these ${measured.size} steps`);
+  } else console.log("--record would change the parts, so it waits until every step has passed");
   return passed;
 }
 

@@ -92,6 +92,6 @@ function failureLines({ failed, failures, timeout }: StepResult): string[] {
   if (failed === 0) return [];
   const causes = failures.map(({ name, error }) => `${name}: ${error.slice(0, ERROR_LENGTH_MAX)}`);
   if (timeout !== null) causes.push(timeout);
-  if (causes.length === 0) causes.push("its output is above");
+  if (causes.length === 0) causes.push("see its output");
   return causes;
 }

@@ -43,28 +43,57 @@ export interface LoggedRun {
 export interface RunLog {
   readonly seed: number;
   readonly runs: readonly LoggedRun[];
+  /** The numbers of the lines that were left out, such as one that a crash has cut off. */
+  readonly damaged: readonly number[];
 }
 
-/** Reads the file. Returns null if it is missing, or is some other file. */
-export function readRunLog(path: string): RunLog | null {
-  const [head = "", ...lines] = (readableText(path) ?? "").trimStart().split("\n");
-  const [, seed] = /^seed (\d+)$/.exec(head) ?? [];
-  if (seed === undefined) return null;
+const TIME = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/.source;
+const RUN_LINE = new RegExp(`^run\t(${TIME})\t(\\S+)\t(\\d+/\\d+)$`);
+const OUTCOME_LINE = new RegExp(`^(passed|failed)\t(${TIME})\t(\\w{12})\t(\\d+)\t(.+)$`);
 
-  const runs: (LoggedRun & { outcomes: StepOutcome[] })[] = [];
-  for (const line of lines) {
-    const [word, time = "", ...fields] = line.split("\t");
-    const run = runs.at(-1);
-    if (word === "run") {
-      const [commit = "", part = ""] = fields;
-      runs.push({ part, commit, startedAt: Date.parse(time), outcomes: [] });
-    } else if (run !== undefined && (word === "passed" || word === "failed")) {
-      const [digest = "", seconds, name = "", ...notes] = fields;
-      const ending = { passed: word === "passed", commit: run.commit, endedAt: Date.parse(time) };
-      run.outcomes.push({ name, digest, seconds: Number(seconds), notes, ...ending });
+/** Reads the file; throws if it is missing, is some other file, or mixes seeds. */
+export function readRunLog(path: string): RunLog {
+  const lines = Deno.readTextFileSync(path).replace(/^\uFEFF/, "").split(/\r?\n/);
+  const seed = readSeed(lines.find((line) => line.trim() !== "") ?? "");
+  if (seed === null) throw new Error("It was not written by --resume, as it has no seed");
+
+  const runs: LoggedRun[] = [];
+  const damaged: number[] = [];
+  let current: { readonly commit: string; readonly outcomes: StepOutcome[] } | null = null;
+  for (const [at, line] of lines.entries()) {
+    const further = readSeed(line);
+    if (further !== null && further !== seed) {
+      throw new Error(`It mixes the seeds ${seed} and ${further}`);
+    }
+    if (further !== null || line.trim() === "") continue;
+
+    const [, time = "", commit = "", part] = RUN_LINE.exec(line) ?? [];
+    const outcome = current && parseOutcome(line, current.commit);
+    if (part !== undefined) {
+      current = { commit, outcomes: [] };
+      runs.push({ ...current, part, startedAt: Date.parse(time) });
+    } else if (outcome) current?.outcomes.push(outcome);
+    else {
+      damaged.push(at + 1);
+      // The steps that follow must not count for the commit of the run before.
+      if (line.startsWith("run")) current = null;
     }
   }
-  return { seed: Number(seed), runs };
+  return { seed, runs, damaged };
+}
+
+function readSeed(line: string): number | null {
+  const [, seed] = /^seed (\d+)$/.exec(line) ?? [];
+  return seed === undefined ? null : Number(seed);
+}
+
+function parseOutcome(line: string, commit: string): StepOutcome | null {
+  const [, word, time = "", digest = "", seconds, rest] = OUTCOME_LINE.exec(line) ?? [];
+  if (rest === undefined) return null;
+
+  const [name = "", ...notes] = rest.split("\t");
+  const ending = { passed: word === "passed", commit, endedAt: Date.parse(time) };
+  return { name, digest, seconds: Number(seconds), notes, ...ending };
 }
 
 /** Notes the start of a run, and creates the file if it is missing. */

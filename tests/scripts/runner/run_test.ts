@@ -153,7 +153,7 @@ Deno.test("a step that exits with 0 before its tests have ended fails", async ()
   using run = new Run("");
   assert.deepEqual(await run.end({ step: { arguments: ["eval", "Deno.exit(0)"] } }), [
     1,
-    "FAILED   fake: its output is above",
+    "FAILED   fake: see its output",
     NO_RETRY,
     "0 passed, 1 failed",
   ]);

@@ -38,6 +38,15 @@ Deno.test("a part runs a step once, and --join passes only when the other steps 
   assert.match(after.text, /^part 1\/1 at \S+: 1 passed, 0 failed, /m);
 });
 
+Deno.test("--record leaves the parts of an unfinished series as they are", async () => {
+  using log = createTempFile();
+  logRun(log.path, 7, "1/2");
+  const { code, text } = await runCommand("--join", log.path, "--record");
+  assert.equal(code, 1);
+  assert.match(text, /^--record would change the parts/m);
+  assert.doesNotMatch(text, /now has the durations/);
+});
+
 Deno.test("the listings of the parts have each step once, and say which durations are estimates", async () => {
   const listed: string[] = [];
   for (const part of ["1/2", "2/2"]) {
@@ -62,12 +71,14 @@ Deno.test("parts that could not be joined are refused, and no file changes", asy
   const part = ["--part", "1/1", "--only", "early takeovers"];
   const cases: readonly [string[], RegExp][] = [
     [["--list", "--part", "3/2"], /--part takes at most 2/],
+    [["--list", "--part", "0/2"], /from 1 to 2/],
     [["--list", "--part", "2"], /such as 2\/5/],
     [[...part, "--seed", "7"], /--part needs --resume/],
     [[...part, "--resume", empty.path], /all parts need the same seed/],
     [[...part, "--resume", notes.path], /was not written by --resume/],
-    [[...part, "--resume", seven.path, "--seed", "8"], /name 7 and 8/],
-    [["--join", seven.path, eight.path], /name 7 and 8/],
+    [[...part, "--resume", seven.path, "--seed", "8"], / has 7, and --seed is 8/],
+    [["--join", seven.path, eight.path], / has 7, and \S+ has 8/],
+    [["--join", `${empty.path}.missing`], /cannot read .*: No such file/],
     [["--join", empty.path], /was not written by --resume/],
     [["--join"], /--join needs/],
     [["--list", seven.path], /is no option/],

@@ -15,7 +15,7 @@ const [A, B] = [testStep("a", "a_test.ts"), testStep("b", "b_test.ts")];
 const LOST = { failed: 1, failures: [{ name: "a\tcut", error: "error: lost" }] };
 
 function readRuns(path: string): readonly LoggedRun[] {
-  return readRunLog(path)?.runs ?? assert.fail("the file is not a log");
+  return readRunLog(path).runs;
 }
 
 Deno.test("a resumed run keeps its seed, and knows only the very steps that have ended", () => {
@@ -26,7 +26,7 @@ Deno.test("a resumed run keeps its seed, and knows only the very steps that have
   logRun(file.path, 8, "2/5");
 
   const runs = readRuns(file.path);
-  assert.equal(readRunLog(file.path)?.seed, 7);
+  assert.equal(readRunLog(file.path).seed, 7);
   assert.deepEqual(runs.map(({ part }) => part), ["2/5", "2/5"]);
   assert.deepEqual(findOutcomes(runs, A).map(({ passed }) => passed), [true]);
   assert.deepEqual(findOutcomes(runs, testStep(A.name, "a_test.ts", "b_test.ts")), []);
@@ -60,7 +60,33 @@ Deno.test("a step that computes is measured by its processor time, and others by
 Deno.test("another file is not taken for a log", () => {
   using file = createTempFile();
   Deno.writeTextFileSync(file.path, "notes\nseed 7\n");
-  assert.equal(readRunLog(file.path), null);
+  assert.throws(() => readRunLog(file.path), /was not written by --resume/);
+});
+
+Deno.test("logs may be saved with a BOM and CRLF, and concatenated if they share a seed", () => {
+  using file = createTempFile();
+  logRun(file.path, 7, "1/1");
+  logResult(file.path, createResult(A));
+  const [text, log] = [Deno.readTextFileSync(file.path), readRunLog(file.path)];
+
+  Deno.writeTextFileSync(file.path, `\uFEFF${text}${text}`.replaceAll("\n", "\r\n"));
+  assert.deepEqual(readRunLog(file.path), { ...log, runs: [...log.runs, ...log.runs] });
+
+  Deno.writeTextFileSync(file.path, text + text.replace("seed 7", "seed 8"));
+  assert.throws(() => readRunLog(file.path), /mixes the seeds 7 and 8/);
+});
+
+Deno.test("a damaged line is named, and neither it nor the steps of a damaged run count", () => {
+  using file = createTempFile();
+  logRun(file.path, 7, "1/1");
+  logResult(file.path, createResult(A));
+  const [seed = "", run = "", step = ""] = Deno.readTextFileSync(file.path).split("\n");
+
+  const lines = [seed, run, step.replace("\t1\t", "\tabc\t"), step, run.slice(0, 12), step];
+  Deno.writeTextFileSync(file.path, lines.join("\n"));
+  const { runs, damaged } = readRunLog(file.path);
+  assert.deepEqual(damaged, [3, 5, 6]);
+  assert.deepEqual(runs.map(({ outcomes }) => outcomes.length), [1]);
 });
 
 /** Returns a run that begins in the given hour, and in which each step takes half an hour. */
