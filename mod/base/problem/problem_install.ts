@@ -56,7 +56,8 @@ export const INSTALL_PROBLEMS = {
   },
   "install.format": {
     title: "Cannot switch to that version",
-    remedy: "install the intermediate versions first (see CHANGELOG); nothing was changed",
+    remedy: "stay on this version; to reach a newer one, install the versions in between first " +
+      "(see CHANGELOG); nothing was changed",
     status: 409,
     exit: EXIT.unsafe,
   },

@@ -90,7 +90,7 @@ export const NODE_PROBLEMS = {
     exit: EXIT.failed,
   },
   "node.database-newer": {
-    title: "Cannot read a database written by a newer version",
+    title: "Cannot read data written by a newer version",
     remedy: "start the pentad version that wrote it",
     status: 500,
     exit: EXIT.failed,

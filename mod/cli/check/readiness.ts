@@ -250,7 +250,7 @@ function ofFile(here: Installed, next: NextProgram): Finding[] {
         "fail",
         "formats",
         fault,
-        "install the intermediate versions first; see CHANGELOG",
+        "stay on this version; to reach a newer one, install the versions in between first (see CHANGELOG)",
       ),
     ...next.lacks.map(({ what, remedy }) =>
       ill("fail", "features", `it lacks ${what}`, `stay on this version, or first: ${remedy}`)

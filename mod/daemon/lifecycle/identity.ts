@@ -78,9 +78,12 @@ function parseIdentity(directory: string, text: string): Identity {
   const parsed = parse(text);
   if (parsed === null) throw fault("is not JSON");
   if (parsed.format !== STATE_FORMAT) {
-    throw fault(
-      `has format ${JSON.stringify(parsed.format)}, but this version reads ${STATE_FORMAT}`,
-    );
+    const why = `has format ${
+      JSON.stringify(parsed.format)
+    }, but this version reads ${STATE_FORMAT}`;
+    const isNewer = typeof parsed.format === "number" && parsed.format > STATE_FORMAT;
+    if (isNewer) throw new ProblemError("node.database-newer", `"${directory}/${IDENTITY}" ${why}`);
+    throw fault(why);
   }
   const { node, key, other = null, spec, machine = NO_MACHINE } = parsed;
   const clusterKey = typeof key === "string" ? fromHex(key) : null;

@@ -63,6 +63,18 @@ for (const [name, make] of Object.entries(STRANGE)) {
   });
 }
 
+Deno.test("an identity of a newer format is not called damaged", async () => {
+  await within((folder) => {
+    Deno.writeTextFileSync(`${folder}/node.json`, '{"format":2}');
+    assert.throws(
+      () => readIdentity(folder),
+      (error) => error instanceof ProblemError && error.problem.code === "node.database-newer",
+    );
+    Deno.writeTextFileSync(`${folder}/node.json`, '{"format":"x"}');
+    assert.throws(() => readIdentity(folder), isDamage);
+  });
+});
+
 Deno.test("smallText() reads a file up to the exact size limit", async () => {
   await within((folder) => {
     Deno.writeTextFileSync(`${folder}/small`, "1234");
