@@ -93,11 +93,11 @@ export const SERIES_ONLY: readonly string[] = [
 export const LONG_UNIT_TESTS: readonly string[] = [
   "tests/operations/",
   ...nameTests("ha", "rest", "swarm", "load/balancer", "pause/stories", "files/large"),
-  ...nameTests("ha", "manager/strays"),
+  ...nameTests("ha", "manager/strays", "policy/retries"),
   ...nameTests("heartbeat", "unheard", "vouch", "hostile"),
   ...nameTests("config", "resync_random", "transport/session", "transport/channel"),
-  ...nameTests("config/fuse", "atomic", "protocol/lock_write"),
-  ...nameTests("storage", "register_again", "copies/scheduled"),
+  ...nameTests("config/fuse", "atomic", "broken", "protocol/lock_write", "protocol/lock_end"),
+  ...nameTests("storage", "register_again", "copies/scheduled", "copies/judge"),
   ...nameTests("linear", "recorded"),
   ...nameTests("replay", "replay"),
 ];
