@@ -17,6 +17,7 @@ import {
   type Remark,
   type Scene,
 } from "./account.ts";
+import { tellOfRemovedHosts } from "./degradation.ts";
 import { findHost, isServing, type ServiceState } from "./service_states.ts";
 import { describeAbsence, formatRoughly, subjectOf, toSentence } from "./wording.ts";
 
@@ -77,8 +78,10 @@ export function tellOfHostLoss(scene: Scene): Account[] {
   }
 
   const released = scene.services.filter((service) => isLeavingFormerHost(service, status));
-  if (released.length > 0) add(released, describeRelease(released));
-  return accounts;
+  if (released.length === 0) return accounts;
+
+  add(released, describeRelease(released));
+  return [...accounts, ...tellOfRemovedHosts(scene)];
 }
 
 function isLeavingFormerHost({ members }: ServiceState, { ha }: StatusDocument): boolean {

@@ -102,6 +102,11 @@ Deno.test("once the death of a removed host is confirmed, the status no longer a
   stage.admin.order("confirm-dead nodeA");
   stage.run(200);
   assert.match(tell(), /^web is leaving a removed host, whose death is confirmed/);
+  const disks = [{ ...DISK, current: ["nodeB"] }];
+  const sentences = briefingOf({ ...stage.status("nodeB"), disks }).situations.flatMap(sentencesOf);
+  assert.match(sentences.find((each) => /run pentad/.test(each)) ?? "", /deploy nodeA --replace$/);
+  assert.doesNotMatch(sentences.join("\n"), /bring it back/);
+
   for (let ms = 0; ms < SETTLE_MS; ms += 50) {
     assert.doesNotMatch(tell(), /confirm-dead/);
     stage.run(50);
