@@ -37,6 +37,8 @@ export interface VolumeReport {
   readonly findings: readonly TrialFinding[];
   /** The room that there is, if the volume does not fit. Version 0.3.0 never reports it. */
   readonly roomBytes?: number;
+  /** Present if the volume would be thin, and larger than the free room of its pool. */
+  readonly exceedsPool?: true;
   /** Present if the volume would be a file. */
   readonly fasterPlaces?: readonly PlaceRoom[];
 }

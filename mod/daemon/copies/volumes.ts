@@ -93,7 +93,7 @@ export async function planVolume(
 ): Promise<string> {
   if (begun !== "") return begun;
   const bytes = volumeBytes(size);
-  const groups = wish.startsWith("/") || decodePool(wish) !== null ? [] : await volumeGroups();
+  const groups = await listGroupsFor(wish);
   const pool = await choosePool(wish, groups, bytes);
   const why = pool && whyPoolUnfit(mayFill ? { ...pool, percent: 0 } : pool);
   if (why) throw new Error(why);
@@ -123,6 +123,20 @@ export async function planVolume(
   const others = (await listRooms(groups.filter(({ name }) => wish === ANYWHERE || name === wish)))
     .map(({ roomBytes }) => roomBytes);
   throw new PlaceFullError(tooFull(where, room, bytes) + also, Math.max(room, ...others));
+}
+
+/** True if a volume of this size would go into a thin pool that could not hold all of it. */
+export async function exceedsPool(wish: string, size: number): Promise<boolean> {
+  // pentad itself chooses only a pool that has the room.
+  if (wish === ANYWHERE) return false;
+
+  const bytes = volumeBytes(size);
+  const pool = await choosePool(wish, await listGroupsFor(wish), bytes);
+  return pool !== undefined && pool.free < bytes;
+}
+
+async function listGroupsFor(wish: string): Promise<readonly VolumeGroup[]> {
+  return wish.startsWith("/") || decodePool(wish) !== null ? [] : await volumeGroups();
 }
 
 /** Returns these volume groups, or all, and their usable thin pools. The largest room is first. */

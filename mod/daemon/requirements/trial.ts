@@ -17,6 +17,7 @@ import { run } from "../copies/programs.ts";
 import { loadModule } from "../copies/setup.ts";
 import {
   deleteVolume,
+  exceedsPool,
   findNearest,
   makeVolume,
   openVolume,
@@ -82,7 +83,10 @@ async function tryPlace({ from, size }: NonNullable<Trial["volume"]>): Promise<V
   if (typeof planned !== "string") return { findings: [] };
 
   const findings = await tryVolume(planned, from);
-  if (!isFilePath(planned)) return { findings };
+  if (!isFilePath(planned)) {
+    return await exceedsPool(from, size) ? { findings, exceedsPool: true } : { findings };
+  }
+
   const fasterPlaces = await within(SEARCH_MS, listFasterPlaces().catch(() => []));
   return { findings, fasterPlaces: fasterPlaces ?? [] };
 }

@@ -90,7 +90,10 @@ export function findHostObstacle(
   return null;
 }
 
-/** The larger disk must not end up in a file, if the plain one would get a volume, which is faster. */
+/**
+ * The larger disk must not end up in a file, if the plain one would get a volume, which is faster. Nor
+ * does it overcommit a thin pool unasked: it returns no room, so in time it would fill that pool.
+ */
 function* findLackOfRoom(
   { plan, deviceBytes: size }: { readonly plan: Plan; readonly deviceBytes: number },
   plain: Reports,
@@ -108,7 +111,16 @@ function* findLackOfRoom(
     return report === undefined || report.roomBytes !== undefined ||
       (isFile(report) && !isFile(plain.get(node)));
   });
-  return tight === undefined
-    ? null
-    : `the disk would take ${formatBytes(size)} with them, and its place on ${tight} has less room`;
+  if (tight !== undefined) {
+    return `the disk would take ${
+      formatBytes(size)
+    } with them, and its place on ${tight} has less room`;
+  }
+
+  const overcommitted = nodes.find((node) => reports.get(node)?.exceedsPool);
+  if (overcommitted === undefined || plan.request.snapshots) return null;
+  return `the disk would come to take ${
+    formatBytes(size)
+  } with them, however little data it holds, ` +
+    `and its thin pool on ${overcommitted} has less room`;
 }

@@ -73,6 +73,19 @@ Deno.test("a larger file system leaves named snapshots the room that was added f
   assert.equal(readDevice(pair).size, sizeDeviceFor(2 * SIZE) + 8 * SIZE);
 });
 
+Deno.test("snapshots overcommit a thin pool only on demand", async () => {
+  for (const isDemanded of [false, true]) {
+    using pair = new Pair();
+    withHosts(pair.node);
+    allowPools(pair.node, (size = 0) => size > SIZE ? { exceedsPool: true } : {});
+
+    const request = isDemanded ? { ...REQUEST, snapshots: true } : REQUEST;
+    const { said } = await run(pair, "/v1/protect", request);
+    assert.equal(readDevice(pair).size, isDemanded ? sizeDeviceFor(SIZE) : SIZE);
+    assert.equal(/no snapshots, .* its thin pool on nodeB has less room/.test(said), !isDemanded);
+  }
+});
+
 const OBSTACLES: readonly (readonly [RegExp, (size?: number) => object, string?])[] = [
   [/its place on nodeB has less room/, (size = 0) => size > SIZE ? { roomBytes: SIZE + 1 } : {}],
   [/its place on nodeB has less room/, (size = 0) => size > SIZE ? { fasterPlaces: [] } : {}],
