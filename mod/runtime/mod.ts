@@ -7,4 +7,9 @@
 export { type MountOptions, NodeRuntime } from "./node_runtime.ts";
 export { CALL_FRAME, LASTING, type RuntimeOptions } from "./runtime_options.ts";
 export type { Tap } from "./tap.ts";
-export { isSuspected, openDatabaseRecords, openDiskRecords } from "./record_stores.ts";
+export {
+  isSuspected,
+  openDatabaseRecords,
+  openDiskRecords,
+  SOLE_OWNER_SINCE,
+} from "./record_stores.ts";

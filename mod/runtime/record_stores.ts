@@ -20,7 +20,7 @@ import {
 import type { NodeRuntime } from "./node_runtime.ts";
 
 /** The first version that respects the sole owner in a record. */
-const SOLE_OWNER_SINCE = "0.4.0";
+export const SOLE_OWNER_SINCE = "0.4.0";
 
 /** Opens the records of disks. A guest's volume is no resource, so DRBD says who writes. */
 export function openDiskRecords(

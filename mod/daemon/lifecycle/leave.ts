@@ -9,6 +9,7 @@
 import { COMMANDS_FILE } from "../../base/tree_paths.ts";
 import type { MembershipNode } from "../../api/node/membership_node.ts";
 import { addCommand } from "../../operations/files/commands.ts";
+import { predates } from "../../base/build/build.ts";
 import { nameOf, voters } from "../../base/cluster/cluster.ts";
 import type { NodeId } from "../../base/id.ts";
 import { ProblemError } from "../../base/problem/problem.ts";
@@ -17,7 +18,7 @@ import { firstOf } from "../../base/text/first_of.ts";
 import { timingOf } from "../../base/timing.ts";
 import { busyOn, type HaView } from "../../ha/mod.ts";
 import { pause } from "../../host/linux/process/process_tracker.ts";
-import type { NodeRuntime } from "../../runtime/mod.ts";
+import { type NodeRuntime, SOLE_OWNER_SINCE } from "../../runtime/mod.ts";
 import type { ShutdownHow } from "../../base/cluster/shutdown.ts";
 import { releaseRecords } from "../copies/record_requests.ts";
 import type { ReplicatedDisks } from "../copies/service.ts";
@@ -26,6 +27,7 @@ import { mustNotBeNeeded, releaseCopies } from "../members/records.ts";
 import { forgetKeys } from "../members/remove_ssh_keys.ts";
 import type { NodeRequests } from "../requests.ts";
 import { editFile, inText } from "../members/edit_tree_file.ts";
+import { readNextVersion } from "./next_version.ts";
 import { completeOwnRemoval } from "./own_removal.ts";
 
 /**
@@ -69,17 +71,30 @@ export function drain(runtime: NodeRuntime, how: ShutdownHow = "stop"): Promise<
 
 /** Lets the other nodes' copies go on without this node, while it still votes. Never rejects. */
 export async function leaveData(
-  { copies, databases }: {
+  { runtime, copies, databases }: {
+    readonly runtime: NodeRuntime;
     readonly copies: ReplicatedDisks;
     readonly databases: ReplicatedDatabases;
   },
   how: ShutdownHow,
 ): Promise<void> {
+  if (how === "restart" && await passesOnOwnership(runtime)) return;
+
   await Promise.all([
     releaseRecords(copies.records.store),
     releaseRecords(databases.store),
     how === "restart" ? null : databases.leave(),
   ]);
+}
+
+/**
+ * True if this node is a sole owner, and its next daemon can go on as one. The node then keeps its data,
+ * because after a release, writes would wait for a majority if the peer were lost during the restart.
+ */
+async function passesOnOwnership({ node }: NodeRuntime): Promise<boolean> {
+  if (!node.ha.isSoleOwner) return false;
+  const version = await readNextVersion();
+  return version !== null && !predates(version, SOLE_OWNER_SINCE);
 }
 
 /**

@@ -95,3 +95,8 @@ Deno.test("a simulated database does not take the answer to a disk's request for
 Deno.test("a plan always gives the same history", () => {
   assert.equal(play("switch@8").trace, play("switch@8").trace);
 });
+
+Deno.test("a sole owner goes on writing if it loses its peer while its daemon restarts", () => {
+  play("restart-active:0 link", { hasWitness: false });
+  play("witness restart-active:1000 standby");
+});

@@ -1,8 +1,7 @@
 /**
  * A pair of hosts with systemd that can be brought into each state of the table. It protects the
- * unit `shop`, with a disk, snapshots, an address, a check and two jobs. The stop of that unit can be held up,
- * unit `shop`, with a disk, an address, a check, backups and two jobs. The stop of that unit can be held up,
- * so that a move lasts as long as a test needs.
+ * unit `shop`, with a disk, snapshots, backups, an address, a check and two jobs. The stop of that unit can
+ * be held up, so that a move lasts as long as a test needs.
  *
  * @module
  */

@@ -9,6 +9,7 @@ import { isSkipped } from "../../support/skip.ts";
 import { LOOP_DEVICES } from "../bed/backup_server.ts";
 import { Bed, findMissing } from "../bed/bed.ts";
 import { buildPackage } from "../packages.ts";
+import { checkGrantAcrossRestarts } from "./grant.ts";
 import { ProtectedPair } from "./protected_pair.ts";
 import {
   CHANGING_TRIALS,
@@ -30,6 +31,7 @@ async function visitState(pair: ProtectedPair, state: PairState): Promise<readon
   await Promise.all([visit.tryTogether(WATCHING_TRIALS), visit.tryInTurn(CHANGING_TRIALS)]);
   await visit.tryInTurn(RESTORE_TRIALS);
   const undeclared = await pair.findUndeclaredFiles();
+  if (state === "no-witness") await checkGrantAcrossRestarts(pair.bed);
   await visit.tryInTurn(UPDATE_TRIAL);
   return [...visit.faults, ...undeclared];
 }

@@ -85,8 +85,9 @@ export class PairActions {
     host.hang(ms);
   }
 
+  /** The same version starts again, so a sole owner keeps its data, as in `daemon/lifecycle/leave.ts`. */
   #restart(role: HostRole): void {
-    this.#releaseData(role);
+    if (!this.#stage.node(role).runtime?.node.ha.isSoleOwner) this.#releaseData(role);
     restartDaemon(this.#stage.cluster, this.#stage.node(role));
   }
 
