@@ -87,10 +87,10 @@ export interface MemberHealth {
 }
 
 /**
- * `absent` if a node of the pair is known not to reach the witness. Null if this node has shared
- * disks, or no witness.
+ * `absent` if a node of the pair is known not to reach the witness, and `unknown` until this daemon has
+ * first seen that, or the other node at the witness. Null if this node has shared disks, or no witness.
  */
-export type WitnessReach = "reached" | "absent" | null;
+export type WitnessReach = "unknown" | "reached" | "absent" | null;
 
 /** What the heartbeat core publishes. */
 export type HeartbeatFact =

@@ -200,11 +200,11 @@ Deno.test("StorageCore: a witness that one node cannot reach is absent, and keep
   const reports = (host: Host) => host.told("storage.witness-reach").map(({ reach }) => reach);
   b.cut = true;
   world.run(2 * ABSENT_MS);
-  for (const host of [a, b]) assert.deepEqual(reports(host), ["reached", "absent"]);
+  for (const host of [a, b]) assert.deepEqual(reports(host), ["unknown", "reached", "absent"]);
 
   b.cut = false;
   world.run(3 * IDLE_MS);
-  for (const host of [a, b]) assert.deepEqual(reports(host), ["reached", "absent", "reached"]);
+  for (const host of [a, b]) assert.deepEqual(reports(host).slice(2), ["absent", "reached"]);
   assert.deepEqual([wanted(a), wanted(b)], [[], []]);
 });
 

@@ -100,3 +100,8 @@ Deno.test("a sole owner goes on writing if it loses its peer while its daemon re
   play("restart-active:0 link", { hasWitness: false });
   play("witness restart-active:1000 standby");
 });
+
+Deno.test("a manager's new daemon keeps the sole owner until it knows about the witness", () => {
+  play("witness restart-active:5000 standby", drawLayout(2));
+  play("standby-link crash-active:5000 link+active-link", drawLayout(2));
+});
