@@ -134,7 +134,9 @@ async function hidesOutputFromViewers(world: World, changer: string): Promise<vo
     const request = `${method} ${world.network.address(0)} ${named}${queries[path] ?? ""}`;
     const isEndless = path === "/v1/capture";
     const { status, text } = await curl(world, request, { token, seconds: isEndless ? 3 : 120 });
-    assert.ok(isEndless || status === (path === "/v1/disks/{name}" ? 404 : 200), request + text);
+    // This cluster has no disk and no protected service.
+    const isMissing = ["/v1/disks/{name}", "/v1/services/{name}/snapshots"].includes(path);
+    assert.ok(isEndless || status === (isMissing ? 404 : 200), request + text);
     assert.doesNotMatch(text, new RegExp(`.{0,200}${OUTPUT}`), request);
   }
   await node.api("DELETE", "/v1/ha/resources/exec:broken");
