@@ -87,8 +87,8 @@ export interface MemberHealth {
 }
 
 /**
- * `absent` if a node of the pair is known not to reach the witness, and `unknown` until this daemon has
- * first seen that, or the other node at the witness. Null if this node has shared disks, or no witness.
+ * `absent` if a node of the pair is known not to reach the witness, and `reached` if both have been there
+ * since they last came into contact. Null if this node has shared disks, or no witness.
  */
 export type WitnessReach = "unknown" | "reached" | "absent" | null;
 

@@ -197,14 +197,16 @@ Deno.test("StorageCore: an ejection from a witness proves no death", () => {
 
 Deno.test("StorageCore: a witness that one node cannot reach is absent, and keeps its vote", () => {
   const { world, a, b } = pair(5);
-  const reports = (host: Host) => host.told("storage.witness-reach").map(({ reach }) => reach);
+  const reports = (host: Host) =>
+    host.told("storage.witness-reach").map(({ reach }) => reach)
+      .filter((reach) => reach !== "unknown");
   b.cut = true;
   world.run(2 * ABSENT_MS);
-  for (const host of [a, b]) assert.deepEqual(reports(host), ["unknown", "reached", "absent"]);
+  for (const host of [a, b]) assert.deepEqual(reports(host), ["reached", "absent"]);
 
   b.cut = false;
   world.run(3 * IDLE_MS);
-  for (const host of [a, b]) assert.deepEqual(reports(host).slice(2), ["absent", "reached"]);
+  for (const host of [a, b]) assert.deepEqual(reports(host), ["reached", "absent", "reached"]);
   assert.deepEqual([wanted(a), wanted(b)], [[], []]);
 });
 

@@ -69,7 +69,7 @@ function lacksSuccessor(situation: Situation, node: NodeId, isGranted: boolean):
 
   if (situation.witnessReach?.() === "absent" || isLost(health(peer.id))) return true;
   if (!isGranted) return false;
-  // A new daemon needs some seconds to find out that the witness is still absent.
+  // After a restart, or the peer's return, it takes some seconds to find that the witness is absent.
   if (situation.witnessReach?.() === "unknown") return true;
   const isPeerBack = peer.id === situation.self || health(peer.id)?.state === "online";
   return !isPeerBack || hasOnlyCopies(situation, node, peer.id);

@@ -141,12 +141,11 @@ export class Attendance {
     const limitMs = Math.max(FAILING_MS, LOOKS_MAX * home.idleMs) + this.#context.timing.deadMs;
     const isPartnerMissing = unseenMs > limitMs;
     if (now - this.#failingSince >= FAILING_MS || isPartnerMissing) return "absent";
-    const isNew = this.#reach === null || this.#reach === "unknown";
-    if (isNew && home.pulse.movedAt(partner) === EPOCH) return "unknown";
 
     // One cause of an absence may replace the other, and each takes time to show.
     const isInDoubt = isFailing || (isWatching && now - home.pulse.movedAt(partner) > limitMs);
-    return this.#reach === "absent" && isInDoubt ? "absent" : "reached";
+    if (this.#reach === "absent" && isInDoubt) return "absent";
+    return home.pulse.movedAt(partner) >= this.#watchingSince ? "reached" : "unknown";
   }
 
   /**

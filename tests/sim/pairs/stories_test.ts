@@ -105,3 +105,8 @@ Deno.test("a manager's new daemon keeps the sole owner until it knows about the 
   play("witness restart-active:5000 standby", drawLayout(2));
   play("standby-link crash-active:5000 link+active-link", drawLayout(2));
 });
+
+Deno.test("a standby that returns without the witness does not end the sole ownership", () => {
+  play("standby-link link link:4000 switch", drawLayout(2));
+  play("standby-link standby standby:12000 switch", drawLayout(2));
+});
