@@ -133,7 +133,9 @@ async function load(folder: string, suite: string): Promise<string> {
   if (await Deno.stat(marker).catch(() => null) === null) {
     console.log(`loading ${suite}`);
     await Deno.remove(root, { recursive: true }).catch(() => {});
-    await run("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv", suite, root);
+    // Node.js needs libatomic.
+    const packages = "--include=systemd,systemd-sysv,libatomic1";
+    await run("debootstrap", "--variant=minbase", packages, suite, root);
     await Deno.writeTextFile(marker, "");
   }
   return root;
