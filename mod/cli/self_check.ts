@@ -30,7 +30,8 @@ const PARTS: Readonly<Record<string, Check>> = {
   "YAML parser": () => import("./cluster_file/read_yaml.ts"),
   "mail client": async () => {
     const { createTransport } = await import("nodemailer");
-    await createTransport({ jsonTransport: true }).sendMail({ to: "root", text: "never sent" });
+    const message = { to: "root@localhost", text: "never sent" };
+    await createTransport({ jsonTransport: true }).sendMail(message);
   },
   "V8 flags": ({ wiring }) =>
     assert(wiring.file === null || "gc" in globalThis, "they are not set"),

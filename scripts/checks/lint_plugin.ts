@@ -177,6 +177,16 @@ const plugin: Deno.lint.Plugin = {
         };
       },
     },
+    "await-property": {
+      create(context) {
+        return {
+          "ExpressionStatement > CallExpression > MemberExpression"(node: Deno.lint.Node) {
+            if (context.sourceCode.getText(node) !== "fc.assert") return;
+            context.report({ node, message: "Without `await`, the test ends before its property" });
+          },
+        };
+      },
+    },
     "error-message": {
       create(context) {
         return {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { testSeed } from "../../tests/support/seed.ts";
 
 // Without this, each property test would take its seed from the time of day.

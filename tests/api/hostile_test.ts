@@ -1,6 +1,6 @@
 /** The routes of the tree with invalid bodies, paths, queries and headers. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createApp } from "../../mod/api/app.ts";
 import { PROBLEMS } from "../../mod/base/problem/problem.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
@@ -39,7 +39,7 @@ Deno.test("no request crashes the API: every refusal is a known problem other th
   const app = createApp(node, { incarnation: "aaaa0001" });
   let refusals = 0;
   await fc.assert(
-    fc.asyncProperty(ask, async ({ method, route, query, headers, body }) => {
+    fc.property(ask, async ({ method, route, query, headers, body }) => {
       const url = `/v1/${route}?${new URLSearchParams(query)}`;
       const carries = method !== "GET" ? { body: body.slice() } : {};
       let request: Request;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { AssertionFailure } from "../../mod/base/assert.ts";
 import { concat, fromHex, Reader, toHex, Writer } from "../../mod/base/codec/bytes.ts";
 import { crc32, formatCrc } from "../../mod/base/codec/checksum.ts";
@@ -73,25 +73,27 @@ Deno.test("resourceIdFault() says which names are valid if only the name is wron
   }
 });
 
-Deno.test("a schema decodes what it encoded", () => {
-  fc.assert(fc.property(sample, (value) => {
+Deno.test("a schema decodes what it encoded", async () => {
+  await fc.assert(fc.property(sample, (value) => {
     const back = schema.decode(SAMPLE, schema.encode(SAMPLE, value));
     assert.deepEqual({ ...back }, { ...value, e: value.e });
   }));
 });
 
-Deno.test("a schema never throws on damaged bytes, and rejects truncated or extra bytes", () => {
-  fc.assert(fc.property(sample, fc.nat(), fc.integer({ min: 0, max: 255 }), (value, at, byte) => {
-    const bytes = schema.encode(SAMPLE, value);
-    for (let cut = 0; cut < bytes.length; cut++) {
-      assert.equal(schema.decode(SAMPLE, bytes.subarray(0, cut)), null);
-    }
-    assert.equal(schema.decode(SAMPLE, concat(bytes, new Uint8Array(1))), null);
-    const flipped = bytes.slice();
-    flipped[at % flipped.length] = byte;
-    schema.decode(SAMPLE, flipped);
-  }));
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
+Deno.test("a schema never throws on damaged bytes, and rejects truncated or extra bytes", async () => {
+  await fc.assert(
+    fc.property(sample, fc.nat(), fc.integer({ min: 0, max: 255 }), (value, at, byte) => {
+      const bytes = schema.encode(SAMPLE, value);
+      for (let cut = 0; cut < bytes.length; cut++) {
+        assert.equal(schema.decode(SAMPLE, bytes.subarray(0, cut)), null);
+      }
+      assert.equal(schema.decode(SAMPLE, concat(bytes, new Uint8Array(1))), null);
+      const flipped = bytes.slice();
+      flipped[at % flipped.length] = byte;
+      schema.decode(SAMPLE, flipped);
+    }),
+  );
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
     schema.decode(SAMPLE, bytes);
   }));
 });
@@ -103,11 +105,13 @@ Deno.test("text survives a schema round trip, even with a leading byte order mar
   }
 });
 
-Deno.test("Reader.name() reuses the previous name only for the same UTF-8", () => {
+Deno.test("Reader.name() reuses the previous name only for the same UTF-8", async () => {
   const names = schema.list(schema.text(8), 20);
-  fc.assert(fc.property(fc.array(fc.constantFrom("", "a", "ab", "ac", "é", "Ã©")), (texts) => {
-    assert.deepEqual(schema.decode(names, schema.encode(names, texts)), texts);
-  }));
+  await fc.assert(
+    fc.property(fc.array(fc.constantFrom("", "a", "ab", "ac", "é", "Ã©")), (texts) => {
+      assert.deepEqual(schema.decode(names, schema.encode(names, texts)), texts);
+    }),
+  );
   // "é", and then its code in Latin-1, which is not UTF-8.
   assert.equal(schema.decode(names, Uint8Array.of(0, 2, 0, 2, 0xc3, 0xa9, 0, 1, 0xe9)), null);
 });
@@ -120,7 +124,7 @@ Deno.test("a struct may have any text as the name of a field or of a case", () =
   assert.deepEqual(schema.encode(shape, value as never), Uint8Array.of(1, 7));
 });
 
-Deno.test("Writer matches DataView, and Reader reads its output from any offset", () => {
+Deno.test("Writer matches DataView, and Reader reads its output from any offset", async () => {
   const u32 = fc.integer({ min: 0, max: 0xffffffff });
   const u64 = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
   const values = fc.record({
@@ -130,22 +134,24 @@ Deno.test("Writer matches DataView, and Reader reads its output from any offset"
     d: u64,
     e: fc.double({ noNaN: true }),
   });
-  fc.assert(fc.property(values, fc.nat(40), fc.nat(9), ({ a, b, c, d, e }, capacity, before) => {
-    const view = new DataView(new ArrayBuffer(23));
-    view.setUint8(0, a);
-    view.setUint16(1, b);
-    view.setUint32(3, c);
-    view.setBigUint64(7, BigInt(d));
-    view.setFloat64(15, e);
-    const written = new Writer(capacity).u8(a).u16(b).u32(c).u64(d).f64(e).finish();
-    assert.deepEqual(written, new Uint8Array(view.buffer));
-    const shifted = new Uint8Array(before + written.length);
-    shifted.set(written, before);
-    const reader = new Reader(shifted.subarray(before));
-    const read = [reader.u8(), reader.u16(), reader.u32(), reader.u64(), reader.f64()];
-    assert.deepEqual(read, [a, b, c, d, e]);
-    assert.ok(reader.done());
-  }));
+  await fc.assert(
+    fc.property(values, fc.nat(40), fc.nat(9), ({ a, b, c, d, e }, capacity, before) => {
+      const view = new DataView(new ArrayBuffer(23));
+      view.setUint8(0, a);
+      view.setUint16(1, b);
+      view.setUint32(3, c);
+      view.setBigUint64(7, BigInt(d));
+      view.setFloat64(15, e);
+      const written = new Writer(capacity).u8(a).u16(b).u32(c).u64(d).f64(e).finish();
+      assert.deepEqual(written, new Uint8Array(view.buffer));
+      const shifted = new Uint8Array(before + written.length);
+      shifted.set(written, before);
+      const reader = new Reader(shifted.subarray(before));
+      const read = [reader.u8(), reader.u16(), reader.u32(), reader.u64(), reader.f64()];
+      assert.deepEqual(read, [a, b, c, d, e]);
+      assert.ok(reader.done());
+    }),
+  );
 });
 
 Deno.test("bytes from Writer.finish() and take() are not changed by later writes", () => {
@@ -192,8 +198,8 @@ Deno.test("Reader.u64() rejects numbers above 2^53 as malformed", () => {
   assert.equal(reader.ok(), false);
 });
 
-Deno.test("fromHex() and toHex() are inverses, and fromHex() rejects invalid hex", () => {
-  fc.assert(fc.property(fc.uint8Array(), (bytes) => {
+Deno.test("fromHex() and toHex() are inverses, and fromHex() rejects invalid hex", async () => {
+  await fc.assert(fc.property(fc.uint8Array(), (bytes) => {
     assert.deepEqual(fromHex(toHex(bytes)), bytes);
   }));
   for (const bad of ["0", "0g", "AB", " 00"]) assert.equal(fromHex(bad), null);
@@ -205,10 +211,10 @@ Deno.test("crc32() computes the IEEE 802.3 CRC and continues from a seed", () =>
   assert.equal(crc32(digits.subarray(4), crc32(digits.subarray(0, 4))), 0xcbf43926);
 });
 
-Deno.test("open() returns what was sealed, and null for any change", () => {
+Deno.test("open() returns what was sealed, and null for any change", async () => {
   const key = deriveKey(new Uint8Array(32), "test");
   const nonce = new Uint8Array(12);
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(), (plain, at) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(), (plain, at) => {
     const clear = new Uint8Array([1, 2, 3]);
     const sealed = seal({ key, nonce, clear }, plain);
     assert.deepEqual(open({ key, nonce, clear }, sealed), plain);

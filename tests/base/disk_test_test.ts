@@ -1,6 +1,6 @@
 /** Stored test results: they are read back unchanged, and invalid ones are refused. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   boundedTest,
   failedSteps,
@@ -24,14 +24,14 @@ const KEPT: fc.Arbitrary<KeptTest> = fc.record({
   ),
 });
 
-Deno.test("keptTest() reads back the output of boundedTest(), whatever the target reports", () => {
-  fc.assert(fc.property(KEPT, (test) => {
+Deno.test("keptTest() reads back the output of boundedTest(), whatever the target reports", async () => {
+  await fc.assert(fc.property(KEPT, (test) => {
     const bounded = boundedTest(test);
     assert.deepEqual(keptTest(JSON.parse(JSON.stringify(bounded))), bounded);
   }));
 });
 
-Deno.test("keptTest() rejects a result with any invalid field", () => {
+Deno.test("keptTest() rejects a result with any invalid field", async () => {
   const sound = { by: "daily", at: 1, disk: "", path: "", unit: "", verdict: "fences", steps: [] };
   assert.notEqual(keptTest(sound), null);
   const worse: Readonly<Record<string, readonly unknown[]>> = {
@@ -46,7 +46,7 @@ Deno.test("keptTest() rejects a result with any invalid field", () => {
       assert.equal(keptTest({ ...sound, [key]: value }), null, `${key}: ${value}`);
     }
   }
-  fc.assert(fc.property(fc.anything(), (value) => assert.equal(keptTest(value), null)));
+  await fc.assert(fc.property(fc.anything(), (value) => assert.equal(keptTest(value), null)));
 });
 
 Deno.test("failedSteps() lists failed steps, but not unobserved ones", () => {

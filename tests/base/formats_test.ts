@@ -1,6 +1,6 @@
 /** The format versions that a build reports, and which switches they allow. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { TREE_FILES } from "../../mod/base/stored/tree_files.ts";
 import { STORED_FILES } from "../../mod/base/stored/table.ts";
 import { FORMATS, listFormats, readFormats, upgradeFault } from "../../mod/base/text/formats.ts";
@@ -33,7 +33,7 @@ Deno.test("a higher version of any stored file allows the upgrade, and refuses t
   assert.deepEqual(listFormats([...all, { ...raised, isBackwardCompatible: true }]), FORMATS);
 });
 
-Deno.test("readFormats() accepts only complete tables", () => {
+Deno.test("readFormats() accepts only complete tables", async () => {
   assert.deepEqual(readFormats({ ...FORMATS, later: 1 }), { ...FORMATS, later: 1 });
-  fc.assert(fc.property(fc.anything(), (any) => readFormats(any) === null));
+  await fc.assert(fc.property(fc.anything(), (any) => readFormats(any) === null));
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { formatIp, isHostAddress, parseIp, sameNetwork } from "../../mod/base/ip.ts";
 
 const SPELLINGS = [
@@ -32,7 +32,7 @@ for (
   Deno.test(`parseIp("${text}") returns null`, () => assert.equal(parseIp(text), null));
 }
 
-Deno.test("formatIp() and parseIp() are inverses for any bytes", () => {
+Deno.test("formatIp() and parseIp() are inverses for any bytes", async () => {
   const bytes = fc.oneof(
     fc.uint8Array({ minLength: 4, maxLength: 4 }),
     fc.uint8Array({ minLength: 16, maxLength: 16 }),
@@ -40,16 +40,18 @@ Deno.test("formatIp() and parseIp() are inverses for any bytes", () => {
       Uint8Array.from(all)
     ),
   );
-  fc.assert(fc.property(bytes, (address) => {
+  await fc.assert(fc.property(bytes, (address) => {
     assert.deepEqual([...parseIp(formatIp(address)) ?? []], [...address]);
   }));
 });
 
-Deno.test("parseIp() never throws", () => {
-  fc.assert(fc.property(fc.string({ unit: fc.constantFrom(..."0123456789abf:.%/ ") }), (text) => {
-    const bytes = parseIp(text);
-    assert.ok(bytes === null || bytes.length === 4 || bytes.length === 16);
-  }));
+Deno.test("parseIp() never throws", async () => {
+  await fc.assert(
+    fc.property(fc.string({ unit: fc.constantFrom(..."0123456789abf:.%/ ") }), (text) => {
+      const bytes = parseIp(text);
+      assert.ok(bytes === null || bytes.length === 4 || bytes.length === 16);
+    }),
+  );
 });
 
 Deno.test("sameNetwork() compares as many bits as the prefix has", () => {

@@ -1,10 +1,10 @@
 /** The ring buffer, compared with an array. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Ring } from "../../mod/base/ring.ts";
 
-Deno.test("Ring keeps the newest items in order, and returns those that it drops", () => {
-  fc.assert(fc.property(fc.integer({ min: 1, max: 5 }), fc.nat(20), (capacity, count) => {
+Deno.test("Ring keeps the newest items in order, and returns those that it drops", async () => {
+  await fc.assert(fc.property(fc.integer({ min: 1, max: 5 }), fc.nat(20), (capacity, count) => {
     const ring = new Ring<number>(capacity);
     const model: number[] = [];
     for (let item = 0; item < count; item++) {

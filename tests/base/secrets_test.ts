@@ -1,6 +1,6 @@
 /** What is masked in text from outside, and what stays readable. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   maskSecrets,
   maskSecretsInJson,
@@ -79,7 +79,7 @@ Deno.test("maskSecrets() leaves the messages that explain a failure readable", (
   ) assert.equal(maskSecrets(text), text);
 });
 
-Deno.test("maskSecrets() removes known values however they are quoted", () => {
+Deno.test("maskSecrets() removes known values however they are quoted", async () => {
   assert.equal(
     maskSecrets("a it's/so b it''s/so c it's%2Fso d it's/so-long", [
       "it's/so",
@@ -89,7 +89,7 @@ Deno.test("maskSecrets() removes known values however they are quoted", () => {
     `a ${REMOVED} b ${REMOVED} c ${REMOVED} d ${REMOVED}`,
   );
   const secret = fc.string({ minLength: 8, maxLength: 40 });
-  fc.assert(fc.property(secret, fc.string(), fc.string(), (each, before, after) => {
+  await fc.assert(fc.property(secret, fc.string(), fc.string(), (each, before, after) => {
     fc.pre(!REMOVED.includes(each));
     const masked = maskSecrets(`${before}${each}${after} ${JSON.stringify({ each })}`, [each]);
     assert.ok(!masked.split(REMOVED).some((part) => part.includes(each)));

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { SOCKET_PATH_BYTES_MAX } from "../../mod/base/address.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseJsonPlaces } from "../../mod/base/text/json_places.ts";
 import { ProblemError } from "../../mod/base/problem/problem.ts";
 import { DISKS_MAX, SETTINGS_BYTES_MAX } from "../../mod/base/settings.ts";
@@ -179,14 +179,14 @@ Deno.test("an error message never includes a token", () => {
   ) assert.doesNotMatch(faultOf(withLines(line)), /secret/);
 });
 
-Deno.test("parseJsonPlaces() accepts what JSON.parse does, plus comments and trailing commas", () => {
+Deno.test("parseJsonPlaces() accepts what JSON.parse does, plus comments and trailing commas", async () => {
   const json = fc.oneof(
     fc.json({ maxDepth: 4 }),
     fc.tuple(fc.json({ maxDepth: 3 }), fc.nat(), fc.string({ maxLength: 2 })).map(
       ([text, at, more]) => text.slice(0, at % (text.length + 1)) + more + text.slice(at % 7),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(json, (text) => {
       const read = parseJsonPlaces(text);
       let expected: { value: unknown } | null = null;

@@ -1,11 +1,11 @@
 /** The map for entries that come and go, compared with an ordinary one. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ShortLivedMap } from "../../mod/base/short_lived_map.ts";
 
-Deno.test("a ShortLivedMap has the entries of a Map, in the same order", () => {
+Deno.test("a ShortLivedMap has the entries of a Map, in the same order", async () => {
   const step = fc.tuple(fc.boolean(), fc.nat(20), fc.nat());
-  fc.assert(fc.property(fc.array(step, { minLength: 300, maxLength: 600 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { minLength: 300, maxLength: 600 }), (steps) => {
     const [own, usual] = [new ShortLivedMap<number, number>(), new Map<number, number>()];
     for (const [deletes, key, value] of steps) {
       if (deletes) assert.equal(own.delete(key), usual.delete(key));

@@ -1,6 +1,6 @@
 /** Parts of the command line: the parser of event streams, reading with a limit, addresses. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { PROBLEMS } from "../../mod/base/problem/problem.ts";
 import { Cli } from "../../mod/cli/cli.ts";
 import { columns } from "../../mod/cli/output/print.ts";
@@ -21,7 +21,7 @@ Deno.test("readEvents() yields the same events however the bytes are split", asy
     { event: "message", id: "a.2", data: " two" },
   ];
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }), async (sizes) => {
+    fc.property(fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }), async (sizes) => {
       const parts: Uint8Array<ArrayBuffer>[] = [];
       for (let at = 0; at < bytes.length;) {
         const size = sizes[parts.length % sizes.length] ?? 1;

@@ -1,5 +1,5 @@
 /** Arbitrary messages and stored values of the config store, for property tests. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { ClusterSpec } from "../../mod/base/cluster/cluster.ts";
 import { requestId } from "../../mod/base/id.ts";
 import type { Entry, ForwardedRequest, Message } from "../../mod/config/wire/messages.ts";

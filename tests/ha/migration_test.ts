@@ -3,7 +3,7 @@
  * relies on.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId, resourceId } from "../../mod/base/id.ts";
 import { migrationIn } from "../../mod/ha/agents/vm/qemu_migration.ts";
 import { decodeNews, encodeNews, type MigrationNews } from "../../mod/ha/migration_wire.ts";
@@ -385,7 +385,7 @@ Deno.test("waiting for a target that never becomes ready times out", () => {
   assert.deepEqual([where(desk), desk.broken], [["nodeA"], []]);
 });
 
-Deno.test("migration news round-trips, is not mistaken for a report, and tolerates corruption", () => {
+Deno.test("migration news round-trips, is not mistaken for a report, and tolerates corruption", async () => {
   const plain = { noNullPrototype: true };
   const id = fc.constantFrom("vm:100", "vm:101");
   const live = fc.nat();
@@ -399,7 +399,7 @@ Deno.test("migration news round-trips, is not mistaken for a report, and tolerat
     handed: fc.array(fc.record({ id, live }, plain), { maxLength: 3 }),
     refused: fc.array(fc.record({ id, live, why: fc.string() }, plain), { maxLength: 3 }),
   }, plain);
-  fc.assert(fc.property(some, fc.nat(), fc.nat(255), (news, at, byte) => {
+  await fc.assert(fc.property(some, fc.nat(), fc.nat(255), (news, at, byte) => {
     const bytes = encodeNews(news);
     assert.deepEqual(decodeNews(bytes), { version: 2, ...news });
     assert.equal(decodeReport(bytes), null);
@@ -410,14 +410,14 @@ Deno.test("migration news round-trips, is not mistaken for a report, and tolerat
   }));
 });
 
-Deno.test("any migration reply from the monitor is parsed into well-formed values", () => {
-  fc.assert(fc.property(fc.jsonValue(), (value) => {
+Deno.test("any migration reply from the monitor is parsed into well-formed values", async () => {
+  await fc.assert(fc.property(fc.jsonValue(), (value) => {
     const { status, why, port } = migrationIn(value);
     assert.ok(typeof status === "string" && typeof why === "string");
     assert.ok(Number.isInteger(port) && port >= 0 && port <= 0xffff);
   }));
   const places = fc.record({ "socket-address": fc.array(fc.record({ port: fc.jsonValue() })) });
-  fc.assert(fc.property(places, (value) => assert.ok(migrationIn(value).port <= 0xffff)));
+  await fc.assert(fc.property(places, (value) => assert.ok(migrationIn(value).port <= 0xffff)));
   const place = (port: unknown) => ({ "socket-address": [{ type: "inet", port }] });
   assert.equal(migrationIn(place("4711")).port, 4711);
   const hostile = [{ valueOf: 1, toString: 1 }, JSON.parse("[".repeat(5000) + "]".repeat(5000))];

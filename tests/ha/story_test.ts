@@ -1,7 +1,7 @@
 /** The log of a resource, reconstructed from what real managers wrote. */
 import { COMMANDS_FILE } from "../../mod/base/tree_paths.ts";
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeText } from "../../mod/base/codec/bytes.ts";
 import { resourceId } from "../../mod/base/id.ts";
 import { RESOURCES_FILE } from "../../mod/ha/files/resources.ts";
@@ -194,7 +194,7 @@ Deno.test("storyOf() omits other resources, and nodes that the resource never ra
   assert.deepEqual(tell(desk, resourceId("exec:we")), []);
 });
 
-Deno.test("StoryReader and storyOf() accept arbitrary file contents", () => {
+Deno.test("StoryReader and storyOf() accept arbitrary file contents", async () => {
   const bytes = fc.option(fc.oneof(
     fc.uint8Array({ maxLength: 40 }),
     fc.constantFrom(
@@ -211,7 +211,7 @@ Deno.test("StoryReader and storyOf() accept arbitrary file contents", () => {
     reason: fc.oneof(fc.string(), fc.constant("refused: exec:web is not moved to nodeB: so")),
     ...{ status: change, commands: change, resources: change },
   });
-  fc.assert(fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
     const reader = new StoryReader(WEB);
     const lines = storyOf(WEB, steps.map((each) => reader.read(each)), String);
     for (const [at, { cause }] of lines.entries()) {

@@ -4,7 +4,7 @@
  * end everything must run where it should.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId, resourceId } from "../../mod/base/id.ts";
 import { EPOCH, NEVER } from "../../mod/base/time.ts";
 import { runsOf } from "../support/runs.ts";
@@ -187,8 +187,8 @@ class Swarm {
   }
 }
 
-Deno.test("under any node and message failures, a resource never runs twice and ends up running", () => {
-  fc.assert(
+Deno.test("under any node and message failures, a resource never runs twice and ends up running", async () => {
+  await fc.assert(
     fc.property(fc.array(happening, { maxLength: 40, size: "max" }), (happenings) => {
       const swarm = new Swarm();
       for (const each of happenings) {

@@ -1,6 +1,6 @@
 /** What is sent between nodes or stored in the tree: reports, the manager's status, orders. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeText, equalBytes } from "../../mod/base/codec/bytes.ts";
 import { bootId, isResourceId, nodeId, resourceId } from "../../mod/base/id.ts";
 import { reason } from "../../mod/base/reason.ts";
@@ -54,7 +54,7 @@ Deno.test("a failure message is never confused with a report or with migration n
   }
 });
 
-Deno.test("decodeReport() never throws on corrupt bytes, and returns only well-formed reports", () => {
+Deno.test("decodeReport() never throws on corrupt bytes, and returns only well-formed reports", async () => {
   const sound = encodeReport(REPORT);
   const damage = fc.oneof(
     fc.tuple(fc.nat(sound.length - 1), fc.nat(255)).map(([place, byte]) => {
@@ -66,7 +66,7 @@ Deno.test("decodeReport() never throws on corrupt bytes, and returns only well-f
     fc.uint8Array({ maxLength: 40 }).map((tail) => Uint8Array.from([...sound, ...tail])),
     fc.uint8Array({ maxLength: 200 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(damage, (bytes) => {
       const report = decodeReport(bytes);
       if (report === null) return;
@@ -111,8 +111,8 @@ const STATUS: fc.Arbitrary<ManagerStatus> = fc.record({
   )).map((all) => new Map(all)),
 }, PLAIN);
 
-Deno.test("isSameStatus() is true exactly when both statuses print the same bytes", () => {
-  fc.assert(fc.property(STATUS, STATUS, (a, b) => {
+Deno.test("isSameStatus() is true exactly when both statuses print the same bytes", async () => {
+  await fc.assert(fc.property(STATUS, STATUS, (a, b) => {
     const again = parseStatus(printStatus(a));
     assert.ok(again !== null && isSameStatus(a, again));
     assert.equal(isSameStatus(a, b), equalBytes(printStatus(a), printStatus(b)));
@@ -133,8 +133,8 @@ Deno.test("isSameStatus() is true exactly when both statuses print the same byte
   }));
 });
 
-Deno.test("printStatus() and parseStatus() are inverses, and equal decisions print identically", () => {
-  fc.assert(fc.property(STATUS, (status) => {
+Deno.test("printStatus() and parseStatus() are inverses, and equal decisions print identically", async () => {
+  await fc.assert(fc.property(STATUS, (status) => {
     const bytes = printStatus(status);
     assert.deepEqual(parseStatus(bytes), status);
     const turned = {
@@ -175,7 +175,7 @@ Deno.test("parseStatus() rejects anything that it would have to guess", () => {
   for (const document of refused) assert.equal(parse(document), null, JSON.stringify(document));
 });
 
-Deno.test("parseStatus() never throws", () => {
+Deno.test("parseStatus() never throws", async () => {
   const sound = printStatus({ nodes: new Map(), services: new Map() });
   const cut = fc.tuple(fc.nat(sound.length - 1), fc.nat(255)).map(([place, byte]) => {
     const bytes = sound.slice();
@@ -183,7 +183,7 @@ Deno.test("parseStatus() never throws", () => {
     return bytes;
   });
   const json = fc.json().map((text) => encodeText(text));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(cut, json, fc.uint8Array()), (bytes) => {
       const status = parseStatus(bytes);
       assert.ok(status === null || status.nodes instanceof Map);
@@ -192,7 +192,7 @@ Deno.test("parseStatus() never throws", () => {
   );
 });
 
-Deno.test("parseCommand() accepts only valid commands", () => {
+Deno.test("parseCommand() accepts only valid commands", async () => {
   const spec = specOf(2);
   const read = (line: string) => parseCommand(line, spec);
   assert.deepEqual(read(" migrate exec:web  nodeB "), {
@@ -214,7 +214,7 @@ Deno.test("parseCommand() accepts only valid commands", () => {
   const none = ["", "migrate", "migrate web nodeB", "migrate exec:web nodeX", "maintenance nodeA"];
   const odd = ["maintenance nodeA maybe", "confirm-dead", "confirm-dead nodeX", "reboot nodeA"];
   for (const line of [...none, ...odd]) assert.equal(read(line), null, line);
-  fc.assert(fc.property(fc.string(), (line) => {
+  await fc.assert(fc.property(fc.string(), (line) => {
     const command = read(line);
     assert.ok(
       command === null || ["migrate", "maintenance", "confirm-dead"].includes(command.order),

@@ -1,13 +1,13 @@
 /** How late heartbeats are, which determines the output of `pentad heartbeat timing --proven`. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EPOCH, instant } from "../../mod/base/time.ts";
 import { Lateness, LATENESS_KEPT_MS } from "../../mod/heartbeat/lateness.ts";
 import { settled, TIMING } from "./world.ts";
 
-Deno.test("Lateness.worstAfter() is the largest measurement after any recent instant", () => {
+Deno.test("Lateness.worstAfter() is the largest measurement after any recent instant", async () => {
   const step = fc.record({ afterMs: fc.integer({ min: 1, max: 9000 }), ms: fc.nat(50) });
-  fc.assert(fc.property(fc.array(step), fc.nat(LATENESS_KEPT_MS), (steps, backMs) => {
+  await fc.assert(fc.property(fc.array(step), fc.nat(LATENESS_KEPT_MS), (steps, backMs) => {
     const lateness = new Lateness();
     let now = 0;
     const all = steps.map(({ afterMs, ms }) => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { instant } from "../../mod/base/time.ts";
 import { Link } from "../../mod/heartbeat/link.ts";
 import { SEED, TIMING } from "./world.ts";
@@ -75,9 +75,9 @@ Deno.test("Link.lost counts missing beats, not late ones or those of another inc
   assert.equal(link.lost, 898);
 });
 
-Deno.test("Link.lost is the number of gaps, regardless of arrival order", () => {
+Deno.test("Link.lost is the number of gaps, regardless of arrival order", async () => {
   const arrivals = fc.uniqueArray(fc.integer({ min: 2, max: 60 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(arrivals, (seqs) => {
       const link = new Link();
       for (const seq of [1, ...seqs]) link.recordArrival(seq, instant(0));

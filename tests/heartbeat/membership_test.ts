@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId } from "../../mod/base/id.ts";
 import { type Report, ViewTracker } from "../../mod/heartbeat/view_tracker.ts";
 import { cluster, member, SEED } from "./world.ts";
@@ -65,12 +65,12 @@ Deno.test("ViewTracker.refresh() reports vote changes even if no node joins or l
   assert.equal(membership.view.epoch, epoch + 1);
 });
 
-Deno.test("ViewTracker.refresh() never lowers the epoch or lets it overflow its field", () => {
+Deno.test("ViewTracker.refresh() never lowers the epoch or lets it overflow its field", async () => {
   const step = fc.record({
     online: fc.subarray([1, 2, 3]),
     epoch: fc.oneof(fc.nat(50), fc.constantFrom(0xffffffff, 0xfffffffe)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const membership = new ViewTracker();
       for (const { online, epoch } of steps) {

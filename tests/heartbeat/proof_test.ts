@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId } from "../../mod/base/id.ts";
 import { EPOCH, instant } from "../../mod/base/time.ts";
 import { Proof, SENT_MAX } from "../../mod/heartbeat/proof.ts";
@@ -56,8 +56,8 @@ Deno.test("Proof.provenAt() does not count former voters", () => {
   assert.equal(proof.provenAt(spec, SELF, NOW), EPOCH);
 });
 
-Deno.test("Proof.recordAck() keeps the newest time, regardless of the order of echoes", () => {
-  fc.assert(
+Deno.test("Proof.recordAck() keeps the newest time, regardless of the order of echoes", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(1000), { minLength: 1 }), (ats) => {
       const proof = new Proof();
       for (const at of ats) proof.recordAck(nodeId(2), instant(at));
@@ -67,11 +67,11 @@ Deno.test("Proof.recordAck() keeps the newest time, regardless of the order of e
   );
 });
 
-Deno.test("Proof.provenAt() never exceeds what a majority of configured votes has acknowledged", () => {
+Deno.test("Proof.provenAt() never exceeds what a majority of configured votes has acknowledged", async () => {
   const votes = fc.array(fc.record({ votes: fc.nat(4), at: fc.option(fc.nat(999)) }), {
     maxLength: 8,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 4 }), votes, (ours, others) => {
       const spec = {
         ...cluster(1),

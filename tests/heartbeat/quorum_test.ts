@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { ClusterSpec } from "../../mod/base/cluster/cluster.ts";
 import { nodeId } from "../../mod/base/id.ts";
 import { EPOCH, instant } from "../../mod/base/time.ts";
@@ -44,8 +44,8 @@ Deno.test("neededVotes() is more than half of the configured votes", () => {
   }
 });
 
-Deno.test("neededVotes() does not depend on who is online, and any two majorities overlap", () => {
-  fc.assert(
+Deno.test("neededVotes() does not depend on who is online, and any two majorities overlap", async () => {
+  await fc.assert(
     fc.property(SPEC, fc.array(fc.boolean(), { minLength: 12, maxLength: 12 }), (spec, sides) => {
       const left = spec.members.flatMap(({ id }, at) => sides[at] === true ? [id] : []);
       const right = spec.members.flatMap(({ id }, at) => sides[at] === true ? [] : [id]);
@@ -69,12 +69,12 @@ Deno.test("votesOf() gives no votes to learners and non-members", () => {
   assert.equal(presentVotes(spec, [1, 2, 3].map(nodeId), true), 2);
 });
 
-Deno.test("majorityInstant() is the latest instant that the required number of votes covers", () => {
+Deno.test("majorityInstant() is the latest instant that the required number of votes covers", async () => {
   const dated = fc.array(
     fc.record({ votes: fc.nat(3), at: fc.oneof(fc.constant(EPOCH), fc.nat(100).map(instant)) }),
     { maxLength: 10 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(dated, fc.integer({ min: 1, max: 20 }), (votes, needed) => {
       const found = majorityInstant(votes, needed);
       const goodAt = (at: number) =>

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { REPLAY_WINDOW, ReplayWindow } from "../../mod/heartbeat/replay_window.ts";
 import { SEED } from "./world.ts";
 
@@ -19,7 +19,7 @@ Deno.test("ReplayWindow.accept() accepts each number once, in any order within t
   }
 });
 
-Deno.test("ReplayWindow.accept() matches an unbounded set, except for numbers that are too old", () => {
+Deno.test("ReplayWindow.accept() matches an unbounded set, except for numbers that are too old", async () => {
   const seqs = fc.array(
     fc.oneof(
       { weight: 9, arbitrary: fc.nat(4 * REPLAY_WINDOW) },
@@ -27,7 +27,7 @@ Deno.test("ReplayWindow.accept() matches an unbounded set, except for numbers th
     ),
     { maxLength: 400 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(seqs, (arriving) => {
       const window = new ReplayWindow();
       const seen = new Set<number>();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { instant } from "../../mod/base/time.ts";
 import { silenceOf, type Watch } from "../../mod/heartbeat/silence.ts";
 import { SEED } from "./world.ts";
@@ -29,12 +29,12 @@ Deno.test("silenceOf() is the period during which a majority was watching at the
   }
 });
 
-Deno.test("silenceOf() matches a brute-force search over all majorities", () => {
+Deno.test("silenceOf() matches a brute-force search over all majorities", async () => {
   const watches = fc.array(
     fc.record({ votes: fc.nat(2), since: fc.nat(50), length: fc.nat(50) }),
     { maxLength: 6 },
   ).map((all) => all.map(({ votes, since, length }) => watch(since, since + length, votes)));
-  fc.assert(
+  await fc.assert(
     fc.property(watches, fc.integer({ min: 1, max: 8 }), (all, needed) => {
       let longest = -Infinity;
       for (let chosen = 1; chosen < 2 ** all.length; chosen++) {

@@ -3,7 +3,7 @@
  * them holds no lease, whether it is alive or not.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EPOCH, type Instant, instant } from "../../mod/base/time.ts";
 import { proofOf } from "../../mod/ha/manager/death.ts";
 import { Guard } from "../../mod/ha/node/lease.ts";
@@ -78,9 +78,9 @@ function isDead(health: MemberHealth): boolean {
   return proofOf({ ...known, ...rest }, TIMING) !== null;
 }
 
-Deno.test("no node out of five holds its guard while another has proof of its death", () => {
+Deno.test("no node out of five holds its guard while another has proof of its death", async () => {
   let proven = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(PHASE, { minLength: 2, maxLength: 6 }), (phases) => {
       proven += play(phases);
     }),

@@ -7,7 +7,7 @@
  * So it is enough to wait until the silence is as long as a lease and a watchdog timeout.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId } from "../../mod/base/id.ts";
 import { type Instant, instant } from "../../mod/base/time.ts";
 import { runsOf } from "../support/runs.ts";
@@ -143,9 +143,9 @@ function perform(history: History, action: Action): void {
   }
 }
 
-Deno.test("a silence confirmed by a majority is real: no newer beat had been proven by then", () => {
+Deno.test("a silence confirmed by a majority is real: no newer beat had been proven by then", async () => {
   let claims = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(3, 4),
       fc.array(STEP, { minLength: 10, maxLength: 40, size: "max" }),

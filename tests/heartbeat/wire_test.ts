@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type Build,
   FIRST_RELEASE,
@@ -57,8 +57,8 @@ function keyOf({ sender, boot }: { sender: NodeId; boot: BootId }): Uint8Array {
   return packetKey(CLUSTER_KEY, sender, boot);
 }
 
-Deno.test("openPacket() returns what was passed to encodePacket()", () => {
-  fc.assert(
+Deno.test("openPacket() returns what was passed to encodePacket()", async () => {
+  await fc.assert(
     fc.property(HEADER, BEAT, (header, beat) => {
       const bytes = encodePacket(keyOf(header), header, beat);
       assert.ok(bytes.length <= PACKET_BYTES_MAX);
@@ -69,9 +69,9 @@ Deno.test("openPacket() returns what was passed to encodePacket()", () => {
   );
 });
 
-Deno.test("encodePacket() fits in one datagram with the maximum number of members", () => {
-  const [beat] = fc.sample(BEAT, { seed: SEED, numRuns: 1 });
-  const [echo] = fc.sample(ECHO, { seed: SEED, numRuns: 1 });
+Deno.test("encodePacket() fits in one datagram with the maximum number of members", async () => {
+  const [beat] = await fc.sample(BEAT, { seed: SEED, numRuns: 1 });
+  const [echo] = await fc.sample(ECHO, { seed: SEED, numRuns: 1 });
   assert.ok(beat !== undefined && echo !== undefined);
   const full = {
     ...beat,
@@ -85,9 +85,9 @@ Deno.test("encodePacket() fits in one datagram with the maximum number of member
   assert.ok(length <= PACKET_BYTES_MAX);
 });
 
-Deno.test("decodeHeader() reports why it rejects a packet, and the header layout is fixed", () => {
+Deno.test("decodeHeader() reports why it rejects a packet, and the header layout is fixed", async () => {
   const header = { sender: nodeId(0x0102), boot: bootId("a0a1a2a3a4a5a6a7"), link: 3, seq: 258 };
-  const [beat] = fc.sample(BEAT, { seed: SEED, numRuns: 1 });
+  const [beat] = await fc.sample(BEAT, { seed: SEED, numRuns: 1 });
   assert.ok(beat !== undefined);
   const sound = encodePacket(keyOf(header), header, beat);
   const clear = Array.from(sound.subarray(0, 25), (byte) => byte.toString(16).padStart(2, "0"));
@@ -115,8 +115,8 @@ Deno.test("decodeHeader() reports why it rejects a packet, and the header layout
   assert.equal(decodeHeader(nobody), "malformed");
 });
 
-Deno.test("openPacket() rejects any change of key, header, length or a single bit", () => {
-  fc.assert(
+Deno.test("openPacket() rejects any change of key, header, length or a single bit", async () => {
+  await fc.assert(
     fc.property(HEADER, BEAT, fc.nat(), U8, (header, beat, place, bit) => {
       const key = keyOf(header);
       const bytes = encodePacket(key, header, beat);
@@ -144,9 +144,9 @@ Deno.test("packetKey() differs between clusters, nodes and incarnations", () => 
   assert.equal(new Set(keys).size, 8);
 });
 
-Deno.test("a heartbeat shows its sender's build, even that of a release that reports none", () => {
+Deno.test("a heartbeat shows its sender's build, even that of a release that reports none", async () => {
   const sender = nodeId(1);
-  const [plain] = fc.sample(BEAT, { seed: SEED, numRuns: 1 });
+  const [plain] = await fc.sample(BEAT, { seed: SEED, numRuns: 1 });
   assert.ok(plain !== undefined);
   const sent = (build: Build | undefined, lowSpace = false): Beat => ({
     ...plain,

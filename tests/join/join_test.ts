@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bootId, nodeId } from "../../mod/base/id.ts";
 import { Prng } from "../../mod/base/prng.ts";
 import { problem } from "../../mod/base/problem/problem.ts";
@@ -268,7 +268,7 @@ Deno.test("JoinCore.step(): 20,000 corrupt hellos are all answered, and none is 
   assert.equal(asked(gate.hello(HELLO)).length, 1, "the ticket is still good");
 });
 
-Deno.test("tickets and join messages never throw on damaged text and bytes", () => {
+Deno.test("tickets and join messages never throw on damaged text and bytes", async () => {
   const ticket = printTicket({
     cluster: SPEC.id,
     id: "01".repeat(16),
@@ -287,10 +287,10 @@ Deno.test("tickets and join messages never throw on damaged text and bytes", () 
   for (let cut = 0; cut < ticket.length; cut++) {
     assert.equal(parseTicket(ticket.slice(0, cut)), null);
   }
-  fc.assert(fc.property(fc.string(), (text) => {
+  await fc.assert(fc.property(fc.string(), (text) => {
     parseTicket(`pentad-ticket-${text}`);
   }));
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
     decodeHello(bytes);
     decodeAnswer(bytes);
   }));
@@ -300,7 +300,7 @@ Deno.test("tickets and join messages never throw on damaged text and bytes", () 
     clusterKey: new Uint8Array(32),
     spec: SPEC,
   });
-  fc.assert(fc.property(fc.nat(), fc.integer({ min: 0, max: 255 }), (at, byte) => {
+  await fc.assert(fc.property(fc.nat(), fc.integer({ min: 0, max: 255 }), (at, byte) => {
     const damaged = welcome.slice();
     damaged[at % damaged.length] = byte;
     decodeAnswer(damaged);

@@ -2,7 +2,7 @@
  * Which keys a node should have at each stage of a renewal, from every state in which it may be.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeText } from "../../mod/base/codec/bytes.ts";
 import { bootId, nodeId } from "../../mod/base/id.ts";
 import { type KeyRing, sameRing } from "../../mod/base/cluster/key_ring.ts";
@@ -79,18 +79,18 @@ Deno.test("two nodes at most one stage apart can always open each other's messag
   }
 });
 
-Deno.test("a note round-trips through its text, and damaged notes are rejected without throwing", () => {
+Deno.test("a note round-trips through its text, and damaged notes are rejected without throwing", async () => {
   for (const note of [OFFER, USE, DONE]) assert.deepEqual(readNote(printNote(note)), note);
   assert.ok(!printNote(DONE).toString().includes(OFFER.sealed), "nothing is left of the key");
   for (const bad of ["", "{", "null", "[]", '{"form":2}', '{"form":1,"stage":"offer","id":"x"}']) {
     assert.equal(readNote(encodeText(bad)), null);
   }
   assert.equal(readNote(new Uint8Array(2000).fill(0x20)), null);
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
     readNote(bytes);
   }));
   const whole = printNote(OFFER);
-  fc.assert(fc.property(fc.nat(), fc.integer({ min: 0, max: 255 }), (at, byte) => {
+  await fc.assert(fc.property(fc.nat(), fc.integer({ min: 0, max: 255 }), (at, byte) => {
     const damaged = whole.slice();
     damaged[at % damaged.length] = byte;
     const note = readNote(damaged);

@@ -1,6 +1,6 @@
 /** Parts of a join over SSH that need no connection: keys, key files, and what prevents a join. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   keyIn,
   ownerOf,
@@ -62,7 +62,7 @@ Deno.test("a key is found under each of its host's names, and under no other", (
   for (const name of ["node", "nodeB", "#", ""]) assert.ok(!isKnownKey(text, name, key(1)));
 });
 
-Deno.test("a scan returns each key once, best first, ignoring other lines", () => {
+Deno.test("a scan returns each key once, best first, ignoring other lines", async () => {
   const [best, other] = [key(1), key(2, "ecdsa-sha2-nistp256")];
   const text = [
     "# host:22 SSH-2.0-OpenSSH_9.2p1",
@@ -72,12 +72,12 @@ Deno.test("a scan returns each key once, best first, ignoring other lines", () =
     knownHostsLine(["host"], best),
   ].join("\n");
   assert.deepEqual(readHostKeys(text), [best, other]);
-  fc.assert(fc.property(fc.string(), (any) => Array.isArray(readHostKeys(any))));
+  await fc.assert(fc.property(fc.string(), (any) => Array.isArray(readHostKeys(any))));
 });
 
-Deno.test("known_hosts: a host's keys are listed once, and other hosts' keys are kept", () => {
+Deno.test("known_hosts: a host's keys are listed once, and other hosts' keys are kept", async () => {
   const others = `# a comment\n|1|hash|hash ssh-rsa AAAA\nother ${key(9).type} ${key(9).blob}\n`;
-  fc.assert(fc.property(fc.array(keys, { maxLength: 4 }), (list) => {
+  await fc.assert(fc.property(fc.array(keys, { maxLength: 4 }), (list) => {
     const distinct = [...new Map(list.map((each) => [each.blob, each])).values()];
     let text = others;
     for (const set of [[key(3)], distinct, distinct]) {
@@ -91,13 +91,13 @@ Deno.test("known_hosts: a host's keys are listed once, and other hosts' keys are
   }));
 });
 
-Deno.test("authorized_keys: one line per node after any joins and leaves; users' lines are kept", () => {
+Deno.test("authorized_keys: one line per node after any joins and leaves; users' lines are kept", async () => {
   const person = `from="192.0.2.0/24",command="a b" ${key(99).type} ${key(99).blob} anna@desk`;
   const steps = fc.array(
     fc.record({ node: fc.constantFrom("nodeA", "nodeB", "nodeC"), join: fc.boolean(), key: keys }),
     { maxLength: 20 },
   );
-  fc.assert(fc.property(steps, (all) => {
+  await fc.assert(fc.property(steps, (all) => {
     let text = `${person}\n`;
     const expected = new Map<string, string>();
     for (const { node, join, key } of all) {
@@ -233,12 +233,12 @@ Deno.test("a host has the same names when it joins and when it leaves", () => {
   ]);
 });
 
-Deno.test("a malformed description is rejected", () => {
+Deno.test("a malformed description is rejected", async () => {
   assert.deepEqual(readDescription(JSON.parse(JSON.stringify(MEMBER))), MEMBER);
   for (const field of Object.keys(MEMBER)) {
     for (const bad of [undefined, 7.5, {}, [{}], [7]]) {
       assert.equal(readDescription({ ...MEMBER, [field]: bad }), null, field);
     }
   }
-  fc.assert(fc.property(fc.anything(), (any) => readDescription(any) === null));
+  await fc.assert(fc.property(fc.anything(), (any) => readDescription(any) === null));
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { checkHistory, type Operation } from "./checker.ts";
 import { checkFiles, DIRECTORY, FILE, type FileInput, type FileOutput } from "./files.ts";
 
@@ -68,11 +68,11 @@ Deno.test("checkHistory() requires a directory listing to reflect a single momen
   assert.ok(!checkHistory([...both, list(["b"], 3, 4)], DIRECTORY).linearizable);
 });
 
-Deno.test("checkHistory() accepts every history of a real register, however operations overlap", () => {
+Deno.test("checkHistory() accepts every history of a real register, however operations overlap", async () => {
   // Each operation takes effect at a random moment between call and return, so the history is
   // linearizable.
   const span = fc.record({ at: fc.nat(60), before: fc.nat(6), behind: fc.nat(6), kind: fc.nat(3) });
-  fc.assert(fc.property(fc.array(span, { maxLength: 40 }), fc.boolean(), (spans, spoil) => {
+  await fc.assert(fc.property(fc.array(span, { maxLength: 40 }), fc.boolean(), (spans, spoil) => {
     const ordered = spans.map((each, tie) => ({ ...each, at: each.at + tie / 100 }))
       .sort((a, b) => a.at - b.at);
     let state: string | null = null;

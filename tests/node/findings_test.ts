@@ -1,6 +1,6 @@
 /** From the record of a database's requirements to its verdict and its warnings. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { newDatabase } from "../../mod/base/cluster/replicated_database.ts";
 import { encodeText } from "../../mod/base/codec/bytes.ts";
 import { readProtectedRecord } from "../../mod/base/requirements/protected_record.ts";
@@ -85,7 +85,7 @@ Deno.test("a table's name stays text in the terminal and in the printed command"
   assert.equal(gap?.remedy, "mend it; or accept that with pentad database waive shop '$(id)?[2J'");
 });
 
-Deno.test("a damaged record of requirements is a gap, and a later one is left alone", () => {
+Deno.test("a damaged record of requirements is a gap, and a later one is left alone", async () => {
   assert.equal(parseRequirements(encodeText('{"version":2}')), null);
   const damaged = [
     "{",
@@ -100,10 +100,12 @@ Deno.test("a damaged record of requirements is a gap, and a later one is left al
   }
 
   const any = fc.jsonValue();
-  fc.assert(fc.property(fc.record({ requirements: any, hosts: any, waived: any }), (value) => {
-    const record = parseRequirements(encodeText(JSON.stringify(value))) ?? assert.fail();
-    assert.deepEqual(record.requirements.filter(({ kind }) => kind !== "doubt"), []);
-  }));
+  await fc.assert(
+    fc.property(fc.record({ requirements: any, hosts: any, waived: any }), (value) => {
+      const record = parseRequirements(encodeText(JSON.stringify(value))) ?? assert.fail();
+      assert.deepEqual(record.requirements.filter(({ kind }) => kind !== "doubt"), []);
+    }),
+  );
 });
 
 Deno.test("another service is protected once both hosts have inspected it, and found nothing", () => {

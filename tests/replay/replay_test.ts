@@ -1,6 +1,6 @@
 /** Given the same inputs, a node makes the same decisions, whatever happened to it. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseData, printData } from "../../mod/replay/plain_data.ts";
 import { Replay } from "../../mod/replay/replay.ts";
 import { runsOf } from "../support/runs.ts";
@@ -31,14 +31,14 @@ Deno.test("a replay notices if the node decides differently", () => {
   assert.ok(rest.some((line) => replay.next(line)?.same === false));
 });
 
-Deno.test("plain data survives a round trip through one line of text", () => {
+Deno.test("plain data survives a round trip through one line of text", async () => {
   const data = fc.anything({
     ...{ withBigInt: true, withMap: true, withSet: true, withTypedArray: false, maxDepth: 3 },
     ...{ withNullPrototype: false, withObjectString: false },
     values: [fc.integer(), fc.double(), fc.string(), fc.uint8Array(), fc.boolean()],
     key: fc.string().filter((key) => key !== "$" && key !== "__proto__"),
   });
-  fc.assert(fc.property(data, (value) => {
+  await fc.assert(fc.property(data, (value) => {
     const line = printData(value);
     assert.ok(!line.includes("\n"));
     assert.equal(printData(parseData(line)), line);

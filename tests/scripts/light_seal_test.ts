@@ -3,7 +3,7 @@
  * else.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as truly from "../../mod/base/codec/seal.ts";
 import * as light from "../../scripts/sim/fast_crypto.ts";
 
@@ -20,8 +20,8 @@ const sealing = fc.record({
   clear: fc.uint8Array({ maxLength: 40 }),
 });
 
-Deno.test("both versions of seal() round-trip, with the same length and the same headroom", () => {
-  fc.assert(fc.property(
+Deno.test("both versions of seal() round-trip, with the same length and the same headroom", async () => {
+  await fc.assert(fc.property(
     sealing,
     fc.uint8Array({ maxLength: 300 }),
     fc.nat(30),
@@ -36,8 +36,8 @@ Deno.test("both versions of seal() round-trip, with the same length and the same
   ));
 });
 
-Deno.test("both versions of open() reject any change of key, nonce, clear part, length or bit", () => {
-  fc.assert(fc.property(
+Deno.test("both versions of open() reject any change of key, nonce, clear part, length or bit", async () => {
+  await fc.assert(fc.property(
     sealing,
     fc.uint8Array({ minLength: 1, maxLength: 60 }),
     fc.nat(),

@@ -49,6 +49,11 @@ Deno.test("the lint plugin lets only two exempt pure files import from the runti
   assert.ok(!mustBePure("/repo/scripts/ok.ts"));
 });
 
+Deno.test("the lint plugin refuses a property test that is not awaited", () => {
+  assert.deepEqual(lint("tests/x_test.ts", "fc.assert(property);"), ["pentad/await-property"]);
+  assert.deepEqual(lint("tests/x_test.ts", "await fc.assert(property);"), []);
+});
+
 Deno.test("the lint plugin requires function declarations and plain error messages", () => {
   assert.deepEqual(lint("mod/cli/x.ts", "export const f = () => 1;"), [
     "pentad/no-top-level-arrow",

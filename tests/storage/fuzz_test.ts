@@ -3,7 +3,7 @@
  * around arbitrary content.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crc32 } from "../../mod/base/codec/checksum.ts";
 import { type BootId, clusterId, nodeId } from "../../mod/base/id.ts";
 import { BLOCK_BYTES, type Decoded } from "../../mod/storage/layout/block.ts";
@@ -71,8 +71,8 @@ Deno.test("storage decoders read back what was written, including group, ballot 
   assert.deepEqual(empty?.[2], { found: "ok", value: { ...SLOT, mail: [] } });
 });
 
-Deno.test("storage decoders never throw, and take no random bytes for good", () => {
-  fc.assert(
+Deno.test("storage decoders never throw, and take no random bytes for good", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 2 * BLOCK_BYTES }), (bytes) => {
       for (const { found } of decodeAll(bytes)) assert.notEqual(found, "ok");
       inspect(bytes, bytes);
@@ -81,8 +81,8 @@ Deno.test("storage decoders never throw, and take no random bytes for good", () 
   );
 });
 
-Deno.test("storage decoders never throw on a valid frame with arbitrary content", () => {
-  fc.assert(
+Deno.test("storage decoders never throw on a valid frame with arbitrary content", async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(...BLOCKS),
       fc.integer({ min: 0, max: 400 }),
@@ -97,7 +97,7 @@ Deno.test("storage decoders never throw on a valid frame with arbitrary content"
   );
 });
 
-Deno.test("storage decoders reject any mixture of two valid blocks", () => {
+Deno.test("storage decoders reject any mixture of two valid blocks", async () => {
   const newer = [
     encodeLabel({ ...LABEL, clusterName: "other" }),
     encodeRegister({ ...FULL, version: 8 }, UUID, { ...BALLOT, epoch: 5 }),
@@ -105,7 +105,7 @@ Deno.test("storage decoders reject any mixture of two valid blocks", () => {
   ];
   const older = [BLOCKS[0], BLOCKS[3], BLOCKS[4]];
   // As after a power failure: each sector of 512 bytes is either old or new.
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 2 }), fc.integer({ min: 0, max: 255 }), (which, mask) => {
       const old = older[which] ?? new Uint8Array(0);
       const torn = (newer[which] ?? old).slice();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { BLOCK_BYTES } from "../../mod/storage/layout/block.ts";
 import { type BootId, clusterId, nodeId } from "../../mod/base/id.ts";
 import {
@@ -84,9 +84,9 @@ Deno.test("encodePulse() clamps an out-of-range margin", () => {
   }
 });
 
-Deno.test("layout decoders classify zeros as blank, other bytes as foreign, short blocks as damaged", () => {
+Deno.test("layout decoders classify zeros as blank, other bytes as foreign, short blocks as damaged", async () => {
   assert.deepEqual(decodeAll(new Uint8Array(BLOCK_BYTES)), ["blank", "blank", "blank"]);
-  fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: BLOCK_BYTES }), (bytes) => {
+  await fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: BLOCK_BYTES }), (bytes) => {
     const block = new Uint8Array(BLOCK_BYTES).fill(1);
     block.set(bytes);
     for (const found of decodeAll(block)) assert.equal(found, "foreign");
@@ -95,9 +95,9 @@ Deno.test("layout decoders classify zeros as blank, other bytes as foreign, shor
   }));
 });
 
-Deno.test("layout decoders never accept a block with a flipped bit", () => {
+Deno.test("layout decoders never accept a block with a flipped bit", async () => {
   const blocks = [encodeLabel(LABEL), encodeRegister(REGISTER, UUID), encodePulse(slot(1), UUID)];
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...blocks),
       fc.integer({ min: 0, max: BLOCK_BYTES - 1 }),

@@ -1,6 +1,6 @@
 /** Targets that support PREEMPT, but not PREEMPT AND ABORT. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId } from "../../mod/base/id.ts";
 import { BLOCK_BYTES } from "../../mod/storage/layout/block.ts";
 import { encodeRegister, REGISTER_BLOCK } from "../../mod/storage/layout/layout.ts";
@@ -49,10 +49,10 @@ Deno.test("a vote on a disk without ABORT counts only once the loser has been go
   assert.equal(a.told("storage.witness")[0]?.because.code, "storage.claimed-plain");
 });
 
-Deno.test("the loser's in-flight writes land before the winner reads the register", () => {
+Deno.test("the loser's in-flight writes land before the winner reads the register", async () => {
   const late = { version: 3, term: 2, vote: null, subterm: 1, set: [nodeId(1), nodeId(2)] };
   const bytes = encodeRegister({ ...late, lastTerm: 2, lastIndex: 9 }, UUID);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 99 }), fc.integer({ min: 0, max: 100 }), (seed, at) => {
       const { world, a, b } = pair(seed);
       b.dead = true;
@@ -116,8 +116,8 @@ Deno.test("an ejection without ABORT is no proof of death", () => {
   );
 });
 
-Deno.test("at most one of two racing nodes wins on disks without ABORT", () => {
-  fc.assert(
+Deno.test("at most one of two racing nodes wins on disks without ABORT", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 9999 }),
       fc.integer({ min: 0, max: 400 }),

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EPOCH, instant } from "../../mod/base/time.ts";
 import { timingOf } from "../../mod/base/timing.ts";
 import { isLossOfAll } from "../../mod/storage/reservation_keys.ts";
@@ -160,9 +160,9 @@ Deno.test("isLossOfAll() distinguishes a target that forgot all keys from an eje
   assert.equal(isLossOfAll(state(3, "a1"), state(5, "b1"), recent), false, "nobody else was there");
 });
 
-Deno.test("isLossOfAll() is false while an earlier key remains and the generation rises", () => {
+Deno.test("isLossOfAll() is false while an earlier key remains and the generation rises", async () => {
   const key = fc.constantFrom("b1", "b2", "c1");
-  fc.assert(fc.property(
+  await fc.assert(fc.property(
     fc.uniqueArray(key, { minLength: 1 }),
     fc.integer({ min: 0, max: 0xffffffff }),
     fc.integer({ min: 0, max: 1000 }),

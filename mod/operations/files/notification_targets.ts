@@ -123,8 +123,11 @@ export function targetOf(section: Section): Target | string {
 
 function mailOf(common: Common, get: (key: string) => string): MailTarget | string {
   const { name } = common;
-  const to = get("to").split(/[\s,;]+/).filter((each) => each !== "");
-  const wrong = [...to, ...(get("from") === "" ? [] : [get("from")])]
+  // An address that was copied from a link begins with its scheme, which the mail library refuses.
+  const getAddresses = (key: string) => get(key).replace(/\bmailto:/gi, "");
+  const to = getAddresses("to").split(/[\s,;]+/).filter((each) => each !== "");
+  const from = getAddresses("from");
+  const wrong = [...to, ...(from === "" ? [] : [from])]
     .find((each) => !ADDRESS.test(each));
   if (wrong !== undefined) return `"${name}": "${wrong.slice(0, 80)}" is not an email address`;
   const [, host = "", digits] = /^(\[[\da-fA-F:]+\]|[\w.-]+)(?::(\d{1,5}))?$/.exec(get("server")) ??
@@ -137,7 +140,7 @@ function mailOf(common: Common, get: (key: string) => string): MailTarget | stri
   });
   if (security === undefined) return `"${name}": security must be tls, starttls or none`;
   return {
-    ...{ kind: "mail", ...common, to: to.join(", "), from: get("from") || to[0] || "" },
+    ...{ kind: "mail", ...common, to: to.join(", "), from: from || to[0] || "" },
     ...{ host: host.replace(/^\[|\]$/g, ""), port, security },
     ...{ user: get("user") || null, password: get("password") },
   };

@@ -215,3 +215,12 @@ Deno.test("a lack of protection sends one message; an unknown one and maintenanc
     "3600 new ha.unprotected",
   ]);
 });
+
+Deno.test("readTargets() accepts an address that was copied from a link", () => {
+  const text = "mail: ops\n\tto MAILTO:ops@example.org,b@example.org\n\tserver mail.example.org\n";
+  const [target] = readTargets(encodeText(text)).targets;
+  assert.partialDeepStrictEqual(target, {
+    to: "ops@example.org, b@example.org",
+    from: "ops@example.org",
+  });
+});

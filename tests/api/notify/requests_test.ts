@@ -1,6 +1,6 @@
 /** Each format against the rules in its service's documentation, which are written as schemas. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as z from "zod";
 import type { Letter, News } from "../../../mod/api/notify/messages.ts";
 import { requestsOf } from "../../../mod/api/notify/requests.ts";
@@ -113,13 +113,13 @@ const SERVICES = [
   },
 ];
 
-Deno.test("whatever a service printed, each format's request is one that its receiver accepts", () => {
+Deno.test("whatever a service printed, each format's request is one that its receiver accepts", async () => {
   const piece = fc.constantFrom("a", "`", "```", "\n", '"', "\\", "ü", "😀", "@everyone", "[x](y)");
   const run = fc.tuple(piece, fc.nat(3000)).map(([text, times]) => text.repeat(times));
   const texts = fc.array(fc.oneof(piece, run), { maxLength: 12 }).map((all) =>
     `x${all.join("")}\n`
   );
-  fc.assert(fc.property(texts, (text) => {
+  await fc.assert(fc.property(texts, (text) => {
     for (const service of SERVICES) {
       const [request, ...more] = requestsOf(targetOf(service.lines), letterOf(text));
       assert.ok(request !== undefined && more.length === 0);

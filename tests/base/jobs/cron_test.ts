@@ -1,6 +1,6 @@
 /** cron's syntax and times. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { findCronTime } from "../../../mod/base/jobs/cron_times.ts";
 import { addGuard, parseCrontab, removeGuard } from "../../../mod/base/jobs/crontab.ts";
 
@@ -67,7 +67,7 @@ Deno.test("parseCrontab() names a bad line, and keeps the others", () => {
   }
 });
 
-Deno.test("the guard covers every command, and leaves no trace", () => {
+Deno.test("the guard covers every command, and leaves no trace", async () => {
   const line = fc.constantFrom(
     "SHELL=/bin/bash\n",
     " SHELL = sh\r\n",
@@ -75,7 +75,7 @@ Deno.test("the guard covers every command, and leaves no trace", () => {
     "#\n",
     "\n",
   );
-  fc.assert(fc.property(fc.array(line), (lines) => {
+  await fc.assert(fc.property(fc.array(line), (lines) => {
     const guarded = addGuard(lines.join(""));
     assert.equal(addGuard(guarded), guarded);
     assert.equal(removeGuard(guarded), lines.join(""));

@@ -3,7 +3,7 @@
  * land late, hosts die with runs that only they know of, and the service moves.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GRANT_WAIT_MS } from "../../../mod/base/jobs/grant.ts";
 import { type JobRecord, parseJobRecord, type RunResult } from "../../../mod/base/jobs/runs.ts";
 import { ProblemError } from "../../../mod/base/problem/problem.ts";
@@ -178,7 +178,7 @@ Deno.test("no due time and no request runs twice, with or without a majority", a
       ...["", "", "", "move", "move", "restart", "lose note", "land", "request", "toggle need"],
     ),
   });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.record({
       skew: fc.integer({ min: -GRANT_WAIT_MS, max: GRANT_WAIT_MS }),
       isOld: fc.boolean(),

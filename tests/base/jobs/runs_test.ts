@@ -1,6 +1,6 @@
 /** The real schedulers of two hosts share one record, while the service moves and commits fail. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CORRECTION_MS, type JobRecord, parseJobRecord } from "../../../mod/base/jobs/runs.ts";
 import { Scheduler } from "../../../mod/daemon/jobs/scheduler.ts";
 
@@ -101,7 +101,7 @@ Deno.test("no due time runs twice, whatever moves, commits, edits and clocks do"
   });
   const steps = fc.array(step, { minLength: 30, maxLength: 60 });
   await fc.assert(
-    fc.asyncProperty(fc.integer({ min: -300, max: 300 }), steps, async (skewS, steps) => {
+    fc.property(fc.integer({ min: -300, max: 300 }), steps, async (skewS, steps) => {
       const world = new World();
       world.skew = 1000 * skewS;
       for (const { seconds, move, commit, keys, fault } of steps) {

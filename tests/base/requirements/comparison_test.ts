@@ -1,6 +1,6 @@
 /** Properties of the comparison, and of the record that carries it. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareFirewalls, summarizeFirewall } from "../../../mod/base/requirements/firewall.ts";
 import {
   NO_FOOTPRINT,
@@ -33,16 +33,16 @@ const FIREWALLS = fc.tuple(RULES, fc.constantFrom("ACCEPT", "DROP")).map(([rules
   };
 });
 
-Deno.test("two firewalls differ exactly if a client would notice", () => {
+Deno.test("two firewalls differ exactly if a client would notice", async () => {
   const property = fc.property(FIREWALLS, FIREWALLS, (source, standby) => {
     const difference = compareFirewalls(source.summary, standby.summary, new Set());
     assert.equal(difference === null, source.isOpen === standby.isOpen);
     assert.equal(difference?.isMinor === true, standby.isOpen && !source.isOpen);
   });
-  fc.assert(property, { seed: testSeed() });
+  await fc.assert(property, { seed: testSeed() });
 });
 
-Deno.test("any record fits into one file, and does not change when it is stored again", () => {
+Deno.test("any record fits into one file, and does not change when it is stored again", async () => {
   const sizes = fc.constantFrom(1, 40, 300, 600);
   const property = fc.property(sizes, sizes, fc.nat(5), sizes, (length, width, nodes, kib) => {
     const paths = Array.from({ length }, (_, at) => `/${at}`.repeat(width));
@@ -59,5 +59,5 @@ Deno.test("any record fits into one file, and does not change when it is stored 
     assert.ok(bytes.length <= FILE_BYTES_MAX);
     assert.deepEqual(printRequirements(parseRequirements(bytes) ?? assert.fail()), bytes);
   });
-  fc.assert(property, { seed: testSeed(), numRuns: 25 });
+  await fc.assert(property, { seed: testSeed(), numRuns: 25 });
 });

@@ -1,6 +1,6 @@
 /** The rules by which a service's footprint is accounted for. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   classifyPath,
   judgeHostName,
@@ -44,12 +44,12 @@ Deno.test("a home is the outermost directory that could move", () => {
   }
 });
 
-Deno.test("protect accepts every home, and none has a barrier inside", () => {
+Deno.test("protect accepts every home, and none has a barrier inside", async () => {
   const names = "etc var lib usr local bin opt root .ssh pentad ssh cache dpkg boot a".split(" ");
   const paths = fc.array(fc.constantFrom(...names), { minLength: 1, maxLength: 4 }).map((all) =>
     `/${all.join("/")}`
   );
-  fc.assert(
+  await fc.assert(
     fc.property(paths, paths, (path, barrier) => {
       const home = findHome(path, [barrier]);
       if (home === null) return;

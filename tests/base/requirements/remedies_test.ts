@@ -1,6 +1,6 @@
 /** Which remedies have a command, and how several become one course of action. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type Account,
   type HostView,
@@ -89,7 +89,7 @@ for (const [name, [needs, host, course]] of Object.entries(COURSES)) {
   });
 }
 
-Deno.test("merged commands keep each name as one word, whatever it contains", () => {
+Deno.test("merged commands keep each name as one word, whatever it contains", async () => {
   const name = fc.string({
     unit: fc.constantFrom(..."a '\\$;,\n", " --data ", PROTECT_WHOLE_SERVER),
   });
@@ -98,7 +98,7 @@ Deno.test("merged commands keep each name as one word, whatever it contains", ()
     " --data ",
   ]);
   const names = fc.uniqueArray(name, { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(commands, names, ([head, lead], names) => {
       const entries = names.map((each) => lead + quoteForPasting(`/etc/${each}`));
       assert.equal(

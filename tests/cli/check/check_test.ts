@@ -3,7 +3,7 @@
  * fault.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type CheckupOptions,
   type HostFacts,
@@ -386,7 +386,7 @@ Deno.test("check reports a member that accepts connections but sends no beats, p
   });
 });
 
-Deno.test("findings from another host are rejected if malformed or too large", () => {
+Deno.test("findings from another host are rejected if malformed or too large", async () => {
   const finding = { check: "clock", level: "warn", what: "w", fix: "f" };
   const whole = { schema: "pentad.check/1", host: "nodeB", time_ms: 1, findings: [finding] };
   assert.deepEqual(readFar({ ...whole, more: 1 })?.findings, [finding]);
@@ -400,7 +400,7 @@ Deno.test("findings from another host are rejected if malformed or too large", (
       { ...whole, findings: [null] },
     ]
   ) assert.equal(readFar(bad), null);
-  fc.assert(fc.property(fc.jsonValue(), (value) => {
+  await fc.assert(fc.property(fc.jsonValue(), (value) => {
     readFar(value);
   }));
 });

@@ -1,6 +1,6 @@
 /** Responses over a Unix socket are either read completely or refused. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { answerOf, getOver } from "../../../mod/cli/client/socket_get.ts";
 
 function bytes(text: string): Uint8Array {
@@ -27,9 +27,9 @@ Deno.test("a response has a status, case-insensitive headers, and a body of the 
   assert.equal(answerOf(bytes("HTTP/1.1 204 No Content\r\n\r\n")).bytes.length, 0);
 });
 
-Deno.test("a chunked body is reassembled, and every truncated response is refused", () => {
+Deno.test("a chunked body is reassembled, and every truncated response is refused", async () => {
   const words = fc.array(fc.string({ minLength: 1, unit: "grapheme" }), { maxLength: 5 });
-  fc.assert(fc.property(words, (parts) => {
+  await fc.assert(fc.property(words, (parts) => {
     const whole = bytes(chunked(parts));
     assert.equal(text(answerOf(whole).bytes), parts.join(""));
     // The line after the last chunk has no content.

@@ -1,5 +1,5 @@
 /** Arbitrary requests, replies and notices of every kind. @module */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type {
   Attributes,
   DirectoryEntry,

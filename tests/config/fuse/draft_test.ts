@@ -1,6 +1,6 @@
 /** Compares drafts with the plain bytes that they represent. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { contentAfter } from "../../../mod/config/state/content.ts";
 import { Draft } from "../../../mod/config/fuse/dirty_file.ts";
 import { operationsOf } from "../../../mod/config/state/patch.ts";
@@ -65,8 +65,8 @@ function performed(content: Uint8Array, operations: readonly Operation[]): Uint8
   return now;
 }
 
-Deno.test("a draft matches the same edits on plain bytes in its view, length and transaction", () => {
-  fc.assert(fc.property(BASE, fc.array(EDIT, { maxLength: 12 }), (base, edits) => {
+Deno.test("a draft matches the same edits on plain bytes in its view, length and transaction", async () => {
+  await fc.assert(fc.property(BASE, fc.array(EDIT, { maxLength: 12 }), (base, edits) => {
     const draft = new Draft();
     let expected: Uint8Array = base;
     for (const step of edits) {
@@ -80,9 +80,9 @@ Deno.test("a draft matches the same edits on plain bytes in its view, length and
   }));
 });
 
-Deno.test("a draft absorbs another one that was layered on top of it", () => {
+Deno.test("a draft absorbs another one that was layered on top of it", async () => {
   const edits = fc.array(EDIT, { maxLength: 6 });
-  fc.assert(fc.property(BASE, edits, edits, (base, before, after) => {
+  await fc.assert(fc.property(BASE, edits, edits, (base, before, after) => {
     const [lower, upper] = [new Draft(), new Draft()];
     for (const step of before) edit(lower, step, base);
     const between = lower.view(base);
@@ -122,8 +122,8 @@ Deno.test("setting the time is the last operation", () => {
   assert.deepEqual(made.at(-1), { op: "utime", path: "f", mtime: 77 });
 });
 
-Deno.test("extents are disjoint, ordered, and hold copies of the written data", () => {
-  fc.assert(fc.property(fc.array(fc.tuple(fc.nat(60), DATA), { maxLength: 20 }), (writes) => {
+Deno.test("extents are disjoint, ordered, and hold copies of the written data", async () => {
+  await fc.assert(fc.property(fc.array(fc.tuple(fc.nat(60), DATA), { maxLength: 20 }), (writes) => {
     const extents = new Extents();
     const bytes = new Map<number, number>();
     for (const [offset, data] of writes) {

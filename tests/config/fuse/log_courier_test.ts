@@ -1,6 +1,6 @@
 /** `.clusterlog` of all nodes: what it keeps, and how it is replicated. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type BootId, bootId, type NodeId, nodeId } from "../../../mod/base/id.ts";
 import { EPOCH, instant } from "../../../mod/base/time.ts";
 import { ClusterLog, type LogEntry } from "../../../mod/config/fuse/virtual/cluster_log.ts";
@@ -25,8 +25,8 @@ const ENTRIES = fc.array(
   { maxLength: 60 },
 );
 
-Deno.test("ClusterLog: each entry is stored once, despite reordering and duplicates", () => {
-  fc.assert(fc.property(ENTRIES, ENTRIES, (some, others) => {
+Deno.test("ClusterLog: each entry is stored once, despite reordering and duplicates", async () => {
+  await fc.assert(fc.property(ENTRIES, ENTRIES, (some, others) => {
     const [one, two] = [new ClusterLog(), new ClusterLog()];
     one.merge("c", some);
     one.merge("c", others);

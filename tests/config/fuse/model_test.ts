@@ -5,7 +5,7 @@
  * are open.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Bench, type Seat } from "./bench.ts";
 import { CUT, type Fd, READ, split, System, WRITE } from "./system.ts";
 
@@ -189,9 +189,9 @@ function compare(system: System, model: Model): void {
   }
 }
 
-Deno.test("random programs on two nodes see one file system that matches the model", () => {
+Deno.test("random programs on two nodes see one file system that matches the model", async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), STEP), { maxLength: 40, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (program) => {
       const bench = new Bench(2);
       const systems = bench.seats.map((seat) => new System(seat));
@@ -262,8 +262,8 @@ function act(bench: Bench, seat: Seat, open: { fd: Fd; path: string }[], step: A
   }
 }
 
-Deno.test("with any mix of opens, commits, refusals and delays, every call is answered once and all settles", () => {
-  fc.assert(
+Deno.test("with any opens, commits, refusals and delays, every call is answered once and all settles", async () => {
+  await fc.assert(
     fc.property(fc.array(ACT, { maxLength: 50, size: "max" }), (acts) => {
       const bench = new Bench();
       const seat = bench.first;

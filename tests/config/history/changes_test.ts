@@ -1,6 +1,6 @@
 /** Compares what the history says about a transaction with what the tree did. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { requestId } from "../../../mod/base/id.ts";
 import { changesOf, differencesOf } from "../../../mod/config/history/changes.ts";
 import { diffBetween, rowsByPath, treeAt } from "../../../mod/config/history/tree_at.ts";
@@ -49,8 +49,8 @@ function plain(rows: readonly { path: string; row: StoredRow | null }[]) {
     .sort();
 }
 
-Deno.test("changesOf() reports the state before and after each transaction, matching the tree", () => {
-  fc.assert(fc.property(transactions, (all) => {
+Deno.test("changesOf() reports the state before and after each transaction, matching the tree", async () => {
+  await fc.assert(fc.property(transactions, (all) => {
     const { records, states } = history(all);
     for (const record of records) {
       const changes = changesOf(record);
@@ -72,8 +72,8 @@ Deno.test("changesOf() reports the state before and after each transaction, matc
   }));
 });
 
-Deno.test("an undo record stores each row's old location, so the tree can be rolled back to any index", () => {
-  fc.assert(fc.property(transactions, (all) => {
+Deno.test("an undo record stores each row's old location, so the tree can be rolled back to any index", async () => {
+  await fc.assert(fc.property(transactions, (all) => {
     const { records, states } = history(all);
     const newest = states.length - 1;
     for (const record of records) {

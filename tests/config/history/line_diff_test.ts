@@ -1,6 +1,6 @@
 /** Unified diffs: applying them to the old text like patch(1) gives the new text. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fileDiffs, PATHS_MAX } from "../../../mod/config/history/file_diff.ts";
 import { unifiedHunks } from "../../../mod/config/history/line_diff.ts";
 import type { StoredRow } from "../../../mod/host/ports.ts";
@@ -30,8 +30,8 @@ function patched(old: string, hunks: string): string {
 const anyText = fc.tuple(fc.array(fc.constantFrom("a", "b", "c", "", "dd"), { maxLength: 40 }))
   .chain(([lines]) => fc.constantFrom(lines.join("\n"), lines.map((line) => `${line}\n`).join("")));
 
-Deno.test("unifiedHunks() transforms any old text into any new text", () => {
-  fc.assert(fc.property(anyText, anyText, (old, young) => {
+Deno.test("unifiedHunks() transforms any old text into any new text", async () => {
+  await fc.assert(fc.property(anyText, anyText, (old, young) => {
     const hunks = unifiedHunks(old, young);
     assert.equal(patched(old, hunks), young);
     assert.equal(hunks === "", old === young);

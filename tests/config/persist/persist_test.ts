@@ -1,6 +1,6 @@
 /** Persisting: effects wait for the disk, writes are merged, and a failed write stops the node. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId } from "../../../mod/base/id.ts";
 import { joinBatches } from "../../../mod/config/persist/batch.ts";
 import type { ConfigEvent } from "../../../mod/config/mod.ts";
@@ -206,7 +206,7 @@ Deno.test("PersistDriver bounds the size of a transaction and the number of wait
   assert.equal(bench.take().filter((line) => line.startsWith("send")).length, HELD_MAX);
 });
 
-Deno.test("joinBatches(): writing the merged batch equals writing the batches one by one", () => {
+Deno.test("joinBatches(): writing the merged batch equals writing the batches one by one", async () => {
   interface Move {
     readonly cut: number;
     readonly add: number;
@@ -218,7 +218,7 @@ Deno.test("joinBatches(): writing the merged batch equals writing the batches on
   const move: fc.Arbitrary<Move> = fc.record({
     ...{ cut: fc.nat(4), add: fc.nat(3), rows: inos, removed: inos, vote: fc.boolean() },
   });
-  fc.assert(fc.property(fc.array(move, { minLength: 1, maxLength: 8 }), (moves) => {
+  await fc.assert(fc.property(fc.array(move, { minLength: 1, maxLength: 8 }), (moves) => {
     let last = 0;
     const batches = moves.map(({ cut, add, rows, removed, vote }, at): DatabaseBatch => {
       const from = Math.max(1, last + 1 - cut);

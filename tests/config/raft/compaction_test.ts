@@ -1,6 +1,6 @@
 /** A log with a base: which entries are discarded, when, and what must remain. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   compactTo,
   CONFIG_LIMITS,
@@ -21,8 +21,8 @@ function logOf(sizes: readonly number[]): Log {
 
 const sizes = fc.array(fc.nat(50), { minLength: 1, maxLength: 40 });
 
-Deno.test("Log.compact() changes nothing after the new base, whatever is appended later", () => {
-  fc.assert(fc.property(sizes, fc.nat(), sizes, (first, at, then) => {
+Deno.test("Log.compact() changes nothing after the new base, whatever is appended later", async () => {
+  await fc.assert(fc.property(sizes, fc.nat(), sizes, (first, at, then) => {
     const [whole, cut] = [logOf(first), logOf(first)];
     const base = 1 + at % first.length;
     cut.compact(base);
@@ -69,14 +69,14 @@ Deno.test("Log.restart() keeps later entries only if the log contains the new ba
   assert.deepEqual([log.last, log.lastTerm, log.chainAt(70), log.bytes], [70, 9, 5, 0]);
 });
 
-Deno.test("compactTo() keeps the requested tail, but no more than fits", () => {
+Deno.test("compactTo() keeps the requested tail, but no more than fits", async () => {
   const limits = fc.record({
     ...{ tailBytes: fc.nat(300), tailEntries: fc.nat(20) },
     tailBytesMax: fc.integer({ min: 100, max: 900 }),
     chunkBytes: fc.constant(1000),
   });
   const needed = fc.option(fc.nat(40));
-  fc.assert(fc.property(sizes, fc.nat(), limits, needed, (entries, at, limit, keep) => {
+  await fc.assert(fc.property(sizes, fc.nat(), limits, needed, (entries, at, limit, keep) => {
     const log = logOf(entries);
     const applied = at % (log.last + 1);
     const most = Math.min(limit.tailBytesMax, limit.tailBytes);

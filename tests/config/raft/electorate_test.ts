@@ -1,6 +1,6 @@
 /** Two majorities that could decide independently would break every guarantee. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { ClusterSpec, Member } from "../../../mod/base/cluster/cluster.ts";
 import { type NodeId, nodeId } from "../../../mod/base/id.ts";
 import {
@@ -75,9 +75,9 @@ Deno.test("needsBoth() is true if two votes change, or one of an even number", (
   assert.equal(needsBoth(specWith([1, 2], false), specWith([1, 2], true)), true);
 });
 
-Deno.test("any majority that commits a change overlaps each half of an even-sized old electorate", () => {
+Deno.test("any majority that commits a change overlaps each half of an even-sized old electorate", async () => {
   const ids = fc.subarray([1, 2, 3, 4, 5], { minLength: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(ids, ids, fc.boolean(), fc.boolean(), (old, young, before, after) => {
       const [first, second] = [specWith(old, before), specWith(young, after)];
       const [was, is] = [electorateOf(first), electorateOf(second)];
@@ -91,9 +91,9 @@ Deno.test("any majority that commits a change overlaps each half of an even-size
   );
 });
 
-Deno.test("any two majorities of one change share a voter, whatever changes", () => {
+Deno.test("any two majorities of one change share a voter, whatever changes", async () => {
   const ids = fc.subarray([1, 2, 3, 4, 5], { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(ids, ids, fc.boolean(), fc.boolean(), (old, young, before, after) => {
       const [first, second] = [specWith(old, before), specWith(young, after)];
       const [was, is] = [electorateOf(first), electorateOf(second)];
@@ -105,10 +105,10 @@ Deno.test("any two majorities of one change share a voter, whatever changes", ()
   );
 });
 
-Deno.test("reachedBy() is the highest value reached by a majority of every electorate", () => {
+Deno.test("reachedBy() is the highest value reached by a majority of every electorate", async () => {
   const values = fc.array(fc.nat(9), { minLength: 6, maxLength: 6 });
   const ids = fc.subarray([1, 2, 3, 4, 5], { minLength: 1 });
-  fc.assert(fc.property(ids, ids, values, (old, young, has) => {
+  await fc.assert(fc.property(ids, ids, values, (old, young, has) => {
     const electorates = [electorateOf(specWith(old, true)), electorateOf(specWith(young, true))];
     const valueOf = (id: NodeId) => has[id] ?? 0;
     const witness = has[0] ?? 0;

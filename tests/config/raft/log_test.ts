@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { SLAB_BYTES, Slabs } from "../../../mod/base/codec/slabs.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Log } from "../../../mod/config/raft/log.ts";
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX } from "../../../mod/config/wire/messages.ts";
 
@@ -32,8 +32,8 @@ function played(moves: readonly ({ rise: number; bytes: Uint8Array } | { cut: nu
   return { log, list };
 }
 
-Deno.test("Log behaves like a list indexed from 1, whatever is added or dropped", () => {
-  fc.assert(fc.property(steps, (moves) => {
+Deno.test("Log behaves like a list indexed from 1, whatever is added or dropped", async () => {
+  await fc.assert(fc.property(steps, (moves) => {
     const { log, list } = played(moves);
     assert.equal(log.last, list.length);
     assert.equal(log.lastTerm, list.at(-1)?.term ?? 0);
@@ -47,18 +47,20 @@ Deno.test("Log behaves like a list indexed from 1, whatever is added or dropped"
   }));
 });
 
-Deno.test("Log.chainAt() differs between two logs from their first differing entry onwards", () => {
-  fc.assert(fc.property(fc.array(body, { minLength: 1, maxLength: 12 }), fc.nat(), (bodies, at) => {
-    const differs = at % bodies.length;
-    const [one, other] = [new Log([]), new Log([])];
-    bodies.forEach((bytes, index) => {
-      one.append(1, bytes);
-      other.append(1, index === differs ? Uint8Array.of(...bytes, 1) : bytes);
-    });
-    for (let index = 1; index <= bodies.length; index++) {
-      assert.equal(one.chainAt(index) === other.chainAt(index), index <= differs);
-    }
-  }));
+Deno.test("Log.chainAt() differs between two logs from their first differing entry onwards", async () => {
+  await fc.assert(
+    fc.property(fc.array(body, { minLength: 1, maxLength: 12 }), fc.nat(), (bodies, at) => {
+      const differs = at % bodies.length;
+      const [one, other] = [new Log([]), new Log([])];
+      bodies.forEach((bytes, index) => {
+        one.append(1, bytes);
+        other.append(1, index === differs ? Uint8Array.of(...bytes, 1) : bytes);
+      });
+      for (let index = 1; index <= bodies.length; index++) {
+        assert.equal(one.chainAt(index) === other.chainAt(index), index <= differs);
+      }
+    }),
+  );
 });
 
 Deno.test("Log.from() returns what fits in one append, and at least one entry", () => {

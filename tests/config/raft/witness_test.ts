@@ -1,6 +1,6 @@
 /** The witness register as a voter, in a model of everything that a pair and the disk can do. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId } from "../../../mod/base/id.ts";
 import { askWitness, sameSet, widened } from "../../../mod/config/raft/witness.ts";
 import type { WitnessRegister } from "../../../mod/streams.ts";
@@ -53,13 +53,13 @@ Deno.test("sameSet() ignores order", () => {
   assert.ok(!sameSet([A], [A, B]) && !sameSet([A], [B]) && sameSet([], []));
 });
 
-Deno.test("askWitness(): in any order of candidates, no term has two votes and no outsider gets one", () => {
+Deno.test("askWitness(): in any order of candidates, no term has two votes and no outsider gets one", async () => {
   const candidate = fc.record({
     ...{ node: fc.constantFrom(A, B), term: fc.integer({ min: 1, max: 6 }) },
     ...{ lastTerm: fc.integer({ min: 1, max: 4 }), lastIndex: fc.integer({ min: 1, max: 6 }) },
   });
   const move = fc.record({ candidate, widen: fc.boolean() });
-  fc.assert(fc.property(fc.array(move, { maxLength: 30 }), (moves) => {
+  await fc.assert(fc.property(fc.array(move, { maxLength: 30 }), (moves) => {
     let register: WitnessRegister = { ...REGISTER, term: 0, vote: null, lastTerm: 0, lastIndex: 0 };
     const votes = new Map<number, number>();
     for (const { candidate, widen } of moves) {

@@ -1,7 +1,7 @@
 /** Snapshots are split into chunks, accepted only as a whole, and sent until they have arrived. */
 import assert from "node:assert/strict";
 import { encodeLives, encodeLocks, type Lock } from "../../../mod/config/wire/locks.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crc32 } from "../../../mod/base/codec/checksum.ts";
 import { instant } from "../../../mod/base/time.ts";
 import { Replica } from "../../../mod/config/state/state_machine.ts";
@@ -78,21 +78,25 @@ function read(chunks: readonly Chunk[]) {
 
 const files = fc.array(fc.uint8Array({ maxLength: 400 }), { maxLength: 12 });
 
-Deno.test("a snapshot is reassembled unchanged, however it is split into chunks", () => {
-  fc.assert(fc.property(files, fc.nat(20), fc.integer({ min: 1, max: 900 }), (all, many, size) => {
-    const snapshot = snapshotOf(all, many);
-    const chunks = chunksOf(snapshot, size);
-    const read_ = read(chunks);
-    const { spec, rows, requests, locks } = snapshot;
-    assert.deepEqual(read_, { spec, rows, requests, locks });
-    assert.deepEqual(
-      chunks.map(({ last }) => last),
-      chunks.map((_, at) => at + 1 === chunks.length),
-    );
-    // A part that is longer than a chunk gets its own; here that is at most the configuration of
-    // three members.
-    for (const { body } of chunks) assert.ok(body.length <= Math.max(size, 450), `${body.length}`);
-  }));
+Deno.test("a snapshot is reassembled unchanged, however it is split into chunks", async () => {
+  await fc.assert(
+    fc.property(files, fc.nat(20), fc.integer({ min: 1, max: 900 }), (all, many, size) => {
+      const snapshot = snapshotOf(all, many);
+      const chunks = chunksOf(snapshot, size);
+      const read_ = read(chunks);
+      const { spec, rows, requests, locks } = snapshot;
+      assert.deepEqual(read_, { spec, rows, requests, locks });
+      assert.deepEqual(
+        chunks.map(({ last }) => last),
+        chunks.map((_, at) => at + 1 === chunks.length),
+      );
+      // A part that is longer than a chunk gets its own; here that is at most the configuration of
+      // three members.
+      for (const { body } of chunks) {
+        assert.ok(body.length <= Math.max(size, 450), `${body.length}`);
+      }
+    }),
+  );
 });
 
 Deno.test("a snapshot contains no request that its reader considers too old, whatever the last entry is", () => {
@@ -108,10 +112,10 @@ Deno.test("a snapshot contains no request that its reader considers too old, wha
   assert.equal(typeof reader.finish(), "object");
 });
 
-Deno.test("SnapshotReader.take() detects every flipped bit, and missing or duplicate chunks", () => {
+Deno.test("SnapshotReader.take() detects every flipped bit, and missing or duplicate chunks", async () => {
   const chunks = chunksOf(snapshotOf([new Uint8Array(300).fill(1), new Uint8Array(9)], 5), 200);
   assert.ok(chunks.length > 4);
-  fc.assert(fc.property(fc.nat(), fc.nat(), (which, bit) => {
+  await fc.assert(fc.property(fc.nat(), fc.nat(), (which, bit) => {
     const hurt = chunks.map((chunk, at) => {
       if (at !== which % chunks.length) return chunk;
       const body = chunk.body.slice();
@@ -220,12 +224,12 @@ const anyPart: fc.Arbitrary<Part> = fc.oneof(
   ),
 );
 
-Deno.test("SnapshotReader survives any input with a correct CRC, and accepts only valid trees", () => {
+Deno.test("SnapshotReader survives any input with a correct CRC, and accepts only valid trees", async () => {
   const parts = fc.array(anyPart, { maxLength: 8 }).map((all) =>
     encodeParts([...all, { kind: "end", rows: all.filter(isRow).length, requests: 0 }])
   );
   let believed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(parts, damaged(parts), fc.uint8Array()), fc.boolean(), (body, last) => {
       const crc = crc32(body);
       const result = read([{ at: 0, last, crc, whole: crc, body }]);

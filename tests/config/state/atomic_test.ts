@@ -3,7 +3,7 @@
  * after a restart.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Replica } from "../../../mod/config/state/state_machine.ts";
 import { REQUEST_WINDOW } from "../../../mod/config/state/request_dedup.ts";
 import { Tree } from "../../../mod/config/state/tree.ts";
@@ -61,8 +61,8 @@ function fresh(stored: DatabaseContent = new FakeDatabase().content): Replica {
   return new Replica(stored);
 }
 
-Deno.test("a refused Tree.apply() leaves every row, name and byte unchanged", () => {
-  fc.assert(
+Deno.test("a refused Tree.apply() leaves every row, name and byte unchanged", async () => {
+  await fc.assert(
     fc.property(history, (steps) => {
       const tree = new Tree([]);
       steps.forEach(({ operations }, at) => {
@@ -77,8 +77,8 @@ Deno.test("a refused Tree.apply() leaves every row, name and byte unchanged", ()
   );
 });
 
-Deno.test("Replica.apply() gives the same tree, CRC and result on every replica, restarted or not", () => {
-  fc.assert(
+Deno.test("Replica.apply() gives the same tree, CRC and result on every replica, restarted or not", async () => {
+  await fc.assert(
     fc.property(history, fc.nat(40), (steps, restartAt) => {
       const [first, database] = [fresh(), new FakeDatabase()];
       let second = fresh();

@@ -3,7 +3,7 @@
  * depends on that content.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { contentAfter } from "../../../mod/config/state/content.ts";
 import { NO_INCARNATION } from "../../../mod/config/wire/locks.ts";
@@ -27,9 +27,9 @@ const PATCH = fc.record({
   mtime: fc.constant(null),
 });
 
-Deno.test("the forecast from unapplied log entries matches the file once they are applied", () => {
+Deno.test("the forecast from unapplied log entries matches the file once they are applied", async () => {
   const head = { request: "", base: 0, author: "", reason: "", time: 0 } as never as object;
-  fc.assert(
+  await fc.assert(
     fc.property(DATA, fc.array(PATCH, { maxLength: 8 }), fc.nat(8), (old, patches, upTo) => {
       const forecast = new Forecast();
       let data: Uint8Array = old;

@@ -1,6 +1,6 @@
 /** The encrypted channel: invalid, damaged or replayed bytes can do nothing but close it. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { concat, Writer } from "../../../mod/base/codec/bytes.ts";
 import {
   Channel,
@@ -34,10 +34,10 @@ function frames(outputs: readonly ChannelOutput[]): Uint8Array[] {
   return outputs.flatMap((each) => each.kind === "frame" ? [each.bytes] : []);
 }
 
-Deno.test("Channel opens at both ends and carries frames, however the bytes are split", () => {
+Deno.test("Channel opens at both ends and carries frames, however the bytes are split", async () => {
   const cuts = fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 40 });
   const payloads = fc.array(fc.uint8Array({ maxLength: 90 }), { minLength: 1, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(cuts, payloads, (sizes, sent) => {
       const { initiator, responder } = openPair();
       const bytes = concat(...sent.map((each) => initiator.seal(2, each)));

@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { NOTHING_DEFINED } from "../../../mod/base/text/nothing_defined.ts";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import {
   diffBetween,
@@ -91,8 +91,8 @@ function played(all: readonly (readonly Operation[])[]): Keeper {
   return keeper;
 }
 
-Deno.test("treeAt() reconstructs every older tree, row by row", () => {
-  fc.assert(fc.property(steps, (all) => {
+Deno.test("treeAt() reconstructs every older tree, row by row", async () => {
+  await fc.assert(fc.property(steps, (all) => {
     const keeper = played(all);
     for (const [index, rows] of keeper.trees.entries()) {
       const then = treeAt(keeper.past, index);
@@ -120,8 +120,8 @@ Deno.test("treeAt() reports an index in the future, before the history, or witho
   assert.ok(!("code" in treeAt({ ...past, records }, 2)), "this one needs none");
 });
 
-Deno.test("diffBetween() lists exactly the paths whose kind or content differs", () => {
-  fc.assert(fc.property(steps, fc.nat(), fc.nat(), (all, a, b) => {
+Deno.test("diffBetween() lists exactly the paths whose kind or content differs", async () => {
+  await fc.assert(fc.property(steps, fc.nat(), fc.nat(), (all, a, b) => {
     const keeper = played(all);
     const at = (number: number) => keeper.trees[number % keeper.trees.length] ?? [];
     const [before, after] = [at(a), at(b)];
@@ -137,8 +137,8 @@ Deno.test("diffBetween() lists exactly the paths whose kind or content differs",
   }));
 });
 
-Deno.test("undoOf() for the newest transaction restores the previous tree, whatever it did", () => {
-  fc.assert(fc.property(steps, (all) => {
+Deno.test("undoOf() for the newest transaction restores the previous tree, whatever it did", async () => {
+  await fc.assert(fc.property(steps, (all) => {
     const keeper = played(all);
     const index = keeper.records.length;
     const undo = keeper.undo(index);
@@ -165,8 +165,8 @@ Deno.test("undoOf() leaves alone paths that the transaction named but did not ch
   assert.deepEqual(undo.operations, [{ op: "rmdir", path: "a" }]);
 });
 
-Deno.test("undoOf() for an older transaction reverts its own paths, and is refused after later changes", () => {
-  fc.assert(fc.property(steps, fc.nat(), (all, which) => {
+Deno.test("undoOf() for an older transaction reverts its own paths, and is refused after later changes", async () => {
+  await fc.assert(fc.property(steps, fc.nat(), (all, which) => {
     const keeper = played(all);
     const count = keeper.records.length;
     const index = 1 + which % count;

@@ -1,6 +1,6 @@
 /** A member sends invalid frames, or false ones that the channel cannot detect. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Prng } from "../../../mod/base/prng.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import { TERM_MAX } from "../../../mod/config/wire/validate.ts";
@@ -28,12 +28,12 @@ Deno.test("ConfigCore.step(): 100,000 random frames change nothing", () => {
   assert.equal(state(lone), before);
 });
 
-Deno.test("ConfigCore.step() never throws on any message, valid, false or damaged, from any sender", () => {
+Deno.test("ConfigCore.step() never throws on any message, valid, false or damaged, from any sender", async () => {
   const frame = fc.oneof(anyMessage.map(encodeMessage), damaged(anyMessage.map(encodeMessage)));
   const moves = fc.array(fc.tuple(fc.integer({ min: 1, max: 4 }), frame, fc.nat(400)), {
     maxLength: 60,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(moves, fc.boolean(), fc.boolean(), (all, leads, pair) => {
       const lone = new Lone(specOf(pair ? 2 : 3, pair));
       if (leads) lone.lead(2);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import {
   changeFault,
@@ -23,18 +23,18 @@ import { anyEntry, anyMessage, anyTransaction, damaged } from "../arbitrary.ts";
 import { entryOfTerm, Lone, transactionOf } from "../lone.ts";
 import { specOf } from "../cluster.ts";
 
-Deno.test("messages and entries survive encoding and decoding unchanged", () => {
-  fc.assert(fc.property(anyMessage, (message) => {
+Deno.test("messages and entries survive encoding and decoding unchanged", async () => {
+  await fc.assert(fc.property(anyMessage, (message) => {
     assert.deepEqual(decodeMessage(encodeMessage(message)), message);
   }));
-  fc.assert(fc.property(anyEntry, (entry) => {
+  await fc.assert(fc.property(anyEntry, (entry) => {
     assert.deepEqual(decodeEntry(encodeEntry(entry)), entry);
   }));
 });
 
-Deno.test("decodeMessage() and decodeEntry() never throw, and read nothing twice or past the end", () => {
+Deno.test("decodeMessage() and decodeEntry() never throw, and read nothing twice or past the end", async () => {
   const wholes = fc.oneof(anyMessage.map(encodeMessage), anyEntry.map(encodeEntry));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(damaged(wholes), fc.uint8Array({ maxLength: 200 })), (bytes) => {
       // The decoder must not read what follows the frame in the same buffer.
       const room = new Uint8Array(bytes.length + 64).fill(0xff);
@@ -66,8 +66,8 @@ Deno.test("decodeMessage() allocates nothing for counts and lengths that exceed 
   }
 });
 
-Deno.test("transactionFault() accepts only transactions that fit into one frame", () => {
-  fc.assert(fc.property(anyTransaction, (transaction) => {
+Deno.test("transactionFault() accepts only transactions that fit into one frame", async () => {
+  await fc.assert(fc.property(anyTransaction, (transaction) => {
     if (transactionFault(transaction) !== null) return;
     assert.ok(
       encodeEntry({ kind: "transaction", writer: 1, transaction }).length <= ENTRY_BYTES_MAX,

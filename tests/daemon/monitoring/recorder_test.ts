@@ -1,6 +1,6 @@
 /** What the event log keeps when it is read in chunks. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LINES_MAX, Recorder, ROUTINE_MAX } from "../../../mod/daemon/recorder/event_log.ts";
 
 function recorderWith(routine: readonly boolean[]): Recorder {
@@ -11,18 +11,20 @@ function recorderWith(routine: readonly boolean[]): Recorder {
   return recorder;
 }
 
-Deno.test("Recorder.after() returns each line once and in order, for any chunk size", () => {
-  fc.assert(fc.property(fc.array(fc.boolean()), fc.integer({ min: 1, max: 9 }), (routine, most) => {
-    const recorder = recorderWith(routine);
-    const told: number[] = [];
-    for (;;) {
-      const { lines, gap } = recorder.after(told.at(-1) ?? 0, most);
-      assert.ok(lines.length <= most && !gap);
-      if (lines.length === 0) break;
-      told.push(...lines.map(({ seq }) => seq));
-    }
-    assert.deepEqual(told, routine.map((_, at) => at + 1));
-  }));
+Deno.test("Recorder.after() returns each line once and in order, for any chunk size", async () => {
+  await fc.assert(
+    fc.property(fc.array(fc.boolean()), fc.integer({ min: 1, max: 9 }), (routine, most) => {
+      const recorder = recorderWith(routine);
+      const told: number[] = [];
+      for (;;) {
+        const { lines, gap } = recorder.after(told.at(-1) ?? 0, most);
+        assert.ok(lines.length <= most && !gap);
+        if (lines.length === 0) break;
+        told.push(...lines.map(({ seq }) => seq));
+      }
+      assert.deepEqual(told, routine.map((_, at) => at + 1));
+    }),
+  );
 });
 
 Deno.test("Recorder.after() formats no more lines than it returns, however many are kept", () => {

@@ -1,6 +1,6 @@
 /** The event record on a disk that tears writes, fills up, and is damaged. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { SEGMENT_BYTES } from "../../../mod/daemon/recorder/frames.ts";
 import { framesOf } from "../../../mod/daemon/recorder/ring_reader.ts";
@@ -92,7 +92,7 @@ Deno.test("the newest events are kept when the ring or the disk is full", async 
 Deno.test("a torn write loses only its own events, and damage only those that it hits", async () => {
   const damage = fc.record({ cut: fc.nat(3000), flips: fc.array(fc.nat(), { maxLength: 4 }) });
   await fc.assert(
-    fc.asyncProperty(damage, async ({ cut, flips }) => {
+    fc.property(damage, async ({ cut, flips }) => {
       const disk = new Disk();
       const writer = await RingWriter.open(disk, GROWTH_BYTES);
       await writer.append(numbers(100).map((text) => entry(text)));

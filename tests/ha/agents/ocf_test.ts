@@ -1,6 +1,6 @@
 /** The metadata and results of OCF agents, and how pentad interprets them. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   advisedTimeout,
   isPromotable,
@@ -66,9 +66,9 @@ for (
   });
 }
 
-Deno.test("parseMetadata() never throws, and accepts only metadata with the required actions", () => {
+Deno.test("parseMetadata() never throws, and accepts only metadata with the required actions", async () => {
   const damage = fc.tuple(fc.nat(GOOD.length), fc.nat(40), fc.string({ maxLength: 8 }));
-  fc.assert(
+  await fc.assert(
     fc.property(damage, ([at, length, put]) => {
       const read = parseMetadata(GOOD.slice(0, at) + put + GOOD.slice(at + length));
       if (typeof read === "string") return;

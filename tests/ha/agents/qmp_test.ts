@@ -1,6 +1,6 @@
 /** QEMU's monitor as a peer: its real messages, split at any point, and invalid ones. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { instant, NEVER } from "../../../mod/base/time.ts";
 import { QMP_LINE_MAX, QMP_STRAY_MAX, QmpReader, statusIn } from "../../../mod/ha/agents/vm/qmp.ts";
 import { type QmpResult, talk } from "../../../mod/ha/agents/vm/qmp_client.ts";
@@ -123,11 +123,11 @@ for (
   });
 }
 
-Deno.test("reading never throws on any bytes, and yields the same messages however they are split", () => {
+Deno.test("reading never throws on any bytes, and yields the same messages however they are split", async () => {
   const message = fc.constantFrom(
     ...[GREETING, '{"return":{},"id":1}\n', '{"id":2,"error":{}}\n', "{}\n", "null\n", "\u00ff\n"],
   );
-  fc.assert(fc.property(fc.array(message), fc.array(fc.nat(40)), (messages, cuts) => {
+  await fc.assert(fc.property(fc.array(message), fc.array(fc.nat(40)), (messages, cuts) => {
     const all = bytes(messages.join(""));
     const whole = new QmpReader().read(all);
     const reader = new QmpReader();
@@ -146,7 +146,7 @@ Deno.test("reading never throws on any bytes, and yields the same messages howev
     if (typeof whole === "string") assert.equal(fault, whole);
     else assert.deepEqual(pieces, whole);
   }));
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (noise) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (noise) => {
     new QmpReader().read(noise);
   }));
   assert.equal(statusIn({ status: "running" }), "running");

@@ -1,6 +1,6 @@
 /** Definitions of virtual machines, and QEMU's command lines for them. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { vmCommand } from "../../../mod/ha/agents/vm/qemu_command.ts";
 import { readVmConfig } from "../../../mod/ha/agents/vm/config.ts";
 import { remarksOf } from "../../../mod/ha/agents/vm/vm.ts";
@@ -212,14 +212,14 @@ Deno.test("a duplicate key is refused, and a stale lock is ignored", () => {
   assert.deepEqual(readVmConfig("lock: backup").faults, []);
 });
 
-Deno.test("reading never throws on any text, and its messages are bounded and have line numbers", () => {
+Deno.test("reading never throws on any text, and its messages are bounded and have line numbers", async () => {
   const key = fc.constantFrom(
     ...["name", "cores", "memory", "cpu", "boot", "machine", "scsi0", "virtio99", "net0", "args"],
     ...["ide2", "serial0", "vga", "agent", "efidisk0", "[x]", "#", "unknown", "scsihw", "lock"],
   );
   const value = fc.string({ unit: fc.constantFrom(..."a01:=,;/. '\"-+\u0000\n") });
   const line = fc.tuple(key, value).map(([name, text]) => `${name}: ${text}`);
-  fc.assert(fc.property(fc.array(line, { maxLength: 60 }), (lines) => {
+  await fc.assert(fc.property(fc.array(line, { maxLength: 60 }), (lines) => {
     const text = lines.join("\n");
     const { config, faults, warnings } = readVmConfig(text);
     assert.ok(faults.length <= 32 && warnings.length <= 32);
@@ -234,15 +234,17 @@ Deno.test("reading never throws on any text, and its messages are bounded and ha
   }));
 });
 
-Deno.test("a path with commas remains a single QEMU value", () => {
+Deno.test("a path with commas remains a single QEMU value", async () => {
   const part = fc.string({ unit: fc.constantFrom(..."ab.-_ "), minLength: 1 });
-  fc.assert(fc.property(part.filter((name) => name.trim() === name && name !== ".."), (name) => {
-    const [drive = ""] = of(command(`virtio0: /x/${name},cache=writeback`), "-drive");
-    const values = drive.replaceAll(",,", "\0").split(",").map((each) =>
-      each.replaceAll("\0", ",")
-    );
-    assert.equal(values.find((each) => each.startsWith("file=")), `file=/x/${name}`);
-  }));
+  await fc.assert(
+    fc.property(part.filter((name) => name.trim() === name && name !== ".."), (name) => {
+      const [drive = ""] = of(command(`virtio0: /x/${name},cache=writeback`), "-drive");
+      const values = drive.replaceAll(",,", "\0").split(",").map((each) =>
+        each.replaceAll("\0", ",")
+      );
+      assert.equal(values.find((each) => each.startsWith("file=")), `file=/x/${name}`);
+    }),
+  );
 });
 
 Deno.test("a file that is too long or has too many lines is rejected without being parsed", () => {

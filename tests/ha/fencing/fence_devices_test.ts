@@ -1,6 +1,6 @@
 /** The file of fence devices, and the answers of fence agents. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import type { OperationResult } from "../../../mod/host/ports.ts";
@@ -57,9 +57,9 @@ for (const [what, text] of FAULTY) {
   });
 }
 
-Deno.test("readDevices() never throws, and returns no device from a file with errors", () => {
+Deno.test("readDevices() never throws, and returns no device from a file with errors", async () => {
   const line = fc.constantFrom(...BOARD.split("\n"), "level 2", "\tlevel 2", "", "fence: x", "\0");
-  fc.assert(fc.property(fc.array(fc.oneof(line, fc.string())), (lines) => {
+  await fc.assert(fc.property(fc.array(fc.oneof(line, fc.string())), (lines) => {
     const { all, faults } = read(lines.join("\n"));
     assert.ok(all.length === 0 || faults.length === 0);
   }));

@@ -1,6 +1,6 @@
 /** Resources of every kind, read from the section format. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { resourceId } from "../../../mod/base/id.ts";
 import { readResources } from "../../../mod/ha/files/resources.ts";
 
@@ -130,14 +130,14 @@ for (
   });
 }
 
-Deno.test("reading never throws on any properties, and its result is valid", () => {
+Deno.test("reading never throws on any properties, and its result is valid", async () => {
   const word = fc.string({ unit: fc.constantFrom(..."ab01.:/=' \"-_é") });
   const property = fc.tuple(
     fc.constantFrom("address", "cidr", "interface", "agent", "params", "unit", "check_level"),
     word,
   ).map(([key, value]) => `\t${key} ${value}\n`);
   const kind = fc.constantFrom("ip", "ocf", "systemd");
-  fc.assert(fc.property(kind, fc.array(property, { maxLength: 6 }), (type, lines) => {
+  await fc.assert(fc.property(kind, fc.array(property, { maxLength: 6 }), (type, lines) => {
     const { resources } = readResources(`${type}: x\n${lines.join("")}`);
     for (const { action } of resources.values()) {
       assert.equal(action.kind, type);

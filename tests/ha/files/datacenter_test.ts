@@ -1,6 +1,6 @@
 /** `datacenter.cfg`, as far as the HA part reads it, and how a shutdown policy affects a stop. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readDatacenter, SHUTDOWN_POLICIES } from "../../../mod/ha/files/datacenter.ts";
 import { partingOf } from "../../../mod/ha/node/shutdown.ts";
 
@@ -49,8 +49,8 @@ for (const [what, end] of [["Windows", "\r\n"], ["old Macs", "\r"]]) {
   });
 }
 
-Deno.test("readDatacenter() never throws", () => {
-  fc.assert(fc.property(fc.string(), (text) => {
+Deno.test("readDatacenter() never throws", async () => {
+  await fc.assert(fc.property(fc.string(), (text) => {
     assert.ok(
       SHUTDOWN_POLICIES.includes(readDatacenter(`ha: ${text}\ncrs: ${text}`).shutdownPolicy),
     );

@@ -3,7 +3,7 @@
  * timed: a parser that reads a line again for each character would not finish here.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readDatacenter } from "../../../mod/ha/files/datacenter.ts";
 import { readGroups } from "../../../mod/ha/files/groups.ts";
 import { readResources } from "../../../mod/ha/files/resources.ts";
@@ -54,12 +54,12 @@ Deno.test("a file full of sections, or of properties that look like typos, is re
   readAll(`exec: b\n\tcommand y\n${numbered((at) => `\tstat${at} x\n`).join("")}`);
 });
 
-Deno.test("a file with any content is read, and the previous definitions stay in force", () => {
+Deno.test("a file with any content is read, and the previous definitions stay in force", async () => {
   const piece = fc.array(fc.constantFrom(..." \t\n\r:#[]'a\u00a0\u2028".split("")), {
     minLength: 1,
     maxLength: 6,
   }).map((all) => all.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(piece, (each) => {
       // A separate line that is invalid in every section.
       const { resources } = readResources(`<<<<\n${filled(each)}`, GOOD);

@@ -1,6 +1,6 @@
 /** Which definitions are in force, whatever users write into the file. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { resourceId } from "../../../mod/base/id.ts";
 import { isUnread, readResources } from "../../../mod/ha/files/resources.ts";
 import { RuleBook } from "../../../mod/ha/rules/lookup.ts";
@@ -205,13 +205,13 @@ Deno.test("isUnread(): a resource that an invalid line may hide does not count a
   for (const text of ["", "\n", " \r\n\t\n"]) assert.deepEqual(is(text, GOOD), [false, true]);
 });
 
-Deno.test("the definitions in force are recorded and stay in force, however often a bad file is read", () => {
+Deno.test("the definitions in force are recorded and stay in force, however often a bad file is read", async () => {
   const piece = fc.constantFrom(
     ...["exec: a", "exec: b", "exec: c", "exec:a", " exec: b", "ct: 1", "", "#", "x", "<<<<"],
     ...["\tcommand old", "\tcommand run", "\tstate stopped", "\tstate ?", "\tmax_restart 3"],
   );
   const text = fc.array(piece, { maxLength: 12 }).map((lines) => lines.join("\n"));
-  fc.assert(fc.property(text, text, (first, second) => {
+  await fc.assert(fc.property(text, text, (first, second) => {
     const before = readResources(first, GOOD);
     const now = readResources(second, before.record);
     const again = readResources(second, now.record);

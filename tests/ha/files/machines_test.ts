@@ -2,7 +2,7 @@
  * A machine is owned by the node whose directory has its definition. When that definition moves.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId, resourceId } from "../../../mod/base/id.ts";
 import { ownershipFailure } from "../../../mod/ha/agents/vm/vm.ts";
 import { MACHINE_MOVES_MAX, Machines } from "../../../mod/ha/files/vm_definitions.ts";
@@ -137,7 +137,7 @@ Deno.test("with very many machines, only as many move at once as fit into one tr
   assert.equal(states.filter((state) => state === "fence").length, 600 - MACHINE_MOVES_MAX);
 });
 
-Deno.test("no decision starts a machine on a node that will not own it", () => {
+Deno.test("no decision starts a machine on a node that will not own it", async () => {
   const node = fc.constantFrom(null, A, B, nodeId(3));
   const entry: fc.Arbitrary<Partial<ServiceEntry>> = fc.record({
     state: fc.constantFrom(
@@ -148,30 +148,32 @@ Deno.test("no decision starts a machine on a node that will not own it", () => {
   });
   const place = fc.constantFrom("nodeA", "nodeB", "nodeC", "stranger");
   const decided = fc.constantFrom("online", "fence", "dead" as const);
-  fc.assert(fc.property(entry, place, decided, fc.boolean(), (service, file, state, reports) => {
-    const situation = sceneOf({
-      resources: VM,
-      machines: { 100: file },
-      nodes: { 3: { state, proof: state === "dead" ? "wait" : null } },
-      health: { 3: state === "online" ? "online" : "down" },
-      services: { "vm:100": service },
-      reports: { 1: reports ? { "vm:100": "running" } : {} },
-    });
-    const { status } = plan(situation);
-    const after = status.services.get(ID);
-    if (after?.state !== "started") return;
-    const { operations } = situation.machines.moves(situation.spec, situation.status, status);
-    const [move] = operations.filter(({ op }) => op === "rename");
-    const owner = move?.op === "rename" ? move.to.split("/")[1] : file;
-    const name = situation.spec.members.find(({ id }) => id === after.node)?.name;
-    // If the machine stays where it was, that node checks who owns it before it starts anything.
-    if (after.node !== service.node) assert.equal(owner, name);
-    // The definition moves only away from the node that the decision is based on.
-    if (move !== undefined) {
-      const from = situation.spec.members.find(({ name }) => name === file)?.id;
-      assert.equal(from, service.node);
-    }
-  }));
+  await fc.assert(
+    fc.property(entry, place, decided, fc.boolean(), (service, file, state, reports) => {
+      const situation = sceneOf({
+        resources: VM,
+        machines: { 100: file },
+        nodes: { 3: { state, proof: state === "dead" ? "wait" : null } },
+        health: { 3: state === "online" ? "online" : "down" },
+        services: { "vm:100": service },
+        reports: { 1: reports ? { "vm:100": "running" } : {} },
+      });
+      const { status } = plan(situation);
+      const after = status.services.get(ID);
+      if (after?.state !== "started") return;
+      const { operations } = situation.machines.moves(situation.spec, situation.status, status);
+      const [move] = operations.filter(({ op }) => op === "rename");
+      const owner = move?.op === "rename" ? move.to.split("/")[1] : file;
+      const name = situation.spec.members.find(({ id }) => id === after.node)?.name;
+      // If the machine stays where it was, that node checks who owns it before it starts anything.
+      if (after.node !== service.node) assert.equal(owner, name);
+      // The definition moves only away from the node that the decision is based on.
+      if (move !== undefined) {
+        const from = situation.spec.members.find(({ name }) => name === file)?.id;
+        assert.equal(from, service.node);
+      }
+    }),
+  );
 });
 
 Deno.test("a frozen machine that was reassigned in the meantime is not taken from its new owner", () => {

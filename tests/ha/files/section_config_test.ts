@@ -1,6 +1,6 @@
 /** Proxmox VE's section format, and how `ha/resources.cfg` uses it. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { resourceId } from "../../../mod/base/id.ts";
 import { locksOf, readResources } from "../../../mod/ha/files/resources.ts";
 import {
@@ -131,7 +131,7 @@ for (const [what, form] of Object.entries(FORMS)) {
   });
 }
 
-Deno.test("sections survive printing and parsing", () => {
+Deno.test("sections survive printing and parsing", async () => {
   const word = fc.stringMatching(/^[a-z][a-z0-9]{0,9}$/);
   const value = fc.stringMatching(/^([!-~]([ -~]{0,20}[!-~])?)?$/);
   const line = fc.oneof(
@@ -144,7 +144,7 @@ Deno.test("sections survive printing and parsing", () => {
     selector: ({ type, id }) => `${type}:${id}`,
     maxLength: 5,
   });
-  fc.assert(fc.property(unique, fc.array(fc.constantFrom("", "# head")), (some, head) => {
+  await fc.assert(fc.property(unique, fc.array(fc.constantFrom("", "# head")), (some, head) => {
     const file = parseSections(
       printSections({ head, sections: some.map((each) => ({ ...each, at: 0 })) }),
     );
@@ -153,7 +153,7 @@ Deno.test("sections survive printing and parsing", () => {
   }));
 });
 
-Deno.test("parseSections() and readResources() never throw", () => {
+Deno.test("parseSections() and readResources() never throw", async () => {
   const near = fc.array(
     fc.constantFrom(
       "exec: web",
@@ -168,15 +168,17 @@ Deno.test("parseSections() and readResources() never throw", () => {
     ),
     { maxLength: 12 },
   ).map((lines) => lines.join("\n"));
-  fc.assert(fc.property(fc.oneof(fc.string(), fc.string({ unit: "binary" }), near), (text) => {
-    const lines = text.split(/[\n\r]/).length;
-    for (const { line } of readResources(text).faults) assert.ok(line >= 1 && line <= lines);
-    // Printing keeps everything that was read, whatever it is.
-    assert.equal(
-      printSections(parseSections(text)),
-      printSections(parseSections(printSections(parseSections(text)))),
-    );
-  }));
+  await fc.assert(
+    fc.property(fc.oneof(fc.string(), fc.string({ unit: "binary" }), near), (text) => {
+      const lines = text.split(/[\n\r]/).length;
+      for (const { line } of readResources(text).faults) assert.ok(line >= 1 && line <= lines);
+      // Printing keeps everything that was read, whatever it is.
+      assert.equal(
+        printSections(parseSections(text)),
+        printSections(parseSections(printSections(parseSections(text)))),
+      );
+    }),
+  );
 });
 
 Deno.test("readResources() reads every property, with its bounds and defaults", () => {

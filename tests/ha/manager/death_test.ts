@@ -1,6 +1,6 @@
 /** Proof of death: what is known about a node, and what that proves. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bootId, nodeId } from "../../../mod/base/id.ts";
 import { instant, type Millis } from "../../../mod/base/time.ts";
 import { timingOf } from "../../../mod/base/timing.ts";
@@ -136,8 +136,8 @@ const KNOWN = fc.record({
   readMs: fc.integer({ min: -5000, max: 5000 }),
 });
 
-Deno.test("proofOf() proves nothing about a node that is not down, or within a lease of its last sign of life", () => {
-  fc.assert(fc.property(KNOWN, (known) => {
+Deno.test("proofOf() proves nothing unless a node is down, a lease after its last sign of life", async () => {
+  await fc.assert(fc.property(KNOWN, (known) => {
     const proof = proofOf(evidence(known), TIMING);
     const lost = known.state === "down" || known.state === "unheard";
     if (!lost || known.silence < LEASE) assert.equal(proof, null);
@@ -146,8 +146,8 @@ Deno.test("proofOf() proves nothing about a node that is not down, or within a l
   }));
 });
 
-Deno.test("proofFor() accepts storage proof only if recover_on allows it", () => {
-  fc.assert(fc.property(KNOWN, (known) => {
+Deno.test("proofFor() accepts storage proof only if recover_on allows it", async () => {
+  await fc.assert(fc.property(KNOWN, (known) => {
     const proof = proofOf(evidence(known), TIMING);
     assert.equal(proofFor(evidence(known), TIMING, "death"), proof);
     const disk = known.storageFenced && known.state === "down" ? "storage" : null;

@@ -1,6 +1,6 @@
 /** `score = 100 − load% − mem% − ioDelay%`. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { nodeId, resourceId } from "../../../mod/base/id.ts";
 import { formatReason } from "../../../mod/base/reason.ts";
 import { Draft } from "../../../mod/ha/manager/plan_state.ts";
@@ -47,7 +47,7 @@ Deno.test("scores() sorts highest first, and breaks ties by resource count, then
   assert.equal(names([candidate(2), candidate(1), candidate(0)]), "nodeA,nodeB,nodeC");
 });
 
-Deno.test("scores() does not depend on the order of the nodes", () => {
+Deno.test("scores() does not depend on the order of the nodes", async () => {
   const fraction = fc.double({ min: 0, max: 2, noNaN: true });
   const vitals = fc.option(
     fc.record({ load: fraction, memory: fraction, ioDelay: fraction }).map(vitalsOf),
@@ -55,7 +55,7 @@ Deno.test("scores() does not depend on the order of the nodes", () => {
   const some = fc.array(fc.record({ vitals, resources: fc.nat(3), placed: fc.nat(3) }), {
     maxLength: 3,
   });
-  fc.assert(fc.property(some, (given) => {
+  await fc.assert(fc.property(some, (given) => {
     const all = given.map((each, at) => candidate(at, each));
     const rows = scores(all);
     assert.deepEqual(scores([...all].reverse()), rows);

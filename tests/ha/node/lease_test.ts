@@ -1,6 +1,6 @@
 /** The lease, and the watchdog that depends on it. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bootId, nodeId } from "../../../mod/base/id.ts";
 import { instant, NEVER } from "../../../mod/base/time.ts";
 import { Arming } from "../../../mod/ha/node/watchdog.ts";
@@ -68,7 +68,7 @@ Deno.test("Guard: a lapse outside a tenure still requires a cleanup", () => {
   assert.equal(lease.prove(at(100), LEASE, at(101)), "began");
 });
 
-Deno.test("Guard: under any events, it is held only within the lease of a proven beat", () => {
+Deno.test("Guard: under any events, it is held only within the lease of a proven beat", async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant("prove" as const), ago: fc.nat(3 * LEASE), ms: fc.nat(800) }),
     fc.record({
@@ -77,7 +77,7 @@ Deno.test("Guard: under any events, it is held only within the lease of a proven
       ms: fc.nat(800),
     }),
   );
-  fc.assert(fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
     const lease = new Guard();
     let now = 10_000;
     let newest = -Infinity;

@@ -1,6 +1,6 @@
 /** Groups of resources: how they are written as rules, and which changes are refused. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { resourceId } from "../../../mod/base/id.ts";
 import { checkRules, editAllRules, strangersIn } from "../../../mod/ha/rules/edit.ts";
 import {
@@ -203,7 +203,7 @@ Deno.test("rules with other names, and those of Proxmox VE 8, are not treated as
 
 const members = fc.shuffledSubarray(IDS, { minLength: 2 });
 
-Deno.test("after any change, a group's rules agree and references to it remain valid", () => {
+Deno.test("after any change, a group's rules agree and references to it remain valid", async () => {
   const change = fc.oneof(
     fc.record({ edit: fc.constant("set" as const), name: fc.constant("g"), members }),
     fc.record({
@@ -212,7 +212,7 @@ Deno.test("after any change, a group's rules agree and references to it remain v
     }),
     fc.constantFrom(...IDS).map((id) => ({ edit: "leave" as const, id })),
   );
-  fc.assert(fc.property(members, fc.array(change, { maxLength: 5 }), (first, changes) => {
+  await fc.assert(fc.property(members, fc.array(change, { maxLength: 5 }), (first, changes) => {
     let text = after("", { edit: "add", name: "g", members: first });
     text = ruled(text, "node-affinity", "on", { resources: "group:g", nodes: "nodeA" });
     for (const each of changes) {
@@ -230,14 +230,14 @@ Deno.test("after any change, a group's rules agree and references to it remain v
   }));
 });
 
-Deno.test("membersNamed() and withNewMembers() are consistent", () => {
+Deno.test("membersNamed() and withNewMembers() are consistent", async () => {
   const all = fc.record({
     old: members,
     next: members,
     kind: fc.constantFrom("ordering", "together", "apart"),
     outside: fc.constantFrom([], ["exec:y"], ["exec:y", "exec:z"]),
   });
-  fc.assert(fc.property(all, ({ old, next, kind, outside }) => {
+  await fc.assert(fc.property(all, ({ old, next, kind, outside }) => {
     const named = (ids: readonly string[]) => {
       const group = { name: "g", members: ids.map(resourceId), at: 1, fault: null };
       const words = [...outside.slice(0, 1), "group:g", ...outside.slice(1)];

@@ -1,6 +1,6 @@
 /** Changes to `ha/rules.cfg`: what is kept, and what is refused with which message. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { checkRules, editAllRules, type RuleEdit } from "../../../mod/ha/rules/edit.ts";
 import { readRules } from "../../../mod/ha/rules/rules.ts";
 
@@ -98,7 +98,7 @@ Deno.test("editAllRules() can repair one rule while others conflict", () => {
   );
 });
 
-Deno.test("editAllRules() never writes a file that it cannot read back", () => {
+Deno.test("editAllRules() never writes a file that it cannot read back", async () => {
   const ids = fc.subarray(WORLD.resources, { minLength: 1 }).map((all) => all.join());
   const some = fc.record({
     resources: ids,
@@ -118,7 +118,7 @@ Deno.test("editAllRules() never writes a file that it cannot read back", () => {
     fc.record({ edit: fc.constant("set" as const), id: fc.constantFrom("r", "s", "apart") })
       .chain((rest) => some.map((properties): RuleEdit => ({ ...rest, properties }))),
   );
-  fc.assert(fc.property(fc.array(edit, { maxLength: 6 }), (edits) => {
+  await fc.assert(fc.property(fc.array(edit, { maxLength: 6 }), (edits) => {
     let text = FILE;
     for (const each of edits) {
       const next = editAllRules(text, [each], WORLD);

@@ -3,7 +3,7 @@
  * rules.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type NodeId, nodeId, type ResourceId, resourceId } from "../../../mod/base/id.ts";
 import { plan } from "../../../mod/ha/manager/plan.ts";
 import { RuleBook } from "../../../mod/ha/rules/lookup.ts";
@@ -361,8 +361,8 @@ function placesIn(status: ManagerStatus, id: ResourceId): readonly NodeId[] {
   return [entry.node, entry.target].flatMap((each) => each ?? []);
 }
 
-Deno.test("plan() never places a resource against a strict rule, and never loses one", () => {
-  fc.assert(
+Deno.test("plan() never places a resource against a strict rule, and never loses one", async () => {
+  await fc.assert(
     fc.property(world, (drawn) => {
       const scene = sceneOf(sceneIn(drawn));
       const book = new RuleBook(readRules(drawn.rules));
@@ -411,8 +411,8 @@ function settled(drawn: World): ManagerStatus | null {
   return null;
 }
 
-Deno.test("plan() converges under any rules, and satisfies them wherever possible", () => {
-  fc.assert(
+Deno.test("plan() converges under any rules, and satisfies them wherever possible", async () => {
+  await fc.assert(
     fc.property(world, (drawn) => {
       const status = settled(drawn);
       assert.ok(status !== null, "it moves for ever");

@@ -1,6 +1,6 @@
 /** `ha/rules.cfg`: what is read, what is refused, and which rules contradict each other. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { resourceId } from "../../../mod/base/id.ts";
 import { RuleBook } from "../../../mod/ha/rules/lookup.ts";
 import { conflictsOf, withoutConflicts } from "../../../mod/ha/rules/conflicts.ts";
@@ -189,7 +189,7 @@ for (const [what, lines, expected] of IN_FORCE) {
   });
 }
 
-Deno.test("withoutConflicts() never drops a rule that is compatible with those in force", () => {
+Deno.test("withoutConflicts() never drops a rule that is compatible with those in force", async () => {
   const pick = (from: readonly string[], minLength: number) =>
     fc.uniqueArray(fc.constantFrom(...from), { minLength }).map((each) => each.join());
   const names = ["exec:a", "exec:b", "exec:c", "exec:d"];
@@ -202,7 +202,7 @@ Deno.test("withoutConflicts() never drops a rule that is compatible with those i
     ),
     pick(names, 2).map((of) => `ordering # resources=${of}`),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 8 }), (lines) => {
       const named = lines.map((each, at) => each.replace("#", `r${at}`));
       const { rules } = readRules(rulesOf(...named));
@@ -288,7 +288,7 @@ Deno.test("readRules() reports a misspelt key or value, not the resulting missin
   }
 });
 
-Deno.test("rule sections round-trip through parsing and printing, and never throw", () => {
+Deno.test("rule sections round-trip through parsing and printing, and never throw", async () => {
   const text =
     "# head\n\nnode-affinity: r\n\t# why\n\tresources exec:a\n\tnodes nodeA\n\tnew-key x\n";
   assert.equal(printSections(parseSections(text)), text);
@@ -302,7 +302,7 @@ Deno.test("rule sections round-trip through parsing and printing, and never thro
     ],
     ...["\taffinity negative", "\tweight 7", "#", "", "x", "\tdisable"],
   );
-  fc.assert(fc.property(fc.array(fc.oneof(word, fc.string()), { maxLength: 12 }), (lines) => {
+  await fc.assert(fc.property(fc.array(fc.oneof(word, fc.string()), { maxLength: 12 }), (lines) => {
     const read = readRules(lines.join("\n"));
     new RuleBook(read);
     assert.ok(read.faults.every(({ line }) => line >= 1 && line <= lines.length + 1));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { packBatch, unpackBatch } from "../../../mod/host/linux/database/packed_batch.ts";
 import type { DatabaseBatch, StoredRow } from "../../../mod/host/ports.ts";
 
@@ -32,8 +32,8 @@ const batch = fc.record(
   { ...plain, requiredKeys: [] },
 ) as fc.Arbitrary<Pick<DatabaseBatch, "entries" | "applied">>;
 
-Deno.test("unpackBatch() returns what was packed, even after a transfer between threads", () => {
-  fc.assert(fc.property(batch, (parts) => {
+Deno.test("unpackBatch() returns what was packed, even after a transfer between threads", async () => {
+  await fc.assert(fc.property(batch, (parts) => {
     assert.deepEqual(unpackBatch(structuredClone(packBatch(parts))), parts);
   }));
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   packRequests,
   packRows,
@@ -20,8 +20,8 @@ const request = fc.record({
   ...{ request: fc.string(), problem: fc.string(), why: fc.string({ unit: "binary" }) },
 }, { noNullPrototype: true });
 
-Deno.test("unpackRows() and unpackRequests() round-trip, even after a transfer between threads", () => {
-  fc.assert(fc.property(fc.array(row), fc.array(request), (rows, requests) => {
+Deno.test("unpackRows() and unpackRequests() round-trip, even after a transfer between threads", async () => {
+  await fc.assert(fc.property(fc.array(row), fc.array(request), (rows, requests) => {
     const packed = structuredClone({ rows: packRows(rows), requests: packRequests(requests) });
     assert.deepEqual([...unpackRows(packed.rows)], rows);
     assert.deepEqual([...unpackRequests(packed.requests)], requests);

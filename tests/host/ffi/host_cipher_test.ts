@@ -22,9 +22,9 @@ const MESSAGE = fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ maxLe
 Deno.test({
   name: "the host and the runtime produce the same ciphertext, and decrypt each other's",
   ignore,
-  fn: () => {
+  fn: async () => {
     assert.ok(host);
-    fc.assert(fc.property(INPUT, MESSAGE, fc.nat(8), (input, plain, room) => {
+    await fc.assert(fc.property(INPUT, MESSAGE, fc.nat(8), (input, plain, room) => {
       const sealed = host.seal(input, plain, room);
       assert.deepEqual(sealed, RUNTIME_CIPHER.seal(input, plain, room));
       assert.deepEqual(host.open(input, sealed.subarray(room)), plain);
@@ -36,9 +36,9 @@ Deno.test({
 Deno.test({
   name: "the host rejects modified or truncated messages, and still decrypts the next one",
   ignore,
-  fn: () => {
+  fn: async () => {
     assert.ok(host);
-    fc.assert(fc.property(INPUT, MESSAGE, fc.nat(), (input, plain, at) => {
+    await fc.assert(fc.property(INPUT, MESSAGE, fc.nat(), (input, plain, at) => {
       const sealed = host.seal(input, plain, 0);
       const changed = sealed.slice();
       const place = at % changed.length;

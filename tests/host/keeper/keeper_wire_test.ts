@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { resourceId } from "../../../mod/base/id.ts";
 import { EPOCH, instant, NEVER } from "../../../mod/base/time.ts";
 import { boottime } from "../../../mod/host/ffi/pidfd.ts";
@@ -40,8 +40,8 @@ const ASK: fc.Arbitrary<KeeperRequest> = fc.oneof<fc.Arbitrary<KeeperRequest>[]>
   }),
 );
 
-Deno.test("parseAsk() reads what printAsk() printed, at any precision of the time", () => {
-  fc.assert(fc.property(ASK, fc.nat(), (ask, tag) => {
+Deno.test("parseAsk() reads what printAsk() printed, at any precision of the time", async () => {
+  await fc.assert(fc.property(ASK, fc.nat(), (ask, tag) => {
     const line = `${tag} ${printAsk(ask)}`;
     assert.ok(line.length <= KEEPER_LINE_MAX);
     assert.deepEqual(parseAsk(line), { tag, ask });
@@ -52,7 +52,7 @@ Deno.test("parseAsk() reads what printAsk() printed, at any precision of the tim
   }
 });
 
-Deno.test("parseAsk() rejects everything else without throwing", () => {
+Deno.test("parseAsk() rejects everything else without throwing", async () => {
   const strange = [
     "",
     "x",
@@ -66,7 +66,7 @@ Deno.test("parseAsk() rejects everything else without throwing", () => {
   for (const line of [...strange, "1 add ../x", "1 arm 5 5 7 8 9", "-1 pet 5"]) {
     assert.equal(parseAsk(line), null, line);
   }
-  fc.assert(fc.property(fc.string({ unit: "binary" }), (line) => {
+  await fc.assert(fc.property(fc.string({ unit: "binary" }), (line) => {
     parseAsk(line);
     parseAsk(`1 ${line}`);
   }));

@@ -1,6 +1,6 @@
 /** Messages to and from the kernel, and to and from other hosts in the network. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fromHex, toHex } from "../../../mod/base/codec/bytes.ts";
 import { parseIp } from "../../../mod/base/ip.ts";
 import { announceFrames, claimantIn, probeFrame } from "../../../mod/host/linux/net/arp_ndp.ts";
@@ -86,16 +86,16 @@ for (const [family, mine] of [["IPv4", V4], ["IPv6", V6]] as const) {
   });
 }
 
-Deno.test("claimantIn() never throws on corrupt frames, and ignores truncated ones", () => {
+Deno.test("claimantIn() never throws on corrupt frames, and ignores truncated ones", async () => {
   const frames = [...announceFrames(V4, OTHER), ...announceFrames(V6, OTHER)];
   const damage = fc.tuple(fc.constantFrom(...frames), fc.nat(90), fc.nat(90), fc.nat(255));
-  fc.assert(fc.property(damage, ([frame, length, at, value]) => {
+  await fc.assert(fc.property(damage, ([frame, length, at, value]) => {
     const damaged = frame.slice(0, length);
     if (at < damaged.length) damaged[at] = value;
     for (const mine of [V4, V6]) claimantIn(damaged, { address: mine, own: MAC });
     assert.equal(length < 42 ? claimantIn(damaged, { address: V4, own: MAC }) : null, null);
   }));
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 128 }), (frame) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 128 }), (frame) => {
     claimantIn(frame, { address: V4, own: MAC });
     claimantIn(frame, { address: V6, own: MAC });
   }));
@@ -138,9 +138,9 @@ Deno.test("readNews() reports an error by its number", () => {
   assert.equal(readNews(bytes(error), 7)?.end, 17);
 });
 
-Deno.test("readNews() never throws, whatever the kernel's socket returns", () => {
+Deno.test("readNews() never throws, whatever the kernel's socket returns", async () => {
   const good = bytes(LINK + ADDRESS + DONE);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(good.length), fc.nat(good.length), fc.nat(255), (length, at, value) => {
       const damaged = good.slice(0, length);
       if (at < damaged.length) damaged[at] = value;
@@ -151,7 +151,7 @@ Deno.test("readNews() never throws, whatever the kernel's socket returns", () =>
       }
     }),
   );
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 256 }), (any) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 256 }), (any) => {
     readNews(any, 7);
   }));
 });

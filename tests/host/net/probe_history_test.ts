@@ -1,6 +1,6 @@
 /** How long a probe waits for answers, given what the requests before it have found. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { PROBE_MS, ProbeHistory, PROBES } from "../../../mod/base/probe_history.ts";
 import { instant } from "../../../mod/base/time.ts";
 
@@ -35,12 +35,12 @@ Deno.test("a probe is short only if recent requests have found no slow and no se
   for (const [name, events, now, ms] of table) assert.equal(probeMs(events, now), ms, name);
 });
 
-Deno.test("a host that answers every request within the full probe's time is noticed", () => {
+Deno.test("a host that answers every request within the full probe's time is noticed", async () => {
   const [delays, starts] = [
     fc.integer({ min: 0, max: PROBE_MS }),
     fc.integer({ min: 0, max: 5000 }),
   ];
-  fc.assert(fc.property(delays, starts, (delayMs, now) => {
+  await fc.assert(fc.property(delays, starts, (delayMs, now) => {
     const requests = [0, 100, 200, 1200, 2200, 3200, 4200].filter((at) => at <= now);
     const answers = requests.map((at) => at + delayMs);
     const timeOf = (event: Event) => typeof event === "number" ? event : event[0];

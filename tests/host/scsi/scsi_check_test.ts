@@ -1,6 +1,6 @@
 /** The self-test of a disk, with a correct target and with faulty ones. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   allows,
   apply,
@@ -149,9 +149,9 @@ Deno.test("checkDisk() reports what a target lacks, and whether it matters", () 
   }
 });
 
-Deno.test("checkDisk() never passes by luck: every failure shows, and its keys are removed", () => {
+Deno.test("checkDisk() never passes by luck: every failure shows, and its keys are removed", async () => {
   const faults = fc.array(fc.boolean(), { maxLength: 30 });
-  fc.assert(fc.property(faults, fc.boolean(), (fails, pair) => {
+  await fc.assert(fc.property(faults, fc.boolean(), (fails, pair) => {
     const target = new Target();
     const { result, calls } = run(pair, (call, at) => fails[at - 1] ? HUNG : target.answer(call));
     const failed = calls.some((_, at) => fails[at] === true);

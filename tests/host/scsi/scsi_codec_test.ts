@@ -3,7 +3,7 @@
  * real targets.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fromHex, toHex } from "../../../mod/base/codec/bytes.ts";
 import {
   compareAndWrite,
@@ -225,12 +225,12 @@ Deno.test("TransportIDs are shown by name, and unknown ones as raw bytes", () =>
   assert.equal(transportIdText(hex("")), "0x");
 });
 
-Deno.test("no input makes a decoder throw or read out of bounds", () => {
+Deno.test("no input makes a decoder throw or read out of bounds", async () => {
   const decoders = [
     ...[decodeKeys, decodeReservation, decodeCapabilities, decodeFullStatus, bytesNeeded],
     ...[decodeInquiry, decodeIdentification, decodeCompareBlocks, decodeCapacity, transportIdText],
   ];
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
     // The underlying buffer is larger, and its other bytes must not be read.
     const wide = new Uint8Array(bytes.length + 64).fill(0xff);
     wide.set(bytes);
@@ -240,9 +240,9 @@ Deno.test("no input makes a decoder throw or read out of bounds", () => {
   }));
 });
 
-Deno.test("keys and full status survive a round trip", () => {
+Deno.test("keys and full status survive a round trip", async () => {
   const key = fc.uint8Array({ minLength: 8, maxLength: 8 }).map(toHex);
-  fc.assert(fc.property(fc.array(key, { maxLength: REGISTRATIONS_MAX }), (keys) => {
+  await fc.assert(fc.property(fc.array(key, { maxLength: REGISTRATIONS_MAX }), (keys) => {
     const length = (keys.length * 8).toString(16).padStart(8, "0");
     assert.deepEqual(decodeKeys(hex(`00000009${length}${keys.join("")}`)), { generation: 9, keys });
     const entries = keys.map((each, at) => {

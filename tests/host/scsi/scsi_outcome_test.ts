@@ -1,6 +1,6 @@
 /** How commands end: status, sense data, what is retried, and what must never be retried. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fromHex, toHex } from "../../../mod/base/codec/bytes.ts";
 import { type ScsiCommand, testUnitReady } from "../../../mod/host/scsi/command.ts";
 import { ATTENTIONS_MAX, BUSY_PAUSES_MS, execute } from "../../../mod/host/scsi/execute.ts";
@@ -61,10 +61,10 @@ Deno.test("LIO's sense for an unregistered nexus is a conflict for RESERVE, but 
   }
 });
 
-Deno.test("outcomeOf() is a total function of three numbers and the sense bytes", () => {
+Deno.test("outcomeOf() is a total function of three numbers and the sense bytes", async () => {
   const byte = fc.integer({ min: 0, max: 255 });
   const word = fc.integer({ min: 0, max: 0xffff });
-  fc.assert(
+  await fc.assert(
     fc.property(
       byte,
       word,
@@ -162,7 +162,7 @@ Deno.test("execute() does not register again after being notified of an ejection
   assert.equal(execute(other.sender, testUnitReady(), { registers: true }).outcome.end, "good");
 });
 
-Deno.test("execute() limits its retries, whatever a target keeps returning", () => {
+Deno.test("execute() limits its retries, whatever a target keeps returning", async () => {
   const attentive = target(ATTENTION);
   assert.equal(execute(attentive.sender, testUnitReady()).outcome.end, "sense");
   assert.equal(attentive.sent.length, ATTENTIONS_MAX + 1);
@@ -175,7 +175,7 @@ Deno.test("execute() limits its retries, whatever a target keeps returning", () 
     assert.deepEqual(paused, BUSY_PAUSES_MS);
   }
   const answers = [GOOD, ATTENTION, ended({ status: 8 }), ended({ status: 0x18 }), check(2, 4, 1)];
-  fc.assert(fc.property(fc.array(fc.constantFrom(...answers), { minLength: 1 }), (script) => {
+  await fc.assert(fc.property(fc.array(fc.constantFrom(...answers), { minLength: 1 }), (script) => {
     const { sent, sender } = target(...script);
     execute(sender, testUnitReady());
     assert.ok(sent.length <= ATTENTIONS_MAX + BUSY_PAUSES_MS.length + 2);
@@ -195,7 +195,7 @@ Deno.test("execute() never resends a command that may have been executed", () =>
   assert.equal(sent.length, 1);
 });
 
-Deno.test("prEnd() never treats a positive status as success, and maps 118h to a conflict", () => {
+Deno.test("prEnd() never treats a positive status as success, and maps 118h to a conflict", async () => {
   assert.deepEqual(prEnd(0, 0), { end: "done" });
   for (const result of [0x18, 0x118, 0x218]) {
     assert.deepEqual(prEnd(result, 0), { end: "conflict" });
@@ -204,7 +204,7 @@ Deno.test("prEnd() never treats a positive status as success, and maps 118h to a
   for (const result of [0x2, 0xe0000, 0xf0000, 0x10000, 0x1]) {
     assert.equal(prEnd(result, 0).end, "failed", result.toString(16));
   }
-  fc.assert(fc.property(fc.integer({ min: -0x80000000, max: 0x7fffffff }), (result) => {
+  await fc.assert(fc.property(fc.integer({ min: -0x80000000, max: 0x7fffffff }), (result) => {
     assert.equal(prEnd(result, 5).end === "done", result === 0);
   }));
 });

@@ -3,7 +3,7 @@
  * that are running.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   clearAllUnpacked,
   clearUnpacked,
@@ -124,7 +124,7 @@ Deno.test("clearUnpacked() removes nothing while a starting process holds the lo
 Deno.test("clearUnpacked() keeps at most two idle versions, and all required ones", async () => {
   const days = fc.uniqueArray(fc.integer({ min: 0, max: 99 }), { minLength: 0, maxLength: 6 });
   await fc.assert(
-    fc.asyncProperty(days, fc.integer({ min: 0, max: 99 }), async (others, own) => {
+    fc.property(days, fc.integer({ min: 0, max: 99 }), async (others, own) => {
       await withCache(({ base, version, list }) => {
         version(OWN, own);
         const names = others.map((_, at) => nameOf(at.toString(16)));

@@ -1,6 +1,6 @@
 /** Unauthorized connections to a witness server. @module */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseAddress } from "../../../mod/base/address.ts";
 import { concat, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { Handshake } from "../../../mod/base/codec/noise.ts";
@@ -82,7 +82,7 @@ Deno.test("no input can crash either end of a handshake or gain access", async (
   const self = { machine: "00".repeat(16), start: "00".repeat(8) };
   const lengths = fc.constantFrom(1, 48, 66, 74, 1025, 0xffffffff);
   await fc.assert(
-    fc.asyncProperty(lengths, fc.uint8Array({ maxLength: 200 }), async (length, body) => {
+    fc.property(lengths, fc.uint8Array({ maxLength: 200 }), async (length, body) => {
       const bytes = new Uint8Array(4 + body.length);
       new DataView(bytes.buffer).setUint32(0, length);
       bytes.set(body, 4);
@@ -138,9 +138,9 @@ Deno.test("a silent client is disconnected, even if its slot is not needed", asy
   }
 });
 
-Deno.test("a connection flood evicts only connections from its own source", () => {
+Deno.test("a connection flood evicts only connections from its own source", async () => {
   const source = fc.constantFrom("10.0.0.1", "10.0.0.2", "2001:db8::1", "2001:db8::2", "::1");
-  fc.assert(fc.property(fc.array(source, { maxLength: 60 }), (flood) => {
+  await fc.assert(fc.property(fc.array(source, { maxLength: 60 }), (flood) => {
     const room = new WaitingRoom<number>(8);
     assert.equal(room.enter("192.0.2.1", -1), null);
     let there = 1;
@@ -166,7 +166,7 @@ Deno.test("a connection flood evicts only connections from its own source", () =
   assert.equal(room.enter("2001:db8::ffff", "c"), "a");
 });
 
-Deno.test("a ticket round-trips through its text, and any other text is rejected", () => {
+Deno.test("a ticket round-trips through its text, and any other text is rejected", async () => {
   const ticket = { id: "ab".repeat(16), secret: "cd".repeat(32), addresses: ["w.example:5407"] };
   const text = printWitnessTicket(ticket);
   assert.deepEqual(parseWitnessTicket(` ${text}\n`), ticket);
@@ -174,7 +174,7 @@ Deno.test("a ticket round-trips through its text, and any other text is rejected
     assert.equal(parseWitnessTicket(text.slice(0, length)), null);
   }
   assert.equal(parseWitnessTicket(printWitnessTicket({ ...ticket, addresses: ["nowhere"] })), null);
-  fc.assert(fc.property(fc.string(), (any) => {
+  await fc.assert(fc.property(fc.string(), (any) => {
     assert.equal(parseWitnessTicket(`pentad-witness-${any}`), null);
   }));
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Member } from "../../../mod/base/cluster/cluster.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import { corosyncNodes } from "../../../mod/proxmox/adoption/corosync_conf.ts";
@@ -34,7 +34,7 @@ Deno.test("corosync.conf shows each member's ID, votes and links, and stays if i
   assert.deepEqual(rows, ["a 1 1 10.0.0.1 10.1.0.1", "c 5 0 fd00::3"]);
 });
 
-Deno.test("after any changes of members, the file lists them, and still contains the original", () => {
+Deno.test("after any changes of members, the file lists them, and still contains the original", async () => {
   const damaged = PAIR.replace("nodelist", "nodes");
   const known = fc.constantFrom(
     "",
@@ -53,7 +53,7 @@ Deno.test("after any changes of members, the file lists them, and still contains
       assert.equal(extractOriginal(text), original);
     }
   });
-  fc.assert(property, { seed: testSeed(), numRuns: 300 });
+  await fc.assert(property, { seed: testSeed(), numRuns: 300 });
 });
 
 Deno.test("corosync gets its QDevice back, and a single host gets no corosync.conf", () => {

@@ -1,6 +1,6 @@
 /** For any real file and any edit of its view, the edit takes effect, and nothing else changes. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseSections, propertiesOf, readResources, readRules } from "../../../mod/ha/mod.ts";
 import { runsOf } from "../../support/runs.ts";
 import { testSeed } from "../../support/seed.ts";
@@ -78,9 +78,9 @@ function apply(
   return all;
 }
 
-Deno.test("resources: the view of a merge is what was saved, and pentad loses nothing", () => {
+Deno.test("resources: the view of a merge is what was saved, and pentad loses nothing", async () => {
   const dialects = fc.constantFrom(PVE_8, PVE_9, PVE_9_2);
-  fc.assert(
+  await fc.assert(
     fc.property(dialects, resources, layout, guestEdits, (dialect, sections, how, edits) => {
       const real = printReal(sections, how);
       const host = new Host(dialect, { [RESOURCES]: real });
@@ -103,10 +103,10 @@ Deno.test("resources: the view of a merge is what was saved, and pentad loses no
   );
 });
 
-Deno.test("resources: a change by pentad during an edit stands, unless the edit replaces it", () => {
+Deno.test("resources: a change by pentad during an edit stands, unless the edit replaces it", async () => {
   const change = fc.tuple(fc.constantFrom(...GUESTS), state);
   const changes = fc.array(change, { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, changes, fc.constantFrom(...GUESTS), (early, late, edited) => {
       const states = new Map(GUESTS.map((id) => [id, "started"]));
       const text = () =>
@@ -146,7 +146,7 @@ const OWN_RULES = [
   ["node-affinity: soft", { resources: "vm:100", nodes: "node1", weight: "3" }],
 ] as const;
 
-Deno.test("rules: the view of a merge is what was saved, and pentad's members stay", () => {
+Deno.test("rules: the view of a merge is what was saved, and pentad's members stay", async () => {
   const rules = fc.subarray(RULE_HEADERS).chain((headers) =>
     fc.tuple(
       ...headers.map((header) => fc.tuple(fc.constant(header), nodeRule([...GUESTS, ...OWN]))),
@@ -163,7 +163,7 @@ Deno.test("rules: the view of a merge is what was saved, and pentad's members st
       const own = /^r\d/.test(id) ? resources.filter((each) => OWN.includes(each)) : resources;
       return own.length === 0 ? [] : [[id, own]];
     });
-  fc.assert(
+  await fc.assert(
     fc.property(rules, layout, ruleEdits, (sections, how, edits) => {
       const real = printReal([...sections, ...OWN_RULES], how);
       const host = new Host(PVE_9, { [RULES]: real });

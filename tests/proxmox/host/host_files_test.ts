@@ -1,6 +1,6 @@
 /** What the hand-over reads and writes on a host, without systemd. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeText } from "../../../mod/base/codec/bytes.ts";
 import { UNIT } from "../../../mod/cli/install/places.ts";
 import { withOrder, withoutOrder } from "../../../mod/host/linux/fs/pmxcfs.ts";
@@ -91,11 +91,11 @@ Deno.test("pentad's unit loses its order on Proxmox VE, and gets it back", () =>
   assert.equal(withOrder(withoutOrder(UNIT)), UNIT);
 });
 
-Deno.test("pentad's firewall rules come first, and change no other line", () => {
+Deno.test("pentad's firewall rules come first, and change no other line", async () => {
   const nodes = [{ links: ["[2001:db8::1]:5415", "192.0.2.1:5416"], peer: "192.0.2.1:5406" }];
   const ports = portsOf([...nodes, ...nodes]);
   const line = fc.constantFrom("", "[OPTIONS]", "enable: 1", "[RULES]", "[rules]\r", "IN DROP\r");
-  fc.assert(fc.property(fc.array(line), (lines) => {
+  await fc.assert(fc.property(fc.array(line), (lines) => {
     const text = lines.join("\n");
     const opened = withRules(text, ports);
     assert.equal(withRules(opened, ports), opened);

@@ -1,6 +1,6 @@
 /** The stores of two nodes, with frames that get lost and nodes that restart. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { type NodeId, nodeId } from "../../../mod/base/id.ts";
 import { FRAME_BYTES_AIM, StatusExchange } from "../../../mod/proxmox/status/exchange.ts";
@@ -58,7 +58,7 @@ const STEP = fc.oneof(
   fc.constantFrom("flush", "deliver", "lose", "away", "restart reader", "settle"),
 );
 
-Deno.test("after any losses, absences and restarts, a reader has exactly the writer's keys", () => {
+Deno.test("after any losses, absences and restarts, a reader has exactly the writer's keys", async () => {
   const check = fc.property(fc.array(STEP, { maxLength: 40 }), (steps) => {
     const pair = new Pair();
     for (const step of steps) {
@@ -78,7 +78,7 @@ Deno.test("after any losses, absences and restarts, a reader has exactly the wri
     for (const { exchange } of [pair.a, pair.b]) exchange.round();
     assert.deepEqual(pair.frames, [], "nothing is sent at rest");
   });
-  fc.assert(check, { seed: testSeed(), numRuns: 300 });
+  await fc.assert(check, { seed: testSeed(), numRuns: 300 });
 });
 
 Deno.test("a restarted node's keys stay until it sets them again, and then get a new counter", () => {

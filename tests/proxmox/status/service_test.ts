@@ -1,6 +1,6 @@
 /** The IPC operations on status and log, with the bodies that Proxmox VE's client sends. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { concat, decodeText, encodeText } from "../../../mod/base/codec/bytes.ts";
 import { nodeId } from "../../../mod/base/id.ts";
 import { ClusterLog } from "../../../mod/config/fuse/virtual/cluster_log.ts";
@@ -107,7 +107,7 @@ Deno.test("messages join the cluster log, and are read by user, newest first", a
   assert.ok(reply(255, "").length <= DUMP_BYTES_MAX && read(255, "").length > 0);
 });
 
-Deno.test("no request body makes an operation throw", () => {
+Deno.test("no request body makes an operation throw", async () => {
   using made = start();
   const { status } = made;
   const part = fc.oneof(
@@ -124,7 +124,7 @@ Deno.test("no request body makes an operation throw", () => {
     for (const call of ["set", "get", "log", "readLog"] as const) status[call](body, 1);
     JSON.stringify(status.counters());
   });
-  fc.assert(check, { seed: testSeed(), numRuns: 500 });
+  await fc.assert(check, { seed: testSeed(), numRuns: 500 });
   assert.equal(status.set(new Uint8Array(255)), "EINVAL");
   assert.equal(status.log(Uint8Array.of(6, 1, 1, 0, 0), 1), "EINVAL");
 });

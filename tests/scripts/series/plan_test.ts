@@ -1,6 +1,6 @@
 /** The division of the series into parts, and the durations from which it follows. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Lane, laneOf, LANES } from "../../../scripts/checks/lanes.ts";
 import {
   describeDuration,
@@ -31,8 +31,8 @@ const COUNT = fc.integer({ min: 1, max: 12 });
 const NEW_STEPS = fc.uniqueArray(fc.nat())
   .map((numbers) => numbers.map((number) => createStep(`new ${number}`, "clocked")));
 
-Deno.test("the parts have each step exactly once and in order, with or without a duration", () => {
-  fc.assert(fc.property(SERIES, NEW_STEPS, COUNT, ([known, durations], added, count) => {
+Deno.test("the parts have each step exactly once and in order, with or without a duration", async () => {
+  await fc.assert(fc.property(SERIES, NEW_STEPS, COUNT, ([known, durations], added, count) => {
     const steps = [...added, ...known];
     const parts = divideSteps(steps, durations, count);
     assert.equal(parts.length, count);
@@ -41,8 +41,8 @@ Deno.test("the parts have each step exactly once and in order, with or without a
   }));
 });
 
-Deno.test("a step keeps its part when others come or go, and when the file's lines are reordered", () => {
-  fc.assert(fc.property(SERIES, NEW_STEPS, COUNT, ([known, durations], added, count) => {
+Deno.test("a step keeps its part when others come or go, and when the file's lines are reordered", async () => {
+  await fc.assert(fc.property(SERIES, NEW_STEPS, COUNT, ([known, durations], added, count) => {
     const steps = [...added, ...known];
     const isKept = (step: Step) => steps.indexOf(step) % 3 > 0;
     assert.deepEqual(
@@ -52,8 +52,8 @@ Deno.test("a step keeps its part when others come or go, and when the file's lin
   }));
 });
 
-Deno.test("in each lane, the parts differ by no more than its longest step", () => {
-  fc.assert(
+Deno.test("in each lane, the parts differ by no more than its longest step", async () => {
+  await fc.assert(
     fc.property(SERIES, COUNT, fc.constantFrom(...LANES), ([steps, durations], count, lane) => {
       const listSeconds = (some: readonly Step[]) =>
         some.filter((step) => laneOf(step) === lane).map((step) =>

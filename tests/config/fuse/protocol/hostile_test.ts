@@ -1,6 +1,6 @@
 /** A kernel that sends nonsense: unknown numbers in any order, and truncated or corrupted bytes. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { FuseRequest } from "../../../../mod/config/fuse/protocol/requests.ts";
 import { decodeRequest, encodeReply } from "../../../../mod/config/fuse/protocol/mod.ts";
 import { encodeRequest } from "../../../sim/harness/fuse/request.ts";
@@ -33,9 +33,9 @@ const bytes = fc.oneof(
 /** Requests that never get an answer. */
 const SILENT: readonly string[] = ["forget", "interrupt", "init", "destroy"];
 
-Deno.test("every kernel request gets exactly one encodable reply, and nothing throws", () => {
+Deno.test("every kernel request gets exactly one encodable reply, and nothing throws", async () => {
   let answered = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(bytes, { maxLength: 80 }), fc.boolean(), (all, frozen) => {
       const bench = new Bench(2);
       const seat = bench.first;

@@ -4,7 +4,7 @@
  * was granted.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { OFFSET_MAX } from "../../../../mod/config/wire/locks.ts";
 import type { FuseCall } from "../../../../mod/config/fuse/protocol/requests.ts";
 import type { Outcome } from "../../../../mod/streams.ts";
@@ -149,8 +149,8 @@ class Cluster {
 
 for (const flock of [false, true]) {
   const type = flock ? "flock" : "posix";
-  Deno.test(`${type} locks: in any interleaving, each program holds exactly the locks it was granted`, () => {
-    fc.assert(
+  Deno.test(`${type} locks: in any interleaving, each program holds exactly the locks it was granted`, async () => {
+    await fc.assert(
       fc.property(fc.array(STEP, { maxLength: 60, size: "max" }), (steps) => {
         const cluster = new Cluster();
         const { bench } = cluster;

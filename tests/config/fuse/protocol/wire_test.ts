@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Prng } from "../../../../mod/base/prng.ts";
 import type {
   FuseCall,
@@ -46,8 +46,8 @@ function raw(
   return bytes;
 }
 
-Deno.test("decodeRequest() reads back every request that a kernel writes", () => {
-  fc.assert(
+Deno.test("decodeRequest() reads back every request that a kernel writes", async () => {
+  await fc.assert(
     fc.property(arbitrary.request, (request) => {
       assert.deepEqual(decodeRequest(encodeRequest(request)), request);
     }),
@@ -121,8 +121,8 @@ Deno.test("decodeRequest() reads bytes recorded from Linux 6.18", () => {
   }
 });
 
-Deno.test("encodeReply() writes what a kernel reads back as the same reply", () => {
-  fc.assert(
+Deno.test("encodeReply() writes what a kernel reads back as the same reply", async () => {
+  await fc.assert(
     fc.property(arbitrary.exchange, ([call, reply]) => {
       const bytes = encodeReply(asked(call, 77), reply);
       assert.equal(uniqueOf(bytes), 77);
@@ -132,10 +132,10 @@ Deno.test("encodeReply() writes what a kernel reads back as the same reply", () 
   );
 });
 
-Deno.test("encodeReply() makes a new file bypass the page cache on request", () => {
+Deno.test("encodeReply() makes a new file bypass the page cache on request", async () => {
   const flags = { read: true, write: true, truncate: false, append: false, exclusive: false };
   const call = asked({ call: "create", name: "a", mode: 0, flags });
-  const [attributes] = fc.sample(arbitrary.attributes, 1);
+  const [attributes] = await fc.sample(arbitrary.attributes, { numRuns: 1 });
   assert.ok(attributes !== undefined);
   // struct fuse_entry_out, then u64 fh and u32 open_flags, whose bit 0 is FOPEN_DIRECT_IO.
   const openFlags = (direct: boolean) => {
@@ -145,8 +145,8 @@ Deno.test("encodeReply() makes a new file bypass the page cache on request", () 
   assert.deepEqual([openFlags(true), openFlags(false)], [1, 0]);
 });
 
-Deno.test("encodeReply() fills a directory with as many entries as fit, and counts them", () => {
-  fc.assert(
+Deno.test("encodeReply() fills a directory with as many entries as fit, and counts them", async () => {
+  await fc.assert(
     fc.property(
       arbitrary.entries,
       fc.nat({ max: 8192 }),
@@ -180,8 +180,8 @@ Deno.test("encodeReply() fills a directory with as many entries as fit, and coun
   );
 });
 
-Deno.test("encodeNotice() writes what a kernel reads back as the same notice", () => {
-  fc.assert(fc.property(arbitrary.notice, (notice) => {
+Deno.test("encodeNotice() writes what a kernel reads back as the same notice", async () => {
+  await fc.assert(fc.property(arbitrary.notice, (notice) => {
     const bytes = encodeNotice(notice);
     assert.equal(uniqueOf(bytes), 0);
     assert.deepEqual(decodeNotice(bytes), notice);
@@ -268,9 +268,11 @@ Deno.test("decodeRequest() skips fields that a newer kernel appends, and extensi
   });
 });
 
-Deno.test("decodeRequest() never throws or reads past the end, whatever the input", () => {
+Deno.test("decodeRequest() never throws or reads past the end, whatever the input", async () => {
   const prng = new Prng(2026);
-  const samples = fc.sample(arbitrary.request, { numRuns: 500, seed: 7 }).map(encodeRequest);
+  const samples = (await fc.sample(arbitrary.request, { numRuns: 500, seed: 7 })).map(
+    encodeRequest,
+  );
   let understood = 0;
   for (let i = 0; i < HOSTILE; i++) {
     // Part of a larger buffer, whose other bytes must not be read.
@@ -301,9 +303,9 @@ function hostile(prng: Prng, samples: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-Deno.test("a hostile reply never makes the simulator's decoder throw", () => {
+Deno.test("a hostile reply never makes the simulator's decoder throw", async () => {
   const prng = new Prng(99);
-  const samples = fc.sample(arbitrary.exchange, { numRuns: 300, seed: 7 });
+  const samples = await fc.sample(arbitrary.exchange, { numRuns: 300, seed: 7 });
   for (let i = 0; i < 20_000; i++) {
     const [call, reply] = prng.pick(samples) ??
       [{ call: "statfs" }, { reply: "ok" }] as [FuseCall, FuseReply];
