@@ -182,7 +182,9 @@ function check<T extends z.ZodType>(schema: T, value: unknown, where: string): z
       return `unknown field "${key.slice(0, 64)}"` + (meant ? `, did you mean "${meant}"?` : "");
     }
     const name = issue.path.join(".");
-    return (name === "" ? "" : `"${name}": `) + issue.message;
+    const isFraction = issue.code === "invalid_type" && issue.expected === "int";
+    const why = isFraction ? "must be a whole number" : issue.message;
+    return (name === "" ? "" : `"${name}": `) + why;
   });
   throw new ProblemError("api.bad-request", `${where}: ${faults.join("; ")}`);
 }
