@@ -52,7 +52,8 @@ async function playDepot(site: BootedSite): Promise<void> {
   };
   const formerKernel = await depot.run("uname -r");
 
-  const protect = "pentad protect server:depot --source root@depot --yes";
+  // With room for snapshots, the grown disk would be larger than a lab host's own.
+  const protect = "pentad protect server:depot --source root@depot --no-snapshots --yes";
   assert.match(await command(site, "nodeA", protect), SURVIVES);
   await expectServing("server");
 
