@@ -181,12 +181,15 @@ async function within<T>(limitMs: Millis, end: { close(): void }, work: Promise<
   return await work.finally(() => clearTimeout(timer));
 }
 
-/** Returns the last line of a program's messages, of which there is one for each file. */
+/**
+ * Returns the line of a program's messages that explains its failure. That is the last one, unless
+ * another has the system's error, such as a full disk.
+ */
 async function complaintOf(messages: ReadableStream<Uint8Array>): Promise<string> {
   const decoder = new TextDecoder();
   let tail = "";
   for await (const chunk of messages) tail = (tail + decoder.decode(chunk)).slice(-COMPLAINT_MAX);
-  return lastLineOf(tail);
+  return lastLineOf(tail.split("\n").findLast((line) => line.includes("(Errcode: ")) ?? tail);
 }
 
 async function keyOf({ password, epoch }: Meeting): Promise<Uint8Array> {
