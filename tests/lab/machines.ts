@@ -14,7 +14,8 @@ import { LabNode } from "./lab_node.ts";
 const SERVER = new URL("./programs/server.sh", import.meta.url).pathname;
 /** Path of the executable on each machine. */
 export const FILE = "/disk/pentad";
-const MEMORY = "512M";
+/** The manual asks for 512 MiB besides the services, and some tests run PostgreSQL. */
+const MEMORY = "768M";
 /** Software that a bare machine must not have, even if this machine does. */
 const NOT_BARE = [
   ...["$(which -a deno node npm npx)", "/usr/local/bin/pentad", "/opt/pentad", "/etc/pentad"],
