@@ -96,6 +96,8 @@ const ALL: readonly DebianServer[] = [
     edit:
       "printf '%s\\n' '[mysqld]' max_connections=77 wait_timeout=999 >/etc/mysql/conf.d/shop.cnf",
     edited: ["mariadb -BNe 'select @@max_connections, @@global.wait_timeout'", "77\t999"],
+    // Otherwise a power cut would undo the commits that the binary log has not stored yet.
+    release: [":", `[ "$(mariadb -BNe 'select @@sync_binlog')" = 1 ]`],
     dropLog: `mariadb -e 'flush local binary logs'
       purge='purge binary logs before now() + interval 1 day; show binary logs'
       until [ "$(mariadb -BNe "$purge" | wc -l)" = 1 ]; do sleep 0.2; done`,

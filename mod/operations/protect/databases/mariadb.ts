@@ -68,6 +68,7 @@ fact local_accounts "$(sql -e "${ACCOUNTS} and ${IS_LOCAL} and user not in ('roo
  * triggers from ordinary users, unless it trusts them as before.
  *
  * The binary log stays on after `unprotect`, because a server that has crashed needs it to recover.
+ * That recovery rolls back every commit that the log lacks, so the log must be flushed with each one.
  */
 const FUNCTIONS = `${HAS_DATA.mariadb}
 ${SQL}
@@ -103,7 +104,12 @@ configure() {
   [ -z "$opens" ] || [ "$(option 'bind[-_]address')" = '*' ] ||
     fail "another file overrides the bind_address in $config/${DROP_IN}: remove that line"
 }
-make_plain() { rm -f "$config/${CREDENTIALS}"; as_user rm -f "$data/master.info" "$data/${COPY_STATE_FILE}"; }
+make_plain() {
+  if grep -qs '^log_bin =' "$config/${DROP_IN}" && ! grep -q '^sync_binlog' "$config/${DROP_IN}"; then
+    { awk 1 "$config/${DROP_IN}"; echo 'sync_binlog = 1'; } | put ${DROP_IN} 644
+  fi
+  rm -f "$config/${CREDENTIALS}"; as_user rm -f "$data/master.info" "$data/${COPY_STATE_FILE}"
+}
 is_plain() { :; }
 boot() { :; }
 drop_account() {
