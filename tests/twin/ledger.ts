@@ -1,5 +1,6 @@
 /** The application's steady work: it writes numbered rows, and remembers the acknowledged ones. @module */
 import { pause } from "../../mod/host/linux/process/process_tracker.ts";
+import type { Reply } from "./bed/client.ts";
 import { FACTS } from "./services/all.ts";
 import type { Side } from "./side.ts";
 
@@ -27,6 +28,7 @@ export class Ledger {
   #isOn = false;
   #longestGapMs = 0;
   #writing = Promise.resolve();
+  #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(side: Side) {
     this.#side = side;
@@ -87,6 +89,19 @@ export class Ledger {
     this.acknowledged = [...target.present, ...since];
   }
 
+  /** Asks the service for the rows that it has. */
+  list(): Promise<Reply> {
+    return this.#takeTurn(() => this.#side.ask(FACTS[this.#side.service].list));
+  }
+
+  /** nginx breaks a listing off if an upload's temporary file vanishes from it, so the two take turns. */
+  #takeTurn(request: () => Promise<Reply>): Promise<Reply> {
+    if (this.#side.service !== "nginx") return request();
+    const reply = this.#lastTurn.then(request);
+    this.#lastTurn = reply.catch(() => {});
+    return reply;
+  }
+
   async #write(): Promise<void> {
     const { service } = this.#side;
     // A reload of nginx closes idle connections, which a browser would not notice.
@@ -95,7 +110,9 @@ export class Ledger {
     while (this.#isOn) {
       since ??= performance.now();
       const row = this.next++;
-      const { isOk, text } = await this.#side.ask(FACTS[service].write(row), { session });
+      const { isOk, text } = await this.#takeTurn(() =>
+        this.#side.ask(FACTS[service].write(row), { session })
+      );
       if (isOk) this.acknowledged.push(row);
       else this.#errors.push(this.lastError = text);
       this.#longestGapMs = Math.max(this.#longestGapMs, performance.now() - since);

@@ -14,7 +14,7 @@ import {
   listComplaints,
   type Violation,
 } from "./oracle.ts";
-import { FACTS, type Service } from "./services/all.ts";
+import type { Service } from "./services/all.ts";
 import { Side } from "./side.ts";
 
 /** How long each condition may take to come true: several times what an idle machine needs. */
@@ -269,7 +269,7 @@ export class Twin {
     const lost = judgeLedger(
       this.service,
       acknowledged,
-      await this.pair.ask(FACTS[this.service].list),
+      await this.ledger.list(),
       this.ledger.revoked,
     );
     await this.#observer.report(lost);
