@@ -140,8 +140,14 @@ function mailOf(common: Common, get: (key: string) => string): MailTarget | stri
   });
   if (security === undefined) return `"${name}": security must be tls, starttls or none`;
   return {
-    ...{ kind: "mail", ...common, to: to.join(", "), from: from || to[0] || "" },
-    ...{ host: host.replace(/^\[|\]$/g, ""), port, security },
-    ...{ user: get("user") || null, password: get("password") },
+    kind: "mail",
+    ...common,
+    to: to.join(", "),
+    from: from || to[0] || "",
+    host: host.replace(/^\[|\]$/g, ""),
+    port,
+    security,
+    user: get("user") || null,
+    password: get("password"),
   };
 }
