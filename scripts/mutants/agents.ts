@@ -49,6 +49,14 @@ export const AGENT_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "a node that is slow to check a compose project may not take it over",
+    file: "ha/agents/container/images.ts",
+    find: "result.status === null ? DOUBTFUL : UNABLE",
+    put: "UNABLE",
+    shape: "tests/ha/agents/container_standby_test.ts",
+    seeds: 1,
+  },
+  {
     name: "a check restarts a container of a project that is being stopped",
     file: "ha/agents/container/supervisor.ts",
     find: "!run.isEnding && ",

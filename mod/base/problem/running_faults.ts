@@ -20,6 +20,8 @@ export const OUTDATED = "it still runs with its old definition";
 export const UNCHECKED = "it runs, but its check";
 /** Prefix of a report that containers use the engine's volumes; the mount points follow. */
 export const LOCAL_DATA = "it keeps data in volumes that exist only on this node";
+/** Follows a path that a container mounts, and that the reporting node lacks. */
+export const MISSING_PATH = "does not exist here";
 /** Follows the paths that another node lacks, if no disk would bring them there in a move. */
 export const NO_DISK_FOLLOWS = "no disk moves with it";
 /** Prefix of a report that a started resource is not ready yet; the check's result follows. */

@@ -228,9 +228,9 @@ export const NOT_FOUND = "It is not running here";
 export const UNABLE = "It is not running here, and cannot start here: ";
 
 /**
- * Prefix of the error message for a resource that is known not to be running here and needs files
- * that this node lacks. It may still be able to start here, because those files may be on a disk
- * that moves to this node first. The reason follows the prefix.
+ * Prefix of the error message for a resource that is known not to be running here, and might not
+ * start. Either it needs files that this node lacks, which may be on a disk that moves to this node
+ * first, or a check has not answered in time. The reason follows the prefix.
  */
 export const DOUBTFUL = "It is not running here, and perhaps cannot start here: ";
 

@@ -23,7 +23,7 @@ import { doubt, type Gate, phraseOf } from "./eligibility.ts";
 import { once, type Situation } from "./plan_input.ts";
 import type { ManagerStatus, ServiceEntry } from "../files/manager_status.ts";
 import { type Report, stateIn } from "../wire.ts";
-import { NO_DISK_FOLLOWS } from "../../base/problem/running_faults.ts";
+import { MISSING_PATH, NO_DISK_FOLLOWS } from "../../base/problem/running_faults.ts";
 
 /** One resource as users see it. */
 export interface Shown {
@@ -241,7 +241,8 @@ export class ResourceBoard {
       const report = situation.present(node);
       const [image] = report === null ? [] : imageObstacles(report, id);
       if (image !== undefined) return [`${name} ${phraseOf(image)}`];
-      const why = missing !== null && isAlone ? `${missing}, and ${NO_DISK_FOLLOWS}` : missing;
+      const staysMissing = isAlone && missing?.includes(MISSING_PATH) === true;
+      const why = staysMissing ? `${missing}, and ${NO_DISK_FOLLOWS}` : missing;
       return why === null ? [] : [`${name} ${why}`];
     });
     return told.length === 0 ? undefined : told.join("; ");

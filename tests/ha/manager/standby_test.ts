@@ -72,6 +72,16 @@ Deno.test("a missing directory that a disk may provide does not exclude a node",
   assert.match(shown(desk).standby ?? "", /does not exist here$/);
 });
 
+Deno.test("a check without an answer is shown, and is not taken for a missing directory", () => {
+  const desk = new Desk(2);
+  for (const node of desk.nodes) node.lacks = `${DOUBTFUL}paths: it did not finish in 20000 ms`;
+  desk.run(2000);
+  desk.write("ha/resources.cfg", SECTION);
+  desk.run(2000);
+  assert.equal(where(desk).length, 1);
+  assert.match(shown(desk).standby ?? "", /may be unable to run it: paths: .* in 20000 ms$/);
+});
+
 Deno.test("a node that reports nothing, like an older version, is not assigned a container", () => {
   const desk = new Desk(3);
   desk.run(2000);

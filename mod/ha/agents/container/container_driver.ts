@@ -83,6 +83,7 @@ export class ContainerDriver implements KindDriver<ContainerAction> {
       }
       this.#images.find(spec.id, runs.image, (image) => {
         if (image === null) return done({ why: "its image is not on this node", scope: "node" });
+        if (typeof image !== "string") return done(image);
         // A stranger's container may have the same name by chance, so its data is left alone.
         const old = containers.filter((each) => each.isOwn || each.image === image);
         const single = { ...runs, image, inherited: inheritedVolumes(old, runs.options) };

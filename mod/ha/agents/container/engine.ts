@@ -5,6 +5,7 @@
  * @module
  */
 import type { ResourceId } from "../../../base/id.ts";
+import { MISSING_PATH } from "../../../base/problem/running_faults.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { OperationResult, ProcessHealth, ProcessPort, Undo } from "../../../host/ports.ts";
 import type { Failure } from "../ocf/ocf.ts";
@@ -53,7 +54,7 @@ const PRINT_PROJECT = {
 export const COMPOSE_FUNCTIONS = `
 need() {
   printf '%s\\n' "$1" | while read -r path; do
-    [ -z "$path" ] || [ -e "$path" ] || { echo "\\"$path\\" does not exist here"; exit ${STATUS.unfit}; }
+    [ -z "$path" ] || [ -e "$path" ] || { echo "\\"$path\\" ${MISSING_PATH}"; exit ${STATUS.unfit}; }
   done
 }
 compose() {

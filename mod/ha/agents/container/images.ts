@@ -8,6 +8,7 @@ import { type ResourceId, resourceId } from "../../../base/id.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { OperationResult } from "../../../host/ports.ts";
 import { type Done, DOUBTFUL, type StartSpec, UNABLE } from "../agent_driver.ts";
+import type { Failure } from "../ocf/ocf.ts";
 import {
   type ContainerAction,
   isStored,
@@ -57,19 +58,24 @@ export class Images {
     this.#engine = engine;
   }
 
-  /** Looks up an image's ID in the container engine; null if the image is not on this node. */
-  find(id: ResourceId, image: string, done: (found: string | null) => void): void {
+  /**
+   * Looks up an image's ID in the container engine; null if the image is not on this node, and a
+   * failure if the engine has not answered.
+   */
+  find(id: ResourceId, image: string, done: (found: string | Failure | null) => void): void {
     // An image that was never in a registry has no registry digest, so its ID is used as the
     // digest.
     const words = ["image", pinnedName(image), digestOf(image)];
-    this.#engine.run({ id, words, timeoutMs: LOOK_MS, role: "look" }, ({ status, output }) => {
-      done(status === 0 ? output.trim().split("\n").at(-1) ?? null : null);
+    this.#engine.run({ id, words, timeoutMs: LOOK_MS, role: "look" }, (result) => {
+      if (result.status === null) return done(engineFailure("the search for its image", result));
+      done(result.status === 0 ? result.output.trim().split("\n").at(-1) ?? null : null);
     });
   }
 
   /**
    * Reports which image or path the resource would need to start on this node, or null if nothing
-   * is missing. Also starts downloading any missing image.
+   * is missing. Also starts downloading any missing image. A check without an answer is only a
+   * doubt, because a busy node must still be able to take over.
    */
   lacking(spec: StartSpec<ContainerAction>, done: (why: string | null) => void): void {
     const { id, action: { name, runs } } = spec;
@@ -77,6 +83,7 @@ export class Images {
     if (!("compose" in runs)) {
       return this.find(id, runs.image, (found) => {
         if (found === null) return done(this.#fetchImage(id, runs.image));
+        if (typeof found !== "string") return done(`${DOUBTFUL}${found.why}`);
         this.#fetches.delete(id);
         this.#missingPath(id, runs.paths, done);
       });
@@ -103,7 +110,10 @@ export class Images {
   ): void {
     const call = { ...storeCall("check", { name, runs }), id, timeoutMs: LOOK_MS };
     this.#engine.run({ ...call, role: "look" }, (result) => {
-      if (result.status !== 0) return done(`${UNABLE}${engineFailure("compose", result).why}`);
+      if (result.status !== 0) {
+        const verdict = result.status === null ? DOUBTFUL : UNABLE;
+        return done(`${verdict}${engineFailure("compose", result).why}`);
+      }
       const pull = storeCall("pull", { name, runs }, runs.images.map(pinnedName));
       if (runs.images.length > 0) this.#fetch(id, { ...pull, key: runs.images.join(" ") });
       this.#missingPath(id, runs.hostFiles, done);
