@@ -1,7 +1,7 @@
 /** The judge of the scenes on booted hosts, and the bounds that the benchmark sets for their gaps. */
 import assert from "node:assert/strict";
 import { formatDegradedTable } from "../../scripts/bench/outage/degraded.ts";
-import { countHostChanges, countSetbacks, listUntruths } from "../lab/booted/judge.ts";
+import { countHostChanges, listSetbacks, listUntruths } from "../lab/booted/judge.ts";
 
 Deno.test("a takeover is one change of hosts, and two hosts that answer at once are more", () => {
   const answers = (hosts: string) => [...hosts].map((source, at) => ({ source, sentAt: at, at }));
@@ -14,12 +14,16 @@ Deno.test("a takeover is one change of hosts, and two hosts that answer at once 
 });
 
 Deno.test("a guest has lost a write if its counter does not advance", () => {
-  const count = (...numbers: readonly number[]) => {
-    return countSetbacks(numbers.map((written, at) => ({ source: "A", sentAt: at, at, written })));
+  const list = (...numbers: readonly number[]) => {
+    return listSetbacks(numbers.map((written, at) => ({ source: "A", sentAt: at, at, written })));
   };
-  assert.equal(count(65534, 65535, 0, 2), 0);
-  assert.equal(count(7, 8, 8, 9), 1);
-  assert.equal(count(700, 3, 4), 1);
+  assert.deepEqual(list(65534, 65535, 0, 2), []);
+  assert.deepEqual(list(7, 8, 8, 9), [
+    "the guest counted 8 on A at 00:00:00.001, and then 8 on A at 00:00:00.002",
+  ]);
+  assert.deepEqual(list(700, 3, 4), [
+    "the guest counted 700 on A at 00:00:00.000, and then 3 on A at 00:00:00.001",
+  ]);
 });
 
 Deno.test("status must not call a silent service running, nor announce a takeover", () => {

@@ -25,12 +25,23 @@ export function countHostChanges(answers: readonly Answer[]): number {
   return Math.max(0, firsts.length - 1);
 }
 
-/** Counts how often the guest's counter did not advance, because its disk had lost a write. */
-export function countSetbacks(answers: readonly Answer[]): number {
-  return answers.slice(1).filter(({ written = 0 }, at) => {
-    const step = (written - (answers[at]?.written ?? 0) + COUNTER_VALUES) % COUNTER_VALUES;
-    return step === 0 || step > COUNTER_VALUES / 2;
-  }).length;
+/**
+ * Describes each time that the guest's counter did not advance, because its disk had lost a write.
+ * The numbers tell how many writes that were, and the times tell which fault lies between them.
+ */
+export function listSetbacks(answers: readonly Answer[]): string[] {
+  return answers.flatMap((answer, at) => {
+    const before = answers[at - 1];
+    if (before === undefined) return [];
+
+    const step = ((answer.written ?? 0) - (before.written ?? 0) + COUNTER_VALUES) % COUNTER_VALUES;
+    if (step > 0 && step <= COUNTER_VALUES / 2) return [];
+    return [`the guest counted ${describeCount(before)}, and then ${describeCount(answer)}`];
+  });
+}
+
+function describeCount({ written, source, at }: Answer): string {
+  return `${written} on ${source} at ${new Date(at).toISOString().slice(11, 23)}`;
 }
 
 /** Returns what is untrue in the output of `pentad status`. `peer` is the other node. */

@@ -16,7 +16,7 @@ import { findAddress } from "../../../scripts/lab/debian/machines.ts";
 import { BROKEN } from "../../support/promised.ts";
 import { Observer } from "../addresses/observer.ts";
 import { GuestClient } from "./guest_client.ts";
-import { countHostChanges, countSetbacks, type DegradedState, listUntruths } from "./judge.ts";
+import { countHostChanges, type DegradedState, listSetbacks, listUntruths } from "./judge.ts";
 import { ADDRESSES, PLAIN_PORT, type ServiceName, SERVICES, TAKE_NUMBERS } from "./services.ts";
 import { type BootedSite, findNode, NODE_NAMES, type NodeName } from "./site.ts";
 
@@ -227,7 +227,12 @@ export class Stage {
   }
 
   async #countLost(name: ServiceName, node: NodeName): Promise<number> {
-    if (name === "guest") return countSetbacks(this.#listAnswers(name));
+    if (name === "guest") {
+      const setbacks = listSetbacks(this.#listAnswers(name));
+      for (const setback of setbacks) this.#log(setback);
+      return setbacks.length;
+    }
+
     const stored = await this.site.run(node, TAKE_NUMBERS[name]);
     return lostWrites(this.#listAnswers(name), new Set(stored.split("\n").map(Number)));
   }

@@ -17,7 +17,7 @@ import { findAddress } from "../../../../scripts/lab/debian/machines.ts";
 import { promised } from "../../../support/promised.ts";
 import { Observer } from "../../addresses/observer.ts";
 import { GuestClient } from "../guest_client.ts";
-import { countHostChanges, countSetbacks } from "../judge.ts";
+import { countHostChanges, listSetbacks } from "../judge.ts";
 import { Ledger } from "../servers/ledger.ts";
 import { Source } from "../servers/source.ts";
 import { ADDRESSES, PSQL } from "../services.ts";
@@ -118,7 +118,8 @@ export class Workload implements AsyncDisposable {
       return answers.some(({ source, sentAt }) => source === this.active && sentAt > since);
     });
 
-    promised(countSetbacks(answers) === 0, "the guest has lost a confirmed write");
+    const setbacks = listSetbacks(answers);
+    promised(setbacks.length === 0, `a confirmed write is lost: ${setbacks.join("; ")}`);
     this.#expectOneHost("the guest", countHostChanges(answers));
     return `${answers.length} writes, ${this.#describeGap(answers)}`;
   }
