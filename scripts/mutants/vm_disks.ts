@@ -8,6 +8,13 @@ const START = "ha/agents/vm/qemu_start.ts";
 
 export const VM_DISK_MUTANTS: readonly Mutant[] = [
   {
+    name: "QEMU 10.0 confirms a write that only the page cache has",
+    file: START,
+    ...RULES,
+    find: "isAtLeast(version, 10, 0)",
+    put: "isAtLeast(version, 10, 1)",
+  },
+  {
     name: "a virtual machine starts from a copy without checking whether it is old",
     ...{ file: DISKS, ...RULES },
     find: "else this.#drbd.ask(spec, name, next);",

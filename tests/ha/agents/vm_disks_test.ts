@@ -8,6 +8,7 @@ import { readVmConfig } from "../../../mod/ha/agents/vm/config.ts";
 import { connectDisks, type DiskPlace } from "../../../mod/ha/agents/vm/late_disks.ts";
 import { withDevices } from "../../../mod/ha/agents/vm/late_disks.ts";
 import { vmCommand } from "../../../mod/ha/agents/vm/qemu_command.ts";
+import { needsIoUring } from "../../../mod/ha/agents/vm/qemu_start.ts";
 import { VmDisks } from "../../../mod/ha/agents/vm/replicated_disks.ts";
 import type { Operation, ProcessPort } from "../../../mod/host/ports.ts";
 
@@ -193,6 +194,28 @@ Deno.test("a waiting QEMU has empty, read-only disks until the guest runs", () =
     ...{ driver: "host_device", "node-name": "scsi0-device", filename: "/dev/drbd200" },
     cache: { direct: false, "no-flush": false },
     discard: "unmap",
+  });
+});
+
+Deno.test("QEMU 10 opens a replicated disk with io_uring, also after a migration", () => {
+  const needs = (version: string) => needsIoUring(`QEMU emulator version ${version}`);
+  assert.deepEqual(["7.2.22", "9.2.0", "10.0.13", "11.0.0"].map(needs), [false, false, true, true]);
+
+  const config = withDevices(readVmConfig(TEXT).config, PLACES);
+  const ground = { vmid: 100, kvm: false, sockets: "", ioUring: ["/dev/drbd200"] };
+  const listDrives = (late: ReadonlyMap<string, number>) =>
+    vmCommand(config, { ...ground, late }).filter((word) => word.includes("aio=io_uring"));
+  assert.deepEqual(listDrives(new Map()).map((word) => word.split(",")[0]), ["file=/dev/drbd200"]);
+  assert.deepEqual(listDrives(new Map([["/dev/drbd200", PLACE.bytes]])), []);
+
+  const commands = connectDisks(config, { places: PLACES, firmwareBytes: 1, usesIoUring: true });
+  assert.deepEqual(commands[2]?.arguments, {
+    driver: "host_device",
+    "node-name": "scsi0-device",
+    filename: "/dev/drbd200",
+    cache: { direct: false, "no-flush": false },
+    discard: "unmap",
+    aio: "io_uring",
   });
 });
 

@@ -54,9 +54,10 @@ export function emptyDisk(node: string, bytes: number): string {
  */
 export function connectDisks(
   config: VmConfig,
-  { places, firmwareBytes }: {
+  { places, firmwareBytes, usesIoUring = false }: {
     readonly places: readonly DiskPlace[];
     readonly firmwareBytes: number;
+    readonly usesIoUring?: boolean;
   },
 ): readonly QmpCommand[] {
   const { bios, firmware, disks } = config;
@@ -68,7 +69,9 @@ export function connectDisks(
     ...variables,
     ...disks.flatMap((disk) =>
       disk.path !== null && isLate(disk.path)
-        ? connect(`${disk.bus}${disk.at}`, disk.path, disk, { "read-only": disk.readonly })
+        ? connect(`${disk.bus}${disk.at}`, disk.path, { ...disk, usesIoUring }, {
+          "read-only": disk.readonly,
+        })
         : []
     ),
   ];
@@ -77,7 +80,10 @@ export function connectDisks(
 function connect(
   node: string,
   filename: string,
-  { discard = false }: { readonly discard?: boolean },
+  { discard = false, usesIoUring = false }: {
+    readonly discard?: boolean;
+    readonly usesIoUring?: boolean;
+  },
   more: Readonly<Record<string, unknown>>,
 ): readonly QmpCommand[] {
   const device = `${node}-device`;
@@ -85,7 +91,13 @@ function connect(
     cache: { direct: false, "no-flush": false },
     ...(discard && { discard: "unmap" }),
   };
-  const opened = { driver: "host_device", "node-name": device, filename, ...common };
+  const opened = {
+    driver: "host_device",
+    "node-name": device,
+    filename,
+    ...common,
+    ...(usesIoUring && { aio: "io_uring" }),
+  };
   const format = { driver: "raw", "node-name": node, file: device, ...common, ...more };
   return [
     { execute: "blockdev-add", arguments: opened },

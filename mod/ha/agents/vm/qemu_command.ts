@@ -36,6 +36,8 @@ export interface VmGround {
    * finished.
    */
   readonly late?: ReadonlyMap<string, number>;
+  /** The paths of the disks that QEMU opens with `aio=io_uring`; see `needsIoUring`. */
+  readonly ioUring?: readonly string[];
   /** True to discard the guest's disk writes (QEMU's `snapshot=on`), as in a boot test. */
   readonly isThrownAway?: boolean;
 }
@@ -235,10 +237,12 @@ function diskOf(
 ): string[] {
   const key = keyOf(disk);
   const { path, format, cache, serial } = disk;
+  const isOpened = path !== null && ground.late?.has(path) !== true;
   const drive = [
     ...(path === null ? [] : [contentOf(path, key, ground)]),
     ...["if=none", `id=drive-${key}`, `media=${disk.media}`],
     ...(path === null ? [] : [`format=${format}`, `cache=${cache}`]),
+    ...(isOpened && ground.ioUring?.includes(path) ? ["aio=io_uring"] : []),
     ...(disk.discard ? ["discard=on"] : []),
     ...(disk.readonly ? ["readonly=on"] : []),
   ];

@@ -65,6 +65,8 @@ type Begun = { readonly start: Start; readonly reading: VmReading };
 /** Creates virtual machines, and lets them run. */
 export class QemuStart {
   readonly #ports: VmPorts;
+  /** Whether the QEMU that this daemon started last needs io_uring; a migrated guest's disks follow it. */
+  #usesIoUring = false;
   readonly disks: VmDisks;
 
   constructor(ports: VmPorts) {
@@ -163,7 +165,9 @@ export class QemuStart {
       const late = new Map(
         receiving === null ? [] : places.map(({ device, bytes }) => [device, bytes]),
       );
-      const words = vmCommand(config, { vmid, kvm: guest.kvm(), sockets, late });
+      this.#usesIoUring = needsIoUring(version);
+      const ioUring = this.#usesIoUring ? places.map(({ device }) => device) : [];
+      const words = vmCommand(config, { vmid, kvm: guest.kvm(), sockets, late, ioUring });
       const command = [...knownTo(version, words), ...receiving?.words ?? []];
       const launch: Done = (unprepared) => {
         if (unprepared !== null) return done(unprepared);
@@ -195,7 +199,11 @@ export class QemuStart {
       this.disks.promote({ id, timeoutMs: this.#left(start) }, places, (failure) => {
         if (failure !== null) return done(failure);
         const config = withDevices(start.config, places);
-        const commands = connectDisks(config, { places, firmwareBytes: flashBytes(config) });
+        const commands = connectDisks(config, {
+          places,
+          firmwareBytes: flashBytes(config),
+          usesIoUring: this.#usesIoUring,
+        });
         this.talk(id, commands, (result) => done("why" in result ? once(result.why) : null));
       });
     });
@@ -319,6 +327,15 @@ export class QemuStart {
 export function knownTo(version: string, words: readonly string[]): readonly string[] {
   const at = words.indexOf("-action");
   return isAtLeast(version, 6, 0) || at < 0 ? words : words.toSpliced(at, 2);
+}
+
+/**
+ * True if replicated disks need io_uring with this QEMU. With threads, version 10.0 skips the flush
+ * of the first write-through after an open or a flush, so it confirms a write that only this host's
+ * page cache has. Versions from 10.0 on fall back to threads if the kernel refuses io_uring.
+ */
+export function needsIoUring(version: string): boolean {
+  return isAtLeast(version, 10, 0);
 }
 
 /** True if QEMU's `--version` output shows at least `major.minor`, or cannot be parsed. */
