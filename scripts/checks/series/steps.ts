@@ -22,6 +22,8 @@ const LONGEST: readonly Step[] = [
   labScriptStep("booted/restore/stories", "--only", RESTORE_STORIES.join()),
   labScriptStep("booted/scenes"),
   labScriptStep("booted/scenes", "--round", "2", "--times", "2", "--only", VARYING_SCENES.join()),
+  // On a new site, the power is cut just after the first write of a QEMU process.
+  labScriptStep("booted/scenes", "--services", "guest", "--only", "site-power-cut"),
   scriptStep("tests/daemon/databases/protect_faults_main.ts"),
   ...["directories", "large"].map((shape) => ({
     ...testStep(`the compose project "${shape}"`, "tests/lab/protect/compose_test.ts"),
