@@ -19,6 +19,7 @@ import {
   OUTDATED,
   PARTIAL,
   ROUTE_UNKNOWN,
+  SKIPS_FLUSHES,
   UNANSWERING,
   UNCHECKED,
   UNREADY,
@@ -308,6 +309,7 @@ function warnOfMember(status: StatusDocument): Warning[] {
     ...ofResources(status),
     ...ofProxmoxGuests(status),
     ...status.resources.flatMap(ofLocalData),
+    ...status.resources.flatMap(ofSkippedFlushes),
     ...status.resources.flatMap(ofCrashLoop),
     ...status.nodes.flatMap((node) => ofNode(node, status)),
     ...ofPairs(status),
@@ -738,6 +740,13 @@ function ofLocalData({ id, state, node, detail, standby = "" }: ResourceStatus):
   const fix = "put the path on a replicated or shared disk, and that disk in a group with the " +
     "container; or create the path on each node";
   return [{ grade: "warn", code, what: `${id} cannot start on every node: ${standby}`, fix }];
+}
+
+function ofSkippedFlushes({ id, state, node, detail }: ResourceStatus): Warning[] {
+  if (state !== "started" || !detail.includes(SKIPS_FLUSHES)) return [];
+  const fix = `on ${node}, set the sysctl kernel.io_uring_disabled to 1, which allows io_uring ` +
+    `only to root; then run pentad ha restart ${id}`;
+  return [{ grade: "warn", code: "ha.cache-mode", what: `${id}: ${SKIPS_FLUSHES}`, fix }];
 }
 
 /** Warns once about all guests on Proxmox VE hosts, because there may be hundreds. */

@@ -11,6 +11,8 @@ export interface GuestPort {
    * True if hardware virtualisation is available: `/dev/kvm` can be opened for reading and writing.
    */
   kvm(): boolean;
+  /** False if the kernel refuses io_uring to root. */
+  allowsIoUring(): boolean;
   /**
    * Describes the processor that a virtual machine sees with host passthrough: its model and
    * features. Two hosts return the same text only if their processors are identical.

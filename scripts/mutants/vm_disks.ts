@@ -9,10 +9,10 @@ const START = "ha/agents/vm/qemu_start.ts";
 export const VM_DISK_MUTANTS: readonly Mutant[] = [
   {
     name: "QEMU 10.0 confirms a write that only the page cache has",
-    file: START,
+    file: "ha/agents/vm/write_through.ts",
     ...RULES,
-    find: "isAtLeast(version, 10, 0)",
-    put: "isAtLeast(version, 10, 1)",
+    find: ">= IO_URING_SINCE",
+    put: "> IO_URING_SINCE",
   },
   {
     name: "a virtual machine starts from a copy without checking whether it is old",

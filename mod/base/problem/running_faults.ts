@@ -24,6 +24,9 @@ export const LOCAL_DATA = "it keeps data in volumes that exist only on this node
 export const MISSING_PATH = "does not exist here";
 /** Follows the paths that another node lacks, if no disk would bring them there in a move. */
 export const NO_DISK_FOLLOWS = "no disk moves with it";
+/** Reports that a virtual machine's QEMU needs io_uring to flush every write, and does not have it. */
+export const SKIPS_FLUSHES =
+  "QEMU runs without io_uring, so a power cut can lose a confirmed write";
 /** Prefix of a report that a started resource is not ready yet; the check's result follows. */
 export const UNREADY = "it has not passed its first check";
 /** Replaces {@link UNREADY} once the start is unusually slow. */

@@ -8,7 +8,10 @@ export const CLOUD_INIT = /[:/](vm-\d+-)?cloudinit(\.\w+)?$/;
  * with {@link AIO_MODE}, it lets a host use direct I/O on a volume whose mapping makes that copy.
  */
 export const CACHE_MODE = "cache=writethrough";
-/** Cached drives on such block devices have hung with io_uring, so Proxmox VE avoids it on LVM too. */
+/**
+ * Cached drives on such block devices have hung with io_uring, so Proxmox VE avoids it on LVM too. A QEMU
+ * that loses writes with threads gets io_uring all the same (`ha/agents/vm/write_through.ts`).
+ */
 export const AIO_MODE = "aio=threads";
 
 /** Older hosts open a volume in whatever mode its line has, and their mappings copy nothing. */

@@ -720,11 +720,11 @@ export const HA: Explanations = {
   ],
   "ha.cache-mode": [
     "with none or directsync, a page that the guest changes during a write can differ between " +
-    "the copies; with unsafe, a takeover loses confirmed writes",
-    "the drive's line sets that mode, or aio=native, which needs it; or the drive was " +
-    "attached or moved while the guest ran. Direct I/O is safe only on a volume of the storage " +
-    "pentad, and only if all hosts have version 0.5.0",
-    "follow the warning: the line needs cache=writethrough, and the guest a new process",
+    "the copies; with unsafe, or with QEMU 10 without io_uring, a takeover can lose confirmed writes",
+    "the drive's line sets that mode or aio; the drive was attached or moved while the guest " +
+    "ran; or the kernel refuses io_uring. Direct I/O is safe only on a volume of the storage " +
+    "pentad, if all hosts have 0.5.0",
+    "follow the warning: the drive needs another mode, and the guest a new process",
   ],
   "ha.slow-drive": [
     "both copies are right, but the guest's writes take several times as long",

@@ -6,7 +6,9 @@ import {
   type GuestPlace,
   hasDefaultModes,
 } from "../../base/proxmox/drives.ts";
+import { SKIPS_FLUSHES } from "../../base/problem/running_faults.ts";
 import { propertyIn } from "../../base/text/property_string.ts";
+import { shellWord } from "../../base/text/shell_word.ts";
 import type { DriveFault } from "../../node/view.ts";
 import { describeReset, isVolume } from "./rules.ts";
 
@@ -18,6 +20,8 @@ export interface OpenDrive {
   /** True if it is a volume whose mapping copies each write. */
   readonly isCopied: boolean;
   readonly hasWriteCache: boolean;
+  /** True if it uses threads, in a QEMU that needs io_uring to flush every write. */
+  readonly lacksIoUring: boolean;
   /** Why this host's kernel has no such mappings; null if it has them. */
   readonly kernelFault: string | null;
 }
@@ -30,6 +34,26 @@ export function findUnsafeMode(guest: GuestPlace, open: OpenDrive): DriveFault |
     code: "ha.cache-mode",
     what: `${drive.key} of ${guest.id} still uses direct I/O, so its copies can differ`,
     fix: describeRestart(guest),
+  };
+}
+
+/**
+ * Returns the fault of a drive that can lose a confirmed write; null if it cannot. With a write cache,
+ * only a SCSI disk has single writes that must reach the disk at once.
+ */
+export function findSkippedFlush(guest: GuestPlace, open: OpenDrive): DriveFault | null {
+  const { drive, hasWriteCache, lacksIoUring } = open;
+  if (!lacksIoUring || (hasWriteCache && !drive.key.startsWith("scsi"))) return null;
+
+  const kept = drive.value.split(",").filter((each) => !each.startsWith("aio="));
+  const line = shellWord([...kept, "aio=io_uring"].join());
+  const fix = isVolume(drive)
+    ? `see that the sysctl kernel.io_uring_disabled is not 2; then ${describeRestart(guest)}`
+    : `run qm set ${guest.vmid} --${drive.key} ${line}; then run qm reboot ${guest.vmid}`;
+  return {
+    code: "ha.cache-mode",
+    what: `${drive.key} of ${guest.id}: ${SKIPS_FLUSHES}`,
+    fix: `on ${guest.node}, ${fix}`,
   };
 }
 
@@ -80,6 +104,12 @@ export function hasWriteCache(command: readonly string[], { key }: Drive): boole
     word.includes(`=drive-${key},`) &&
     /,(?:write-cache=off|cache=(?:directsync|writethrough))/.test(word)
   );
+}
+
+/** Reads QEMU's arguments, which do not show a drive that was attached later. */
+export function usesThreads(command: readonly string[], { key }: Drive): boolean {
+  const id = new RegExp(`[="]drive-${key}[,"]`);
+  return command.some((word) => id.test(word) && /,aio=threads|"aio":"threads"/.test(word));
 }
 
 function describeRestart({ vmid }: GuestPlace): string {

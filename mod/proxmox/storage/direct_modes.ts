@@ -9,6 +9,7 @@
  * @module
  */
 import { DEVICE_PREFIX } from "../../base/volumes/volume.ts";
+import { IO_URING_SINCE } from "../../ha/agents/vm/write_through.ts";
 import { COPYING_TARGET } from "../../host/linux/disk/copying_target.ts";
 import { MIGRATION_DIRECTORY } from "../guests/migration_calls.ts";
 
@@ -28,16 +29,28 @@ sub is_copying {
 sub choose_modes {
     my ($path, $cache, $aio, $may_have_cache) = @_;
     return ($cache, $aio) if index($path, '${DEVICE_PREFIX}') != 0;
+    ($cache, $aio) = choose_cache($path, $cache, $aio, $may_have_cache);
+    return ($cache, $aio eq 'threads' && needs_io_uring() ? prefer_io_uring() : $aio);
+}
+
+# With threads, such a QEMU can confirm a write that only this host's page cache has.
+sub needs_io_uring {
+    my ($major) = read_output(qw(kvm --version)) =~ /QEMU emulator version (\d+)/ or return 0;
+    return $major >= ${IO_URING_SINCE};
+}
+
+sub choose_cache {
+    my ($path, $cache, $aio, $may_have_cache) = @_;
     if ($CACHED_MODES{$cache}) {
         return is_copying($path) ? ($cache, $aio) : ($CACHED_MODES{$cache}, 'threads');
     }
     return ($cache, $aio) if $cache ne 'writethrough';
     return ($cache, 'threads') if $aio ne 'threads' || !is_copying($path);
-    return ($may_have_cache ? 'none' : 'directsync', choose_direct_aio());
+    return ($may_have_cache ? 'none' : 'directsync', prefer_io_uring());
 }
 
 # io_uring is the default of Proxmox VE, but a host can forbid it.
-sub choose_direct_aio {
+sub prefer_io_uring {
     open(my $setting, '<', '/proc/sys/kernel/io_uring_disabled') or return 'io_uring';
     return <$setting> == 2 ? 'threads' : 'io_uring';
 }

@@ -46,6 +46,10 @@ export class SimGuests implements GuestPort {
     return true;
   }
 
+  allowsIoUring(): boolean {
+    return true;
+  }
+
   processor(): string {
     return "simulated";
   }

@@ -20,6 +20,12 @@ const RESTORE = { shape: "tests/proxmox/storage/restore_guard_test.ts", seeds: 1
 
 export const VOLUME_MUTANTS: readonly Mutant[] = [
   {
+    name: "QEMU 10 opens a volume with threads, which skip a flush",
+    ...MODES,
+    find: " && needs_io_uring()",
+    put: " && 0",
+  },
+  {
     name: "direct I/O: a machine gets it on a mapping that does not copy",
     ...MODES,
     find: " || !is_copying($path);",

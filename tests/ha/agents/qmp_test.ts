@@ -31,6 +31,7 @@ class Monitor {
     const none = () => null;
     const guest = {
       ...{ connect, bridgeFault: none, attach: none, kvm: () => false },
+      allowsIoUring: () => true,
       socketsOf: () => "",
       processor: () => "",
       keepKey: () => "/",
@@ -71,7 +72,7 @@ Deno.test("commands are sent one at a time, each after the reply to the previous
   assert.equal(monitor.said.at(-1), '{"execute":"stop","id":2}');
   monitor.says('{"return": {}, "id": 2}\r\n');
   monitor.says('{"return": {"status": "paused"}, "id": 3}\r\n');
-  assert.deepEqual(monitor.result, { answers: [{}, { status: "paused" }] });
+  assert.deepEqual(monitor.result, { answers: [{}, { status: "paused" }], version: "7.2.22" });
   assert.ok(monitor.closed);
 });
 

@@ -1,6 +1,8 @@
 /** Who gets a replicated disk on a host: virtual machines, a resource `disk:NAME`, and users. */
 import assert from "node:assert/strict";
 import { resourceId } from "../../../mod/base/id.ts";
+import { SKIPS_FLUSHES } from "../../../mod/base/problem/running_faults.ts";
+import { warningsOf } from "../../../mod/explain/mod.ts";
 import type { VmAction } from "../../../mod/ha/agents/action.ts";
 import type { Done, Starting } from "../../../mod/ha/agents/agent_driver.ts";
 import type { Failure } from "../../../mod/ha/agents/ocf/ocf.ts";
@@ -8,9 +10,10 @@ import { readVmConfig } from "../../../mod/ha/agents/vm/config.ts";
 import { connectDisks, type DiskPlace } from "../../../mod/ha/agents/vm/late_disks.ts";
 import { withDevices } from "../../../mod/ha/agents/vm/late_disks.ts";
 import { vmCommand } from "../../../mod/ha/agents/vm/qemu_command.ts";
-import { needsIoUring } from "../../../mod/ha/agents/vm/qemu_start.ts";
+import { needsIoUring } from "../../../mod/ha/agents/vm/write_through.ts";
 import { VmDisks } from "../../../mod/ha/agents/vm/replicated_disks.ts";
 import type { Operation, ProcessPort } from "../../../mod/host/ports.ts";
+import { healthy } from "../../api/fakes/healthy.ts";
 
 const ACTION: VmAction = { kind: "vm", vmid: 100, file: null, by: null, remarks: [] };
 
@@ -200,6 +203,12 @@ Deno.test("a waiting QEMU has empty, read-only disks until the guest runs", () =
 Deno.test("QEMU 10 opens a replicated disk with io_uring, also after a migration", () => {
   const needs = (version: string) => needsIoUring(`QEMU emulator version ${version}`);
   assert.deepEqual(["7.2.22", "9.2.0", "10.0.13", "11.0.0"].map(needs), [false, false, true, true]);
+  assert.deepEqual(["9.2.0", "10.0.13", "?", "This is perl 36.0"].map(needsIoUring), [
+    false,
+    true,
+    false,
+    false,
+  ]);
 
   const config = withDevices(readVmConfig(TEXT).config, PLACES);
   const ground = { vmid: 100, kvm: false, sockets: "", ioUring: ["/dev/drbd200"] };
@@ -217,6 +226,17 @@ Deno.test("QEMU 10 opens a replicated disk with io_uring, also after a migration
     discard: "unmap",
     aio: "io_uring",
   });
+});
+
+Deno.test("status warns of a machine whose QEMU lacks the io_uring that it needs", () => {
+  const status = healthy();
+  const resources = status.resources.slice(0, 1).map((each) => ({
+    ...each,
+    detail: SKIPS_FLUSHES,
+  }));
+  const [warning, ...others] = warningsOf({ ...status, resources });
+  assert.deepEqual([warning?.code, others], ["ha.cache-mode", []]);
+  assert.match(warning?.fix ?? "", /kernel\.io_uring_disabled to 1.* pentad ha restart /);
 });
 
 Deno.test("a guest never writes to a replicated disk straight from its own memory", () => {

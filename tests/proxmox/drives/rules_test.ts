@@ -5,10 +5,13 @@ import { storagesOf } from "../../../mod/base/proxmox/storages.ts";
 import { planOffer, updateOffer } from "../../../mod/proxmox/drives/offer.ts";
 import { addCacheMode, listDriveFaults } from "../../../mod/proxmox/drives/rules.ts";
 import {
+  findSkippedFlush,
   findSlowMode,
   findUnsafeMode,
   type OpenDrive,
+  usesThreads,
 } from "../../../mod/proxmox/drives/verdicts.ts";
+import { formatDrive } from "../storage/qemu_drives.ts";
 
 const VOLUME = "pentad:vm-1-disk-0";
 const THIN = "lvmthin: local-lvm\n\tvgname pve\n\tthinpool data\n\nnfs: nas\n\n";
@@ -78,13 +81,51 @@ Deno.test("a running drive is judged by how it was opened", () => {
     [usual, { ...cached, isCopied: false, kernelFault: "gone" }, /kernel of a .*\(gone\)/],
     [`${VOLUME},cache=writeback`, cached, /line has cache=writeback .*qm set 1/],
   ];
-  const fast = { isDirect: true, isCopied: true, hasWriteCache: true, kernelFault: null };
+  const fast = {
+    isDirect: true,
+    isCopied: true,
+    hasWriteCache: true,
+    lacksIoUring: false,
+    kernelFault: null,
+  };
   for (const [line, facts, expected] of table) {
     const [drive] = listDrives(`scsi0: ${line}`);
     assert(drive);
     const open = { ...fast, ...facts, drive };
     const found = findUnsafeMode(guest, open) ?? findSlowMode(guest, open);
     assert.match(Object.values(found ?? {}).join(" "), expected, line);
+  }
+});
+
+Deno.test("a drive can lose a confirmed write if its QEMU lacks the io_uring that it needs", () => {
+  const guest = { id: "vm:1", kind: "vm", vmid: 1, node: "a" } as const;
+  const table: readonly [line: string, hasWriteCache: boolean, fix: RegExp][] = [
+    [`virtio0: ${VOLUME}`, false, /^on a, see that the sysctl .* or run qm reboot 1$/],
+    [`scsi0: ${VOLUME},cache=writeback`, true, /^on a, see that the sysctl/],
+    [`virtio0: ${VOLUME},cache=writeback`, true, /^$/],
+    [
+      "sata0: /dev/pentad/a,aio=threads,cache=writethrough",
+      false,
+      /qm set 1 --sata0 '?\/dev\/pentad\/a,cache=writethrough,aio=io_uring'?; then run qm reboot 1$/,
+    ],
+  ];
+  for (const [line, hasWriteCache, fix] of table) {
+    const [drive] = listDrives(line);
+    assert(drive);
+    const open = { drive, hasWriteCache, isDirect: false, isCopied: false, kernelFault: null };
+    assert.match(findSkippedFlush(guest, { ...open, lacksIoUring: true })?.fix ?? "", fix, line);
+    assert.equal(findSkippedFlush(guest, { ...open, lacksIoUring: false }), null, line);
+  }
+});
+
+Deno.test("both of QEMU's formats show whether a drive uses threads", () => {
+  const drives = listDrives(`scsi0: ${VOLUME}\nscsi1: ${VOLUME}`);
+  for (const version of [9, 10]) {
+    const find = (aio: string) => {
+      const command = formatDrive({ path: "/dev/a", cache: "writethrough", aio }, version);
+      return drives.filter((drive) => usesThreads(command, drive)).map(({ key }) => key);
+    };
+    assert.deepEqual(["threads", "io_uring"].map(find), [["scsi0"], []], `version ${version}`);
   }
 });
 

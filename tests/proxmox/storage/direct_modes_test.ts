@@ -11,7 +11,10 @@ import { type DriveModes, formatDrive, makeNodes, readModes } from "./qemu_drive
 const TASK = String.raw`use strict;
 use warnings;
 use JSON::PP;
-sub read_output { $_[-1] =~ /copying/ ? '0 8 crypt cipher_null-ecb - 0 147:0 0' : '0 8 linear 147:0 0' }
+sub read_output {
+    return "QEMU emulator version $ENV{QEMU}" if "@_" eq 'kvm --version';
+    return $_[-1] =~ /copying/ ? '0 8 crypt cipher_null-ecb - 0 147:0 0' : '0 8 linear 147:0 0';
+}
 sub PVE::QemuServer::run_command { print encode_json($_[0]) }
 sub PVE::QMPClient::cmd { print encode_json($_[2]{arguments}) }
 sub PVE::QemuConfig::load_config { return { pending => { scsi0 => $ENV{LINE} } } }
@@ -38,6 +41,8 @@ const STARTS = [
 
 interface Host {
   readonly folder: string;
+  /** The version of its QEMU. */
+  qemu: string;
   send<Given>(given: Given, line?: string): Promise<Given>;
 }
 
@@ -48,15 +53,16 @@ function testOnHost(name: string, test: (host: Host) => Promise<void>): void {
       .replaceAll(MIGRATION_DIRECTORY, folder).replace("/proc/sys/kernel", folder);
     const send = async (given: unknown, LINE = "") => {
       const command = ["perl", "-e", program, JSON.stringify(given)];
-      const { out, err } = await outputOf(command, { env: { LINE } });
+      const { out, err } = await outputOf(command, { env: { LINE, QEMU: host.qemu } });
       assert.equal(err, "");
       return JSON.parse(out);
     };
+    const host: Host = { folder, qemu: "9.2.0", send };
     try {
       for (const [device] of STARTS.filter(([each]) => !each.endsWith("gone"))) {
         Deno.writeTextFileSync(`${folder}/${device}`, "");
       }
-      await test({ folder, send });
+      await test(host);
     } finally {
       Deno.removeSync(folder, { recursive: true });
     }
@@ -88,6 +94,23 @@ testOnHost("a machine gets direct I/O on a volume only if its mapping copies", a
   Deno.writeTextFileSync(`${host.folder}/io_uring_disabled`, "2\n");
   assert.equal(await start(host, "pentad_copying", "writethrough threads"), "none threads");
 });
+
+testOnHost(
+  "QEMU 10 gets io_uring in place of threads, unless the host forbids it",
+  async (host) => {
+    host.qemu = "10.0.3";
+    for (const [device, line, before] of STARTS) {
+      const expected = device.startsWith("pentad") ? before.replace("threads", "io_uring") : before;
+      assert.equal(await start(host, device, line), expected, `${device} ${line}`);
+    }
+
+    Deno.writeTextFileSync(`${host.folder}/io_uring_disabled`, "2\n");
+    assert.equal(
+      await start(host, "pentad_linear", "writethrough threads"),
+      "writethrough threads",
+    );
+  },
+);
 
 testOnHost("a resumed guest gets no write cache that it does not know of", async (host) => {
   const resume = (option: string) =>

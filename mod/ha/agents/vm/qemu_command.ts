@@ -36,7 +36,7 @@ export interface VmGround {
    * finished.
    */
   readonly late?: ReadonlyMap<string, number>;
-  /** The paths of the disks that QEMU opens with `aio=io_uring`; see `needsIoUring`. */
+  /** The paths of the disks that QEMU opens with `aio=io_uring`; see `write_through.ts`. */
   readonly ioUring?: readonly string[];
   /** True to discard the guest's disk writes (QEMU's `snapshot=on`), as in a boot test. */
   readonly isThrownAway?: boolean;

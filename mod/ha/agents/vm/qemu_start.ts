@@ -8,6 +8,7 @@ import manifest from "../../../../deno.json" with { type: "json" };
 import { crc32 } from "../../../base/codec/checksum.ts";
 import { encodeText } from "../../../base/codec/bytes.ts";
 import type { ResourceId } from "../../../base/id.ts";
+import { SKIPS_FLUSHES } from "../../../base/problem/running_faults.ts";
 import { after, type Instant, type Millis } from "../../../base/time.ts";
 import type { ProcessPort } from "../../../host/ports.ts";
 import type { VmAction } from "../action.ts";
@@ -23,6 +24,7 @@ import { replicatedDisks } from "./devices.ts";
 import { connectDisks, type DiskPlace, withDevices } from "./late_disks.ts";
 import { VmDisks } from "./replicated_disks.ts";
 import { definitionFailure, healthOfMachine, remarksOf, VM_TIMEOUTS } from "./vm.ts";
+import { needsIoUring } from "./write_through.ts";
 
 /** Interval between two checks of QEMU's state. */
 const LOOK_MS: Millis = 100;
@@ -65,8 +67,6 @@ type Begun = { readonly start: Start; readonly reading: VmReading };
 /** Creates virtual machines, and lets them run. */
 export class QemuStart {
   readonly #ports: VmPorts;
-  /** Whether the QEMU that this daemon started last needs io_uring; a migrated guest's disks follow it. */
-  #usesIoUring = false;
   readonly disks: VmDisks;
 
   constructor(ports: VmPorts) {
@@ -144,9 +144,12 @@ export class QemuStart {
   ): void {
     const { process: processes, guest } = this.#ports;
     const { id, vmid } = start;
+    const ioUring = needsIoUring(version) ? places.map(({ device }) => device) : [];
+    const skipsFlushes = ioUring.length > 0 && !guest.allowsIoUring();
+    const remarks = [...(skipsFlushes ? [SKIPS_FLUSHES] : []), ...remarksOf(reading)];
     // Omit the definition file from the saved start parameters: a running virtual machine is
     // identified by its VMID alone.
-    const known = { file: null, by: "qemu", remarks: remarksOf(reading) } as const;
+    const known = { file: null, by: "qemu", remarks } as const;
     const disks = places.map(({ name }) => name);
     const action: VmAction = {
       ...{ ...spec.action, ...known, ...(disks.length > 0 && { disks }) },
@@ -165,8 +168,6 @@ export class QemuStart {
       const late = new Map(
         receiving === null ? [] : places.map(({ device, bytes }) => [device, bytes]),
       );
-      this.#usesIoUring = needsIoUring(version);
-      const ioUring = this.#usesIoUring ? places.map(({ device }) => device) : [];
       const words = vmCommand(config, { vmid, kvm: guest.kvm(), sockets, late, ioUring });
       const command = [...knownTo(version, words), ...receiving?.words ?? []];
       const launch: Done = (unprepared) => {
@@ -198,14 +199,22 @@ export class QemuStart {
       if ("why" in places) return done(places);
       this.disks.promote({ id, timeoutMs: this.#left(start) }, places, (failure) => {
         if (failure !== null) return done(failure);
-        const config = withDevices(start.config, places);
-        const commands = connectDisks(config, {
-          places,
-          firmwareBytes: flashBytes(config),
-          usesIoUring: this.#usesIoUring,
-        });
-        this.talk(id, commands, (result) => done("why" in result ? once(result.why) : null));
+        this.#attach(start, places, done);
       });
+    });
+  }
+
+  /** Asks QEMU itself for its version, because another daemon may have started it. */
+  #attach(start: Start, places: readonly DiskPlace[], done: Done): void {
+    const config = withDevices(start.config, places);
+    this.talk(start.id, [], (greeting) => {
+      if ("why" in greeting) return done(once(greeting.why));
+      const commands = connectDisks(config, {
+        places,
+        firmwareBytes: flashBytes(config),
+        usesIoUring: needsIoUring(greeting.version),
+      });
+      this.talk(start.id, commands, (result) => done("why" in result ? once(result.why) : null));
     });
   }
 
@@ -327,15 +336,6 @@ export class QemuStart {
 export function knownTo(version: string, words: readonly string[]): readonly string[] {
   const at = words.indexOf("-action");
   return isAtLeast(version, 6, 0) || at < 0 ? words : words.toSpliced(at, 2);
-}
-
-/**
- * True if replicated disks need io_uring with this QEMU. With threads, version 10.0 skips the flush
- * of the first write-through after an open or a flush, so it confirms a write that only this host's
- * page cache has. Versions from 10.0 on fall back to threads if the kernel refuses io_uring.
- */
-export function needsIoUring(version: string): boolean {
-  return isAtLeast(version, 10, 0);
 }
 
 /** True if QEMU's `--version` output shows at least `major.minor`, or cannot be parsed. */

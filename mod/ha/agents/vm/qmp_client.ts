@@ -15,7 +15,8 @@ export interface QmpCommand {
 
 /** The replies to a series of QMP commands, in order, or the reason why the exchange failed. */
 export type QmpResult =
-  | { readonly answers: readonly unknown[] }
+  /** `version` is QEMU's, such as `10.0.3`. */
+  | { readonly answers: readonly unknown[]; readonly version: string }
   /** `absent` is true if nothing listens on the monitor's socket. */
   | { readonly why: string; readonly absent: boolean };
 
@@ -50,6 +51,7 @@ class Talk {
   readonly #timer: TimerHandle;
   #connection: TcpConnection | null = null;
   #greeted = false;
+  #version = "";
   /**
    * Sequence number of the most recently sent QMP command; the first command on a connection is
    * always `qmp_capabilities`.
@@ -91,6 +93,7 @@ class Talk {
       if (this.#over) return;
       if (message.is === "greeting" && !this.#greeted) {
         this.#greeted = true;
+        this.#version = message.version;
         this.#next();
       } else if (message.is === "answer" && message.id === this.#asked) {
         this.#answers.push(message.value);
@@ -106,7 +109,9 @@ class Talk {
 
   #next(): void {
     const command = this.#commands[this.#asked++];
-    if (command === undefined) return this.#end({ answers: this.#answers.slice(1) });
+    if (command === undefined) {
+      return this.#end({ answers: this.#answers.slice(1), version: this.#version });
+    }
     const { execute, ...more } = command;
     this.#connection?.write(printQmp(execute, { id: this.#asked, ...more }));
   }

@@ -13,6 +13,8 @@ import { errnoText } from "./errno_text.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 
 const KVM = "/dev/kvm";
+/** At the value 2, this setting refuses io_uring to root too. */
+const IO_URING_SETTING = "/proc/sys/kernel/io_uring_disabled";
 
 /**
  * Gives virtual machines access to this host. Their sockets are in the run directory, private to
@@ -31,6 +33,15 @@ export class LinuxGuestPort implements GuestPort {
       return true;
     } catch {
       return false;
+    }
+  }
+
+  allowsIoUring(): boolean {
+    try {
+      return inMemory(IO_URING_SETTING, Deno.readTextFileSync).trim() !== "2";
+    } catch {
+      // Kernels before 6.6 have no such setting.
+      return true;
     }
   }
 
