@@ -27,9 +27,10 @@ import {
   PROTECTED_FILE,
   touches,
 } from "../../base/tree_paths.ts";
+import { mountAt, readMounts } from "../../host/linux/fuse/mountinfo.ts";
 import type { ProcessPort } from "../../host/ports.ts";
 import { Draft } from "../../operations/draft.ts";
-import { storageOf } from "../../operations/protect/group/members.ts";
+import { rootOf, storageOf } from "../../operations/protect/group/members.ts";
 import { isServer, parsePlans, type Plan } from "../../operations/protect/plan.ts";
 import type { Fact } from "../../streams.ts";
 import { RepeatedFaults } from "../copies/faults.ts";
@@ -183,7 +184,8 @@ export class ServiceBackups {
         const schedule = this.#read(service);
         const isAsked = isRequested(schedule.record, task);
         const isReady = isAsked || (this.#isSettled(service) && isTaskDue(task, schedule));
-        return isReady ? [{ service, task, isAsked }] : [];
+        const mayStart = isReady && (task === "trial" || isMounted(service.plan));
+        return mayStart ? [{ service, task, isAsked }] : [];
       })
     );
     const next = due.find(({ isAsked }) => isAsked) ?? due[0];
@@ -257,7 +259,7 @@ export class ServiceBackups {
     return seen !== undefined && performance.now() >= seen.at + SETTLE_MS;
   }
 
-  /** Returns the node on which the manager has the service's disk mounted; null during a move. */
+  /** Returns the node on which the manager wants the service's disk mounted; null during a move. */
   #findHost({ plan }: Service): string | null {
     const { node: { ha }, spec } = this.#parts.runtime;
     const host = ha.findHost(resourceId(storageOf(plan)[1]));
@@ -291,4 +293,9 @@ export class ServiceBackups {
   #readBytes(path: string): Uint8Array {
     return this.#parts.runtime.node.config.read(path) ?? new Uint8Array();
   }
+}
+
+/** The manager names a service's new host before that host has mounted the disk. */
+function isMounted(plan: Plan): boolean {
+  return Boolean(mountAt(readMounts(), rootOf(plan)));
 }
