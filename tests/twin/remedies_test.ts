@@ -244,8 +244,9 @@ testOffice("every printed remedy works word for word", {
   },
 
   async "a clash of IDs leads to a whole server"(bed) {
-    await bed.shell("nodeA", `useradd -u 1502 bob; ${SHRINK}`);
+    // In the other order, `status` would rightly ask for bob on nodeB while the ID is still free.
     await bed.shell("nodeB", "useradd -u 1502 eve");
+    await bed.shell("nodeA", `useradd -u 1502 bob; ${SHRINK}`);
     const remedy = await bed.expectWarning("nodeA", /till is NOT protected: .*bob/);
     assert.match(remedy, /^protect the whole server instead/);
     await paste(bed, remedy.replace(/; or .*/, ""));
