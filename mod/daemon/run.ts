@@ -39,6 +39,7 @@ import {
 } from "../host/linux/system/memory.ts";
 import { turbofanPauser } from "../host/linux/system/turbofan.ts";
 import { every } from "../host/linux/system/periodic.ts";
+import { isCountdownInherited } from "../host/linux/watchdog/port.ts";
 import { Daemon } from "./daemon.ts";
 import { makeRunDirectory, makeStateDirectory } from "./lifecycle/identity.ts";
 import { LoadProtection } from "./lifecycle/load_protection.ts";
@@ -58,6 +59,7 @@ const STOP_LIMIT_MS = 660_000;
 const LAST_WRITES_MS = 3000;
 /** How long the API waits for a node that starts first. After the longest lease, nothing is gained. */
 const NODE_FIRST_MS = timingOf("standard").leaseMs;
+const TAKEOVER_LOOK_MS = 100;
 
 interface RunFlags {
   readonly acceptMachine: boolean;
@@ -122,7 +124,7 @@ export async function runDaemon(
   };
   try {
     const started = daemon.start(acceptMachine);
-    api ??= await Promise.race([started, pause(NODE_FIRST_MS)]).then(open);
+    api ??= await awaitTakeover(daemon, started).then(open);
     await started;
     service.onReady();
     Deno.addSignalListener("SIGTERM", stop);
@@ -137,6 +139,18 @@ export async function runDaemon(
     await Promise.all([isBroken || api?.close(), daemon.record.close()]);
     await settledIn(settings.state, LAST_WRITES_MS);
     lock.release();
+  }
+}
+
+/**
+ * Resolves once the node has started, and no longer races its predecessor's watchdog. The start of
+ * the API would block the node's thread, for seconds on a slow host.
+ */
+async function awaitTakeover(daemon: Daemon, started: Promise<void>): Promise<void> {
+  const end = performance.now() + NODE_FIRST_MS;
+  await Promise.race([started, pause(NODE_FIRST_MS)]);
+  while (daemon.isRunning && isCountdownInherited() && performance.now() < end) {
+    await pause(TAKEOVER_LOOK_MS);
   }
 }
 

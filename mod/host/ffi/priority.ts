@@ -1,6 +1,6 @@
 /**
  * Scheduling priority on a busy host: setpriority(2), sched(7). No thread passes its priority on to
- * a process or a thread that it starts.
+ * a process or a thread that it starts, unless it lends it.
  *
  * The threads stay in the ordinary scheduling class. A real-time thread would starve the others that
  * it waits for, a runaway one would take its processor for good, and many containers refuse it.
@@ -68,20 +68,31 @@ export function raiseChild(pid: number): void {
 }
 
 /**
- * Starts a Worker. The runtime blocks the calling thread until the new one has set up its engine,
- * which on a busy host takes seconds at normal priority. So the new thread borrows the caller's
- * priority for that time. An `urgent` thread keeps it.
+ * Lends this thread's priority to the processes and threads that `start` creates before it returns.
+ * Only a short program may get it, because it also passes it on.
  */
-export function startWorker(module: URL, name: string, { urgent = false } = {}): Worker {
-  const start = () => new Worker(module, { type: "module", name });
+export function lendPriority<T>(start: () => T): T {
   const libc = raised;
   if (libc === null) return start();
-  raiseHelpers();
+
   setPolicy(libc, 0);
   try {
     return start();
   } finally {
     setPolicy(libc, SCHED_RESET_ON_FORK);
+  }
+}
+
+/**
+ * Starts a Worker. The runtime blocks the calling thread until the new one has set up its engine,
+ * which on a busy host takes seconds at normal priority. So the new thread borrows the caller's
+ * priority for that time. An `urgent` thread keeps it.
+ */
+export function startWorker(module: URL, name: string, { urgent = false } = {}): Worker {
+  raiseHelpers();
+  try {
+    return lendPriority(() => new Worker(module, { type: "module", name }));
+  } finally {
     raiseHelpers(urgent ? NICE : HELPER_NICE);
   }
 }

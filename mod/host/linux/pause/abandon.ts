@@ -9,6 +9,7 @@
  */
 import { identifyFile, makeDevice } from "../../ffi/statx.ts";
 import { SIGKILL } from "../../ffi/pidfd.ts";
+import { lendPriority } from "../../ffi/priority.ts";
 import { listDescriptors } from "../data/references.ts";
 import { locateInSysfs } from "../disk/device_paths.ts";
 import { inMemory } from "../fs/lease_thread.ts";
@@ -71,6 +72,6 @@ async function usesDisk(pid: number, devices: ReadonlySet<number>): Promise<bool
 
 async function runDrbdsetup(...words: readonly string[]): Promise<void> {
   const env = { PATH: `${Deno.env.get("PATH") ?? "/usr/bin:/bin"}:/usr/sbin:/sbin` };
-  const { code, err } = await outputOf(["drbdsetup", ...words], { env });
+  const { code, err } = await lendPriority(() => outputOf(["drbdsetup", ...words], { env }));
   if (code !== 0) throw new Error(`drbdsetup ${words[0]}: ${err.trim().split("\n")[0]}`);
 }

@@ -7,8 +7,7 @@
 import { readableText } from "../fs/readable.ts";
 import { inMemory } from "../fs/lease_thread.ts";
 import { findSystemGroups, listTasks } from "../process/cgroup.ts";
-import { resultOf } from "../system/command.ts";
-import { QUERY_BOUNDS } from "./units.ts";
+import { queryUrgently } from "./query.ts";
 
 /** The bridges that docker and podman make for their private networks. */
 const PRIVATE_BRIDGE = /^(docker0|br-[0-9a-f]{12}|(cni-)?podman\d+)$/;
@@ -31,7 +30,7 @@ export async function findContainerGroups(filter: string): Promise<readonly stri
 async function listContainers(engine: string, filter: string): Promise<readonly string[]> {
   const command = [engine, "ps", "--quiet", "--no-trunc", "--filter", filter];
   try {
-    return (await resultOf(command, QUERY_BOUNDS)).out.match(/^[0-9a-f]{64}$/gm) ?? [];
+    return (await queryUrgently(command)).out.match(/^[0-9a-f]{64}$/gm) ?? [];
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return [];
     throw error;

@@ -5,8 +5,8 @@
  * @module
  */
 import { findSystemGroups } from "../process/cgroup.ts";
-import { resultOf } from "../system/command.ts";
 import { isPopulated } from "./freezer.ts";
+import { queryUrgently } from "./query.ts";
 
 const PROPERTIES =
   "Id,ActiveState,Job,ConsistsOf,WatchdogUSec,RuntimeMaxUSec,ExecStop,ExecStopPost,RemainAfterExit";
@@ -14,9 +14,6 @@ const PROPERTIES =
 const DELEGATES =
   /\b(docker|podman|nerdctl|virsh|lxc|machinectl|systemctl|exportfs|nfsd|nfsdctl|ksmbd|targetctl|ip)\b/;
 const UNLIMITED: readonly string[] = ["", "0", "infinity"];
-
-/** The limits of a program that the keeper asks while the watchdog counts. */
-export const QUERY_BOUNDS = { limitMs: 5000, bytesMax: 1024 * 1024 } as const;
 
 /** Returns the control groups of the units and their parts. Throws if one of them cannot pause. */
 export function findUnitGroups(units: readonly string[]): Promise<readonly string[]> {
@@ -81,7 +78,7 @@ function whyWorkIsElsewhere(properties: string, hasProcesses: boolean): string |
 async function showUnits(units: readonly string[]): Promise<readonly string[]> {
   if (units.length === 0) return [];
   const command = ["systemctl", "show", `--property=${PROPERTIES}`, "--", ...units];
-  const { code, out, err } = await resultOf(command, QUERY_BOUNDS);
+  const { code, out, err } = await queryUrgently(command);
   if (code !== 0) throw new Error(`systemd does not answer: ${err.trim().split("\n")[0]}`);
   return out.trim().split("\n\n");
 }

@@ -7,6 +7,7 @@
  */
 import { isResourceId, type ResourceId } from "../../../base/id.ts";
 import { OTHER_FILES } from "../../../base/stored/other_files.ts";
+import { lendPriority } from "../../ffi/priority.ts";
 import type { Held, Undo } from "../../process_port.ts";
 import { smallText } from "../fs/files.ts";
 import { runOperation } from "./agent_operation.ts";
@@ -179,7 +180,9 @@ export class HeldList {
 
     for (const group of groups) writeControl(group, "kill", "1");
     // A queued stop keeps systemd from restarting them.
-    outputOf(["systemctl", "stop", "--no-block", "--", ...units]).catch(() => {});
+    lendPriority(() => outputOf(["systemctl", "stop", "--no-block", "--", ...units])).catch(
+      () => {},
+    );
   }
 
   /** Removes the resources' addresses, and keeps their records. Returns the first failure. */

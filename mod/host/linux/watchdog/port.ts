@@ -31,6 +31,8 @@ type Done = (watchdog: Watchdog | null, why?: string) => void;
 
 /** The state of the host's watchdog device, which is global to this process. */
 interface Device {
+  /** True until the first attempt to open a device has finished. */
+  isUntouched: boolean;
   /**
    * Resolves once the last attempt to arm a device has finished, and its caller knows the result.
    */
@@ -57,6 +59,7 @@ interface Device {
 }
 
 const device: Device = {
+  isUntouched: true,
   opened: Promise.resolve(),
   disarmed: Promise.resolve(),
   armAgain: null,
@@ -90,12 +93,7 @@ export class DeviceWatchdogPort implements WatchdogPort {
   }
 
   mayBeRunning(): boolean {
-    // Without CONFIG_WATCHDOG_SYSFS, a device has no file for its state.
-    return inMemory("/sys/class/watchdog", (folder) => {
-      return readableNames(folder).some((name) =>
-        readableValue(`${folder}/${name}/state`) !== "inactive"
-      );
-    });
+    return mayAnyBeRunning();
   }
 
   /**
@@ -172,6 +170,20 @@ export class DeviceWatchdogPort implements WatchdogPort {
   }
 }
 
+/** True while a device may count down that this process has neither taken over nor stopped. */
+export function isCountdownInherited(): boolean {
+  return device.isUntouched && mayAnyBeRunning();
+}
+
+function mayAnyBeRunning(): boolean {
+  // Without CONFIG_WATCHDOG_SYSFS, a device has no file for its state.
+  return inMemory("/sys/class/watchdog", (folder) => {
+    return readableNames(folder).some((name) =>
+      readableValue(`${folder}/${name}/state`) !== "inactive"
+    );
+  });
+}
+
 /** Makes an attempt to open the device, once it has been closed. */
 function inTurn(done: Done, attempt: (tell: Done) => void): void {
   const { stuck } = device;
@@ -180,6 +192,7 @@ function inTurn(done: Done, attempt: (tell: Done) => void): void {
   device.opened = opened.promise;
   device.disarmed.then(() =>
     attempt((watchdog, why) => {
+      device.isUntouched = false;
       done(watchdog, why);
       opened.resolve();
     })
