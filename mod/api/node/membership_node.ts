@@ -59,7 +59,7 @@ export interface AddressChange {
   readonly node: string;
   readonly before: Addresses;
   readonly after: Addresses;
-  /** Set if this node has no quorum, and so has only noted the addresses. */
+  /** Set if too few voters answer, so that this node has only noted the addresses. */
   readonly pending?: true;
 }
 

@@ -196,8 +196,8 @@ export const memberRoutes: readonly Route[] = [
           before: ADDRESSES,
           after: ADDRESSES,
           pending: z.literal(true).optional().meta({
-            description: "This node has no quorum: it looks for the member there, and commits " +
-              "the addresses later",
+            description: "Too few voters answer: this node looks for the member there, and " +
+              "commits the addresses later",
           }),
         })
       ),

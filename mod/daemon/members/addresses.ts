@@ -87,9 +87,14 @@ export class MemberAddressBook {
     }
     this.#mustBeSound(known, after, ask);
     if (ask === null || runtime.board.view?.quorate === true) {
-      await member.changeSpec({ change: "readdress", node, ...after });
-      return change;
+      try {
+        await member.changeSpec({ change: "readdress", node, ...after });
+        return change;
+      } catch (error) {
+        if (node === runtime.self || !lacksVoters(error)) throw error;
+      }
     }
+
     // This node's own addresses are committed by a member that has been told them.
     if (node !== runtime.self) await this.#store([...others(), { node, before, after }]);
     return { ...change, pending: true };
@@ -162,6 +167,12 @@ export class MemberAddressBook {
       throw new ProblemError("node.database-failed", `"${path}": ${messageOf(error)}`);
     });
   }
+}
+
+/** A quorum may rest on the witness, or on a member that has just left, but the change needs voters. */
+function lacksVoters(error: unknown): boolean {
+  return error instanceof ProblemError &&
+    ["config.unsafe-membership", "config.no-quorum"].includes(error.problem.code);
 }
 
 function addressesOf({ links, peer }: Addresses): Addresses {

@@ -162,3 +162,28 @@ Deno.test("a cluster that boots with new addresses is told them without a quorum
     await cluster.close();
   }
 });
+
+Deno.test("the node of a pair that has the witness's vote is told where its peer has moved", async () => {
+  const names = ["nodeA", "nodeB"];
+  const cluster = new LocalCluster({ names, disk: true, watchdog: "none", direct: true });
+  const [a, b] = [cluster.node(0), cluster.node(1)];
+  try {
+    await cluster.form();
+    await b.crash();
+    const words = moveHost(b);
+    await a.until(
+      "it goes on alone",
+      ({ config, nodes }) => config.writable && nodes.some(({ state }) => state === "down"),
+    );
+
+    assert.equal(JSON.parse(await a.run(...words, "--json")).pending, true);
+
+    await b.start();
+    await together([a, b], names);
+    for (const node of [a, b]) {
+      await node.until("nothing is pending", ({ new_addresses }) => new_addresses === undefined);
+    }
+  } finally {
+    await cluster.close();
+  }
+});

@@ -96,7 +96,7 @@ async function readdressNode(cli: Cli, member: unknown): Promise<void> {
   const { node, before, after } = answer;
   if (answer.pending) {
     if (cli.print.format === "json") return cli.print.json(answer);
-    cli.print.note(`this node has no quorum: it has noted that "${node}" is at ${after.peer}`);
+    cli.print.note(`too few voters answer: this node has noted that "${node}" is at ${after.peer}`);
     return cli.print.note("next: the same on each other node; the change is then committed");
   }
   const addresses = [...after.links, after.peer];
