@@ -2,9 +2,11 @@
 import { DISK_MIB } from "../bed/shared_disk.ts";
 import type { ServiceFacts } from "./service.ts";
 
+/** nginx buffers uploads in /run, because one that a power cut leaves on a disk counts as data. */
 const SITE = `server {
   listen 80 default_server;
   root /var/www/html;
+  client_body_temp_path /run/nginx-uploads;
   location /ledger/ { dav_methods PUT; autoindex on; access_log off; }
   include /etc/nginx/shop.d/*.conf;
 }`;
