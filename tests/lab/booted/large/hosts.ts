@@ -13,6 +13,9 @@ const ROOT_KIB_PER_FILE = 2 * 16;
 const ROOT_KIB_MIN = 24 * 1024 ** 2;
 /** A million inodes take a gigabyte of the cache, and each file has two during a copy. */
 const MEMORY = "4G";
+const MAPPINGS_LIMIT = "/proc/sys/vm/max_map_count";
+/** One for each page of a host's memory. */
+const MAPPINGS = 1024 ** 2;
 
 const PRINT_DIGEST = `(cd ${TREE}; {
   find . -type f -printf '%p %s %m %U %T@\\n'; find . -type f -size +0 -exec md5sum {} +
@@ -41,6 +44,18 @@ systemctl enable store`;
 
 const CREATE_POOL = `lvs ${POOL} && exit
 vgcreate store /dev/loop0; lvcreate --type thin-pool --size 16G --name ${POOL}; sync`;
+
+/**
+ * Raises this machine's limit of mappings until the result is disposed of. Each scattered page of a
+ * lab host's process takes one, so the kernel's default can kill a process of 256 MiB.
+ */
+export function allowLargeProcesses(): Disposable {
+  const before = Deno.readTextFileSync(MAPPINGS_LIMIT);
+  if (Number(before) >= MAPPINGS) return { [Symbol.dispose]() {} };
+
+  Deno.writeTextFileSync(MAPPINGS_LIMIT, `${MAPPINGS}`);
+  return { [Symbol.dispose]: () => Deno.writeTextFileSync(MAPPINGS_LIMIT, before) };
+}
 
 /** Boots the machines. nodeA has so many files, a thousand in each directory. */
 export async function makeLargeSite(

@@ -17,7 +17,7 @@ import { parseArguments, refuseArguments } from "../../../../scripts/usage.ts";
 import { printEvidence } from "../evidence.ts";
 import { log } from "../servers/steps.ts";
 import { provideSite } from "../site.ts";
-import { createPools, makeLargeSite } from "./hosts.ts";
+import { allowLargeProcesses, createPools, makeLargeSite } from "./hosts.ts";
 import { HEADING, measureStep } from "./measure.ts";
 import { checkFiles, STEPS } from "./story.ts";
 
@@ -37,6 +37,7 @@ if (first < 0) refuseArguments(`"${values.from}" is not one of: ${Object.keys(ST
 const missing = labMissing();
 if (missing !== null) throw new Error(`The lab cannot run here: ${missing}`);
 
+using _limit = allowLargeProcesses();
 const site = await provideSite(values, (given) => makeLargeSite(given, Number(values.files)));
 const rows = [HEADING];
 try {
