@@ -42,6 +42,7 @@ export class CopyRecords {
   readonly #parts: RecordParts;
   readonly #pipes: AnswerPipes;
   readonly #decisions: CopyDecisions<AskedQuestion>;
+  readonly #adjusting = new Set<string>();
 
   constructor(parts: RecordParts, pipes: AnswerPipes) {
     this.#parts = parts;
@@ -88,6 +89,16 @@ export class CopyRecords {
 
   forget(name: string): void {
     this.#decisions.forget(name);
+  }
+
+  /** Has DRBD apply a disk's resource file, which attaches and connects the copy. */
+  async adjust(name: string): Promise<void> {
+    this.#adjusting.add(name);
+    await must("drbdadm", "adjust", name).finally(() => this.#adjusting.delete(name));
+  }
+
+  isAdjusting(name: string): boolean {
+    return this.#adjusting.has(name);
   }
 
   /** Answers all queries that can be answered now. */

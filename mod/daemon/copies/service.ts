@@ -340,6 +340,7 @@ export class ReplicatedDisks {
       secret,
       isRetry: this.#failed.has(name),
       backoff: this.#backoff,
+      adjust: () => this.#records.adjust(name),
       isVolume: this.#parts.member.entry(volumePath(name)) !== null,
       mayFill: newVolume?.isReplacement === true,
       origin: newVolume?.origin,

@@ -128,6 +128,8 @@ export interface CopyParts extends GrowthParts {
   /** True if the previous attempt failed, so DRBD may not have applied its file. */
   readonly isRetry: boolean;
   readonly backoff: AttachBackoff;
+  /** Has DRBD apply the resource file. */
+  readonly adjust: () => Promise<void>;
   /** True if the copy may be created in a pool that is nearly full. */
   readonly mayFill: boolean;
   /** Present if the disk is new, and starts with the data of a snapshot. */
@@ -236,7 +238,7 @@ async function attach(
     await provideMetadata(name, { disk, copy, parts });
   }
   if (disk.inPlace) await releaseClaim(name);
-  await must("drbdadm", "adjust", name);
+  await parts.adjust();
   if (!isAttached) parts.backoff.noteAttachment(name, performance.now());
 }
 

@@ -19,6 +19,8 @@ export interface CopyNode {
   read(name: string): KnownDisk;
   /** True if the disk is a volume, and a guest may be running on the other node's current copy. */
   isContested?(name: string): boolean;
+  /** True while `drbdadm adjust` runs for the disk. It ends by connecting the copy. */
+  isAdjusting?(name: string): boolean;
   /** Milliseconds since 1970. */
   now(): number;
 }

@@ -279,7 +279,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const isForgotten = isFrozen && !this.#asked.has(name);
     // If the copies have diverged, only the node with the current copy listens for a connection, so
     // that the two reconnect as soon as the old copy is replaced.
-    const mayConnect = !isSplit || disk.current.join() === self;
+    const mayConnect = (!isSplit || disk.current.join() === self) &&
+      this.#node.isAdjusting?.(name) !== true;
     const isIdle = isStandAlone ? mayConnect && (!isFrozen || isForgotten) : isForgotten;
     if (!isIdle && !isReplaced) return void this.#idle.delete(name);
     const now = this.#node.now();

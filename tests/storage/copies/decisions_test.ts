@@ -17,6 +17,7 @@ class Scene {
   disk = DISK;
   clock = 0;
   isContested = () => false;
+  isAdjusting = () => false;
   readonly self = "a";
   readonly boot = "1".repeat(16);
   readonly decisions = new CopyDecisions<CopyQuestion>(this);
@@ -210,6 +211,20 @@ Deno.test("a connection that DRBD has given up is retried after a while", () => 
   scene.clock += 60_000;
   assert.deepEqual(scene.look(), [{ step: "command", name: "data", verb: "connect" }]);
   assert.deepEqual(scene.look(), [], "one attempt at a time");
+});
+
+Deno.test("a copy that takes long to attach is left to the command that will connect it", () => {
+  const scene = new Scene();
+  scene.isAdjusting = () => true;
+  scene.show("Secondary", "no", "StandAlone", "Attaching", "DUnknown");
+  scene.look();
+  scene.clock += 60_000;
+  assert.deepEqual(scene.look(), []);
+
+  scene.isAdjusting = () => false;
+  assert.deepEqual(scene.look(), [], "DRBD's report of that connection may still be on its way");
+  scene.clock += 60_000;
+  assert.deepEqual(scene.look(), [{ step: "command", name: "data", verb: "connect" }]);
 });
 
 Deno.test("a frozen writer asks again if its request has died, but not if it is still pending", () => {
