@@ -6,12 +6,14 @@ export const ROOTFS = "/var/lib/pentad-services/office/rootfs";
 export const DISK_SIZE = "400M";
 const BALLAST = "/srv/archive";
 
+/** MariaDB would reserve 8 TiB of addresses for its buffers, which a lab host's processes lack. */
 const MARIADB = `cat > /etc/mysql/mariadb.conf.d/99-small.cnf <<END
 [mysqld]
 bind-address = 0.0.0.0
 skip-name-resolve
 skip-ssl
 innodb_buffer_pool_size = 16M
+loose_innodb_buffer_pool_size_max = 16M
 innodb_log_file_size = 4M
 innodb_undo_tablespaces = 0
 innodb_autoextend_increment = 2
