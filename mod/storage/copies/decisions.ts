@@ -278,7 +278,8 @@ export class CopyDecisions<Question extends CopyQuestion> {
     const isReplaced = isFrozen && disk.current.length > 0 && !disk.current.includes(self);
     const isForgotten = isFrozen && !this.#asked.has(name);
     // If the copies have diverged, only the node with the current copy listens for a connection, so
-    // that the two reconnect as soon as the old copy is replaced.
+    // that the two reconnect as soon as the old copy is replaced. A running `drbdadm adjust` connects
+    // the copy itself, and fails if another command has done so first.
     const mayConnect = (!isSplit || disk.current.join() === self) &&
       this.#node.isAdjusting?.(name) !== true;
     const isIdle = isStandAlone ? mayConnect && (!isFrozen || isForgotten) : isForgotten;
