@@ -305,10 +305,20 @@ const ABANDON = [
   {
     name: "abandoning resumes I/O before it detaches",
     file: "host/linux/pause/abandon.ts",
-    find:
-      'await runDrbdsetup("detach", String(minor), "--force");\n  await runDrbdsetup("resume-io", String(minor));',
-    put:
-      'await runDrbdsetup("resume-io", String(minor));\nawait runDrbdsetup("detach", String(minor), "--force");',
+    find: 'await detachByForce(minor);\n  await runDrbdsetup("resume-io", String(minor));',
+    put: 'await runDrbdsetup("resume-io", String(minor));\nawait detachByForce(minor);',
+  },
+  {
+    name: "abandoning resumes I/O while the copy is still being detached",
+    file: "host/linux/pause/abandon.ts",
+    find: "disk:Diskless",
+    put: "disk:",
+  },
+  {
+    name: "abandoning resumes I/O although the copy has not been detached in time",
+    file: "host/linux/pause/abandon.ts",
+    find: 'throw new Error("DRBD has not detached the copy yet");',
+    put: "return;",
   },
   {
     name: "abandoning goes on after a failed detach",

@@ -43,14 +43,23 @@ const statusFiles = users.map(({ pid }) => `/proc/${pid}/status`).join(" ");
 const drbdsetup = `#!/bin/sh
 grep -Pzqs 'Threads:\\t1\\n(?s).*ShdPnd:\\t0+\\n' ${statusFiles} && echo alive >> /dev/calls
 echo "$*" >> /dev/calls
+if [ "$1" = events2 ]; then
+  echo "exists device name:other volume:0 minor:10 disk:Diskless"
+  echo "exists device name:r0 volume:0 minor:0 disk:$(head -n 1 /dev/states)"
+  sed -i '1{$!d}' /dev/states
+fi
 [ "$1" != "$(cat /dev/failing)" ]
 `;
 Deno.writeTextFileSync("/dev/drbdsetup", drbdsetup, { mode: 0o755 });
 Deno.env.set("PATH", `/dev:${Deno.env.get("PATH")}`);
 Deno.mkdirSync("/proc/fs/nfsd");
 
-/** Returns the calls of `drbdsetup`, followed by `refused` if the attempt has failed. */
-async function abandon({ nfsThreads = 0, failing = "" }): Promise<string> {
+/**
+ * Returns the calls of `drbdsetup`, followed by `refused` if the attempt has failed. The copy shows
+ * its `states` in turn, and stays in the last.
+ */
+async function abandon({ nfsThreads = 0, failing = "", states = ["Diskless"] }): Promise<string> {
+  Deno.writeTextFileSync("/dev/states", states.join("\n"));
   Deno.writeTextFileSync("/proc/fs/nfsd/threads", `${nfsThreads}\n`);
   Deno.writeTextFileSync("/dev/failing", failing);
   Deno.writeTextFileSync("/dev/calls", "");
@@ -59,8 +68,16 @@ async function abandon({ nfsThreads = 0, failing = "" }): Promise<string> {
 }
 
 assert.equal(await abandon({ nfsThreads: 8 }), "refused");
-assert.equal(await abandon({}), "detach 0 --force\nresume-io 0\n");
+assert.equal(await abandon({}), "detach 0 --force\nevents2 --now\nresume-io 0\n");
 for (const user of users) assert.equal((await user.status).signal, "SIGKILL");
 await bystander.stdin.close();
 assert.ok((await bystander.status).success);
 assert.equal(await abandon({ failing: "detach" }), "detach 0 --force\nrefused");
+assert.equal(
+  await abandon({ states: ["Failed", "Diskless"] }),
+  "detach 0 --force\nevents2 --now\nevents2 --now\nresume-io 0\n",
+);
+assert.match(
+  await abandon({ states: ["Failed"] }),
+  /^detach 0 --force\n(?:events2 --now\n)+refused$/,
+);

@@ -176,6 +176,12 @@ async function cutAndPause(): Promise<number> {
   return countConfirmed();
 }
 
+/** Leaves DRBD's worker little processor time for 3 s, so that a detach outlasts its command. */
+async function starveWorker(): Promise<void> {
+  await shell("chrt --idle --pid 0 $(pgrep drbd_w_r0)");
+  new Deno.Command("perl", { args: ["-e", "alarm 3; 1 while 1"] }).spawn();
+}
+
 async function playEmergencyStop(): Promise<void> {
   await startService();
   await succeed((done) => processes.killAll(done));
@@ -236,6 +242,7 @@ async function playTakeover(): Promise<void> {
   await setLink("whole");
   await awaitDrbd(/StandAlone/);
 
+  await starveWorker();
   await until("the service has ended", SECONDS, async () => {
     const killed = new Promise((done) => processes.killAll(done));
     await until("it is ending", SECONDS, () => processes.pause.read()?.phase !== "paused");

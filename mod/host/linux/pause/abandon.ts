@@ -7,9 +7,11 @@
  *
  * @module
  */
+import type { Millis } from "../../../base/time.ts";
 import { identifyFile, makeDevice } from "../../ffi/statx.ts";
 import { SIGKILL } from "../../ffi/pidfd.ts";
 import { lendPriority } from "../../ffi/priority.ts";
+import { poll } from "../../waiting.ts";
 import { listDescriptors } from "../data/references.ts";
 import { locateInSysfs } from "../disk/device_paths.ts";
 import { inMemory } from "../fs/lease_thread.ts";
@@ -19,6 +21,10 @@ import { readProcFile } from "../process/proc_file.ts";
 import { signal } from "../process/process_tracker.ts";
 import type { RunPaths } from "../process/run_directory.ts";
 import { outputOf } from "../system/command.ts";
+
+/** The daemon asks again if a copy takes longer to detach. */
+const DETACH_LIMIT_MS: Millis = 3000;
+const DETACH_LOOK_MS: Millis = 20;
 
 /** Kills the device's users apart from the daemon, and fails its requests. Throws if it must not. */
 export async function abandonDisk(minor: number, paths: RunPaths): Promise<void> {
@@ -33,8 +39,22 @@ export async function abandonDisk(minor: number, paths: RunPaths): Promise<void>
     if (await usesDisk(process.pid, devices)) await signal(process, SIGKILL);
   }
 
-  await runDrbdsetup("detach", String(minor), "--force");
+  await detachByForce(minor);
   await runDrbdsetup("resume-io", String(minor));
+}
+
+/**
+ * Returns once DRBD has let go of the copy. The command only marks it as `Failed`, and in that state
+ * `resume-io` would still write a new generation into its metadata.
+ */
+async function detachByForce(minor: number): Promise<void> {
+  await runDrbdsetup("detach", String(minor), "--force");
+
+  const diskless = new RegExp(` minor:${minor} .*disk:Diskless`);
+  const isDiskless = async () => diskless.test(await runDrbdsetup("events2", "--now"));
+  if (!await poll(isDiskless, { limitMs: DETACH_LIMIT_MS, everyMs: DETACH_LOOK_MS })) {
+    throw new Error("DRBD has not detached the copy yet");
+  }
 }
 
 /** Returns the disk's device, and all that are stacked on it, such as the volumes of its pool. */
@@ -70,8 +90,9 @@ async function usesDisk(pid: number, devices: ReadonlySet<number>): Promise<bool
     );
 }
 
-async function runDrbdsetup(...words: readonly string[]): Promise<void> {
+async function runDrbdsetup(...words: readonly string[]): Promise<string> {
   const env = { PATH: `${Deno.env.get("PATH") ?? "/usr/bin:/bin"}:/usr/sbin:/sbin` };
-  const { code, err } = await lendPriority(() => outputOf(["drbdsetup", ...words], { env }));
+  const { code, out, err } = await lendPriority(() => outputOf(["drbdsetup", ...words], { env }));
   if (code !== 0) throw new Error(`drbdsetup ${words[0]}: ${err.trim().split("\n")[0]}`);
+  return out;
 }
