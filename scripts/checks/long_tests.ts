@@ -11,6 +11,8 @@ export const LONG_TESTS: readonly string[] = nameTests("daemon", "upgrade");
 /** The steps that only `deno task test --series` runs. */
 export const SERIES_ONLY: readonly string[] = [
   "tests/lab: two machines and a witness",
+  "20 seeds: crowds, on 3 nodes and on 2 and witness",
+  "10 seeds: crowds on 5 nodes",
   ...nameTests("lab", "machines", "san", "thin_copies", "judgement"),
   ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin", "booted/single_unit"),
   ...nameTests("lab", "booted/servers/shared_kernel", "booted/snapshots/released"),
@@ -28,7 +30,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("lab/protect", "storage"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs"),
-  ...nameTests("twin", "remedies"),
+  ...nameTests("twin", "remedies", "upgrade"),
   ...nameTests("twin", "everyday/commands", "everyday/restore"),
   ...nameTests("twin/servers", "life", "node", "rollback"),
   ...nameTests(
@@ -77,6 +79,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("daemon/members", "members", "deploy", "ssh_cut", "ssh_rounds", "renewal_rounds"),
   ...nameTests("daemon", "members/forced"),
   ...nameTests("daemon", "stalls/upgrade"),
+  ...nameTests("daemon", "build", "releases/build_check", "protect/observer", "console/browser"),
   ...nameTests("daemon/jobs", "sole_owner", "no_witness", "lost_holder"),
   ...nameTests("daemon/shadow", "adopt", "adopt_units", "proxmox_host"),
   ...nameTests("daemon/proxmox", "moves", "hand_over", "adoption", "interrupted_deploy", "alerts"),
