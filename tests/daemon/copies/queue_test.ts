@@ -228,13 +228,16 @@ Deno.test("the new part of a disk is trimmed as soon as that is possible", async
 });
 
 Deno.test("an unverified writer trims what the disk has gained, but nothing before that", async () => {
-  for (const [leftGiB, expected] of [[2, `--offset=${10 * GIB} `], [3, "^$"]] as const) {
+  const gained = `--minimum=1M --offset=${10 * GIB} --length=${8 * GIB} /srv`;
+  // With 3 GiB left, the other copy also lacks writes to the former part.
+  const cases = [[12, 2, [gained]], [12, 3, [gained]], [10, 3, []]] as const;
+  for (const [sizeGiB, leftGiB, expected] of cases) {
     const node = new QueueNode();
     node.add(0, { identities: { a: THIN, b: THIN }, unverified: ["a"] });
     await node.look();
-    node.sizeGiB = 12;
+    node.sizeGiB = sizeGiB;
     node.show(0, "SyncSource", leftGiB);
-    assert.match((await node.look()).join(), new RegExp(expected));
+    assert.deepEqual((await node.look()).filter((each) => each.includes("--offset")), expected);
   }
 });
 

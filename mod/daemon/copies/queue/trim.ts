@@ -25,11 +25,12 @@ export async function trimDisk(name: string, pass: TrimPass, parts: QueueParts):
   const { host } = parts;
   let length: number = RANGE.least;
   while (true) {
-    const point = findTrimmable(name, pass, parts);
-    if (point === undefined) return;
+    const next = findTrimmable(name, pass, parts);
+    if (next === undefined) return;
 
+    const { point, offset } = next;
     const startedAt = host.now();
-    const range = [`--offset=${pass.offset}`, `--length=${length}`];
+    const range = [`--offset=${offset}`, `--length=${length}`];
     try {
       // ext4 skips what it has trimmed, unless the minimum is lower than in the previous run.
       if (pass.isRepeated) await host.must("fstrim", "--minimum=2M", "--length=2M", point);
@@ -40,28 +41,32 @@ export async function trimDisk(name: string, pass: TrimPass, parts: QueueParts):
       throw error;
     }
 
-    pass.offset += length;
+    pass.offset = offset + length;
     const wasShort = host.now() - startedAt < RANGE.shortMs;
     length = wasShort ? Math.min(2 * length, RANGE.most) : RANGE.least;
   }
 }
 
 /**
- * Returns the mount point while trimming is harmless. It would release the reserved blocks of a copy
- * in a file, and a restored image would discard data that only the other copy has.
+ * Returns the mount point, and the next offset at which trimming is harmless. It would release the
+ * reserved blocks of a copy in a file, and a restored image would discard data that only the other
+ * copy has.
  */
 function findTrimmable(
   name: string,
-  { offset, grownFrom = Infinity }: TrimPass,
+  pass: TrimPass,
   { host, records }: QueueParts,
-): string | undefined {
+): { readonly point: string; readonly offset: number } | undefined {
   const { disk } = records.read(name);
   const state = records.states.of(name);
   if (disk === null || !state?.isPrimary || !state.isReached) return undefined;
 
   const isThin = disk.nodes.every((node) => disk.identities[node]?.pool !== undefined);
   const isPeerNew = disk.replacedAt === disk.at && state.peer === "Inconsistent";
-  const isSafe = isThin &&
-    (isPeerNew || offset >= grownFrom || mayOverwriteDifferences(disk, records.self));
-  return isSafe && offset < host.diskBytes(disk.minor) ? host.findMount(disk.minor) : undefined;
+  const isAllSafe = isPeerNew || mayOverwriteDifferences(disk, records.self);
+  const offset = Math.max(pass.offset, isAllSafe ? 0 : pass.grownFrom ?? Infinity);
+  if (!isThin || offset >= host.diskBytes(disk.minor)) return undefined;
+
+  const point = host.findMount(disk.minor);
+  return point === undefined ? undefined : { point, offset };
 }
