@@ -30,7 +30,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("lab/protect", "services", "thin_pool", "wireguard", "compose", "reboot"),
   ...nameTests("lab/protect", "storage"),
   ...nameTests("twin", "routed/provider", "routed/balancer", "abilities", "jobs/jobs"),
-  ...nameTests("twin", "remedies", "upgrade"),
+  ...nameTests("twin", "remedies", "links/links"),
   ...nameTests("twin", "everyday/commands", "everyday/restore"),
   ...nameTests("twin/servers", "life", "node", "rollback"),
   ...nameTests(
