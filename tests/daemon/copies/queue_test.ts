@@ -228,16 +228,19 @@ Deno.test("the new part of a disk is trimmed as soon as that is possible", async
 });
 
 Deno.test("an unverified writer trims what the disk has gained, but nothing before that", async () => {
-  const gained = `--minimum=1M --offset=${10 * GIB} --length=${8 * GIB} /srv`;
+  const gained = [
+    "--minimum=2M --length=2M /srv",
+    `--minimum=1M --offset=${10 * GIB} --length=${8 * GIB} /srv`,
+  ];
   // With 3 GiB left, the other copy also lacks writes to the former part.
-  const cases = [[12, 2, [gained]], [12, 3, [gained]], [10, 3, []]] as const;
+  const cases = [[12, 2, gained], [12, 3, gained], [10, 3, []]] as const;
   for (const [sizeGiB, leftGiB, expected] of cases) {
     const node = new QueueNode();
     node.add(0, { identities: { a: THIN, b: THIN }, unverified: ["a"] });
     await node.look();
     node.sizeGiB = sizeGiB;
     node.show(0, "SyncSource", leftGiB);
-    assert.deepEqual((await node.look()).filter((each) => each.includes("--offset")), expected);
+    assert.deepEqual(await node.look(), expected);
   }
 });
 
