@@ -168,8 +168,14 @@ function chooseSteps(): Selection {
     ? divideSteps(series, durations, parts)[part - 1] ?? []
     : [...first, ...second];
   // Otherwise a misspelt name would look like a success. Every part accepts the same `--except`.
-  const unknown = findUnknown(only, all) ?? findUnknown(except, isSeries ? series : all);
+  const unknown = findUnknown([...only, ...except], isSeries ? series : all);
   if (unknown !== undefined) refuseArguments(`no step has "${unknown}" in its name or its files`);
+  const elsewhere = findUnknown(only, all);
+  if (elsewhere !== undefined) {
+    const at = divideSteps(series, durations, parts)
+      .findIndex((steps) => steps.some((step) => matches(step, [elsewhere])));
+    refuseArguments(`"${elsewhere}" is in part ${at + 1}/${parts}, not in part ${part}/${parts}`);
+  }
 
   const tier = slow ? second.filter(({ name }) => !SERIES_ONLY.includes(name)) : first;
   const usual = isSeries ? all : tier;
@@ -210,9 +216,10 @@ async function run({ steps, omitted }: Selection): Promise<boolean> {
     }
   };
   const needsBuild = steps.some((step) => step.env?.[BUILT_VARIABLE] !== undefined);
+  const uncovered = existsSync("/dev/watchdog") ? [] : ["hardware watchdog: no /dev/watchdog"];
 
   Deno.env.set(SEED_VARIABLE, String(seed));
-  if (resume !== undefined) logRun(resume, seed, `${part}/${parts}`);
+  if (resume !== undefined) beginLog(resume, uncovered);
   if (isSeries) console.log(describePlan(steps, durations));
   const passed = await runAndReport(steps, {
     seed,
@@ -221,11 +228,19 @@ async function run({ steps, omitted }: Selection): Promise<boolean> {
     strict: values.strict,
     omitted,
     onResult,
-    uncovered: existsSync("/dev/watchdog") ? [] : ["hardware watchdog: no /dev/watchdog"],
+    uncovered,
   });
 
   if (values.record) recordDurations(series, measured);
   return passed;
+}
+
+function beginLog(path: string, uncovered: readonly string[]): void {
+  try {
+    logRun(path, seed, `${part}/${parts}`, uncovered);
+  } catch (error) {
+    refuseArguments(`cannot write ${path}: ${(error as Error).message}`);
+  }
 }
 
 function printJoinedReport(): boolean {

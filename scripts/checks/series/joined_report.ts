@@ -24,6 +24,7 @@ export function joinRuns(steps: readonly Step[], runs: readonly LoggedRun[]): Jo
 
   const lines = [
     ...runs.toSorted(compareRuns).map(describeRun),
+    ...new Set(runs.flatMap(({ uncovered }) => uncovered.map((why) => `skipped  ${why}`))),
     ...passed.flatMap((outcome) => describeNotes("skipped ", outcome)),
     ...earlier.flatMap((outcome) => describeNotes("earlier ", outcome)),
     ...missing.map(({ name }) => `MISSING  ${name}`),

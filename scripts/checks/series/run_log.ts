@@ -4,7 +4,7 @@
  *
  * The first line has the seed. The others are only ever appended, and tabs divide their fields:
  *
- *     run     START  COMMIT  PART
+ *     run     START  COMMIT  PART     UNCOVERED…
  *     passed  END    DIGEST  SECONDS  STEP  SKIP…
  *     failed  END    DIGEST  SECONDS  STEP  CAUSE…
  *
@@ -36,6 +36,8 @@ export interface LoggedRun {
   readonly part: string;
   readonly commit: string;
   readonly startedAt: number;
+  /** What no step could cover on its machine, each as `what: reason`. */
+  readonly uncovered: readonly string[];
   readonly outcomes: readonly StepOutcome[];
 }
 
@@ -48,7 +50,7 @@ export interface RunLog {
 }
 
 const TIME = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/.source;
-const RUN_LINE = new RegExp(`^run\t(${TIME})\t(\\S+)\t(\\d+/\\d+)$`);
+const RUN_LINE = new RegExp(`^run\t(${TIME})\t(\\S+)\t(\\d+/\\d+)(?:\t(.+))?$`);
 const OUTCOME_LINE = new RegExp(`^(passed|failed)\t(${TIME})\t(\\w{12})\t(\\d+)\t(.+)$`);
 
 /** Reads the file; throws if it is missing, is some other file, or mixes seeds. */
@@ -67,11 +69,12 @@ export function readRunLog(path: string): RunLog {
     }
     if (further !== null || line.trim() === "") continue;
 
-    const [, time = "", commit = "", part] = RUN_LINE.exec(line) ?? [];
+    const [, time = "", commit = "", part, notes] = RUN_LINE.exec(line) ?? [];
     const outcome = current && parseOutcome(line, current.commit);
     if (part !== undefined) {
       current = { commit, outcomes: [] };
-      runs.push({ ...current, part, startedAt: Date.parse(time) });
+      const uncovered = notes?.split("\t") ?? [];
+      runs.push({ ...current, part, startedAt: Date.parse(time), uncovered });
     } else if (outcome) current?.outcomes.push(outcome);
     else {
       damaged.push(at + 1);
@@ -97,10 +100,15 @@ function parseOutcome(line: string, commit: string): StepOutcome | null {
 }
 
 /** Notes the start of a run, and creates the file if it is missing. */
-export function logRun(path: string, seed: number, part: string): void {
+export function logRun(
+  path: string,
+  seed: number,
+  part: string,
+  uncovered: readonly string[] = [],
+): void {
   // The newline also ends a last line that an editor or a crash has left open.
   Deno.writeTextFileSync(path, readableText(path) ? "\n" : `seed ${seed}\n`, { append: true });
-  appendLine(path, "run", describeCommit(), part);
+  appendLine(path, "run", describeCommit(), part, ...uncovered);
 }
 
 /** Notes how a step of the run that began last has ended. */

@@ -56,6 +56,14 @@ Deno.test("the listings of the parts have each step once, and say which duration
   assert.deepEqual(listed.sort(), SERIES.map(({ name }) => name).sort());
 });
 
+Deno.test("--only names the part that has the step, if that is another one", async () => {
+  const list = (part: string) => runCommand("--part", part, "--list", "--only", "early takeovers");
+  const [first, second] = [await list("1/2"), await list("2/2")];
+  assert.deepEqual([first.code, second.code].sort(), [0, 2]);
+  if (first.code === 0) assert.match(second.text, /is in part 1\/2, not in part 2\/2/);
+  else assert.match(first.text, /is in part 2\/2, not in part 1\/2/);
+});
+
 Deno.test("parts that could not be joined are refused, and no file changes", async () => {
   using empty = createTempFile();
   using notes = createTempFile();
@@ -77,6 +85,10 @@ Deno.test("parts that could not be joined are refused, and no file changes", asy
     [[...part, "--resume", empty.path], /all parts need the same seed/],
     [[...part, "--resume", notes.path], /was not written by --resume/],
     [[...part, "--resume", seven.path, "--seed", "8"], / has 7, and --seed is 8/],
+    [
+      [...part, "--resume", `${empty.path}.missing/log`, "--seed", "7"],
+      /cannot write .*: No such file/,
+    ],
     [["--join", seven.path, eight.path], / has 7, and \S+ has 8/],
     [["--join", `${empty.path}.missing`], /cannot read .*: No such file/],
     [["--join", empty.path], /was not written by --resume/],

@@ -101,7 +101,7 @@ function createRun(
   const startedAt = hour * 3_600_000;
   const outcomes = readRuns(file.path).flatMap((run) => run.outcomes)
     .map((outcome, at) => ({ ...outcome, commit, endedAt: startedAt + (at + 1) * 1_800_000 }));
-  return { part, commit, startedAt, outcomes };
+  return { part, commit, startedAt, uncovered: [], outcomes };
 }
 
 Deno.test("the joined report names each part's commit, and what is missing or has failed", () => {
@@ -118,6 +118,19 @@ Deno.test("the joined report names each part's commit, and what is missing or ha
   ]);
   assert.equal(passed, false);
   assert.deepEqual([...measured.keys()], ["a"]);
+});
+
+Deno.test("the joined report says once what the parts' machines could not cover", () => {
+  using file = createTempFile();
+  logRun(file.path, 7, "1/3", ["watchdog: none", "tape: none"]);
+  logRun(file.path, 7, "2/3", ["watchdog: none"]);
+  logRun(file.path, 7, "3/3");
+  assert.deepEqual(joinRuns([], readRuns(file.path)).lines.slice(3), [
+    "skipped  watchdog: none",
+    "skipped  tape: none",
+    "0 steps in 0.0 hours",
+    "0 passed, 0 failed, 0 missing",
+  ]);
 });
 
 Deno.test("the latest outcome of a step decides, and a repaired failure stays in the report", () => {
