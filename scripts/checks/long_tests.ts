@@ -13,6 +13,8 @@ export const SERIES_ONLY: readonly string[] = [
   "tests/lab: two machines and a witness",
   "20 seeds: crowds, on 3 nodes and on 2 and witness",
   "10 seeds: crowds on 5 nodes",
+  "tests/cli/simulate",
+  "tests/host/restic",
   ...nameTests("lab", "machines", "san", "thin_copies", "judgement"),
   ...nameTests("lab", "upgrade/upgrade", "replace/replace", "volumes/plugin", "booted/single_unit"),
   ...nameTests("lab", "booted/servers/shared_kernel", "booted/snapshots/released"),
@@ -80,6 +82,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("daemon", "members/forced"),
   ...nameTests("daemon", "stalls/upgrade"),
   ...nameTests("daemon", "build", "releases/build_check", "protect/observer", "console/browser"),
+  ...nameTests("daemon", "lint", "npm", "url"),
   ...nameTests("daemon/jobs", "sole_owner", "no_witness", "lost_holder"),
   ...nameTests("daemon/shadow", "adopt", "adopt_units", "proxmox_host"),
   ...nameTests("daemon/proxmox", "moves", "hand_over", "adoption", "interrupted_deploy", "alerts"),
@@ -87,6 +90,7 @@ export const SERIES_ONLY: readonly string[] = [
   ...nameTests("twin/states", "walk"),
   ...nameTests("cli", "install_cut"),
   ...nameTests("host", "compose/compose", "compose/engines", "copy/power_cut"),
+  ...nameTests("host", "process/container"),
 ];
 
 /**

@@ -31,7 +31,7 @@ export interface TierOptions {
 }
 
 /** All mutants take as long as all other steps together, so a run takes one in this many. */
-const MUTANTS_EVERY = 24;
+const MUTANTS_EVERY = 48;
 /** The series has all mutants of each kind, in this many steps. */
 const MUTANT_PARTS = 9;
 const MUTANT_PART_MINUTES = 240;
