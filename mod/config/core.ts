@@ -437,6 +437,7 @@ export class ConfigCore implements Core<ConfigEvent, ConfigEffect> {
     switch (fact.fact) {
       case "heartbeat.view":
         this.#standing.viewQuorate = fact.view.quorate;
+        this.#raft.heard = fact.view;
         this.#unheard.onView(fact.view);
         return this.#mount.onView(fact.view);
       case "heartbeat.twin":

@@ -124,6 +124,22 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     seeds: 1,
   },
   {
+    name: "a learner is promoted before its heartbeats arrive",
+    file: "config/raft/learner.ts",
+    find: "if (raft.heard?.online.includes(id) === false) {",
+    put: "if (false) {",
+    shape: "tests/config/raft/change_test.ts",
+    seeds: 1,
+  },
+  {
+    name: "a change leaves the quorum to a voter that is not heard",
+    file: "config/raft/membership.ts",
+    find: "if (isMajority([electorateOf(next)], isHeard, false)) return null;",
+    put: "if (heard.quorate) return null;",
+    shape: "tests/config/raft/change_test.ts",
+    seeds: 1,
+  },
+  {
     name: "lagging learner promoted",
     file: "config/raft/learner.ts",
     find: "if (catchUp?.ready && match >= catchUp.reached) return null;",

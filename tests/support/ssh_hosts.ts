@@ -110,6 +110,11 @@ export class SshHosts implements SshRoots {
     await this.#network.isolate(at);
   }
 
+  /** Drops the datagrams that this host sends, as a firewall that opens only TCP ports does. */
+  async mute(at: number): Promise<void> {
+    await this.#network.mute(at);
+  }
+
   async heal(): Promise<void> {
     await this.#network.heal();
   }

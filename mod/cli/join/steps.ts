@@ -268,15 +268,24 @@ async function mergeFiles(work: JoinWork): Promise<string> {
 
 async function untilVoter({ cli }: JoinWork): Promise<string> {
   const end = performance.now() + cli.waitMs;
+  let why = whyNoVoter([]);
   while (performance.now() < end) {
     const { members } = await cli.client.get<{ members: readonly MemberRow[] }>(
       "/v1/config-members",
     ).catch(() => ({ members: [] as readonly MemberRow[] }));
     const self = members.find((member) => member.self);
     if (self?.role === "voter" && await isSettled(cli)) return "this node is now a voter";
+    why = whyNoVoter(members);
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
-  throw new ProblemError("node.timeout", "this node has not caught up with the leader yet");
+  throw new ProblemError("node.timeout", why);
+}
+
+function whyNoVoter(members: readonly MemberRow[]): string {
+  const unheard = members.find(({ leader, state }) => leader && state !== "online");
+  if (unheard === undefined) return "this node has not caught up with the leader yet";
+  return `this node and "${unheard.name}" do not hear each other's heartbeats, so it has no vote ` +
+    "yet; pentad check names a blocked port. Open that port, and run this command again";
 }
 
 /**

@@ -48,6 +48,12 @@ function next({ log, now, timing }: Raft, progress: Progress): CatchUp {
   return { round, ...begin, reached, ready: false, slow };
 }
 
+/** Says that a member answers over TCP but exchanges no heartbeats with the leader. */
+export function describeUnheard(member: string): string {
+  return `${member} and the leader do not hear each other's heartbeats; ` +
+    "pentad check names a blocked port";
+}
+
 /** Why a learner is not ready to become a voter; null if it is ready. */
 export function lagOf(raft: Raft, { id, name }: Member): Problem | null {
   const progress = raft.progress.get(id);
@@ -60,6 +66,11 @@ export function lagOf(raft: Raft, { id, name }: Member): Problem | null {
   if (progress.diverged) return behind(`"${name}" differs from its peers`);
   if (progress.recovery !== null) return behind(`"${name}" is recovering lost data`);
   if (raft.twins.has(id)) return behind(`two copies of "${name}" are running`);
+  // The vote of a learner that is not heard would be expected but never present, which costs a
+  // single node its quorum.
+  if (raft.heard?.online.includes(id) === false) {
+    return behind(describeUnheard(`"${name}"`));
+  }
   const { catchUp, match } = progress;
   if (catchUp?.ready && match >= catchUp.reached) return null;
   const lag = `"${name}" is ${raft.log.last - match} entries behind`;

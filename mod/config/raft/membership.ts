@@ -17,7 +17,7 @@ import {
   specFault,
   voters,
 } from "../../base/cluster/cluster.ts";
-import { lagOf, tendCatchUp } from "./learner.ts";
+import { describeUnheard, lagOf, tendCatchUp } from "./learner.ts";
 import { electorateOf, isMajority, needsBoth } from "./quorum.ts";
 import { NODE_ID_MAX, type NodeId, nodeId } from "../../base/id.ts";
 import { type Problem, problem } from "../../base/problem/problem.ts";
@@ -47,7 +47,7 @@ export function changeSpec(raft: Raft, change: SpecChange): SpecAt | Problem {
     const whole = { ...spec, ...changed };
     const fault = specFault(whole);
     if (fault !== null) return problem("join.refused", fault);
-    return hasty(raft, whole) ?? carried(raft, whole) ??
+    return hasty(raft, whole) ?? carried(raft, whole) ?? refuseLossOfQuorum(raft, whole) ??
       { spec: whole, index, highest: top, forced: false };
   };
   switch (change.change) {
@@ -116,6 +116,21 @@ function carried(raft: Raft, spec: ClusterSpec): Problem | null {
       "the leader is new, and not every voter has answered yet",
     )
     : problem("config.unsafe-membership", why);
+}
+
+/**
+ * Refuses a change of votes after which the quorum would depend on a voter that is not heard. Raft
+ * could commit that change, because it runs over TCP, and the services would then stop.
+ */
+function refuseLossOfQuorum(raft: Raft, next: ClusterSpec): Problem | null {
+  const { heard } = raft;
+  if (!heard?.quorate || haveSameVotes(raft.spec, next)) return null;
+
+  const isHeard = (id: NodeId) => heard.online.includes(id);
+  if (isMajority([electorateOf(next)], isHeard, false)) return null;
+  const names = voters(next).filter(({ id }) => !isHeard(id)).map(({ name }) => `"${name}"`);
+  const why = `the cluster would lose its quorum, because ${describeUnheard(names.join(", "))}`;
+  return problem("config.unsafe-membership", why);
 }
 
 /**

@@ -21,7 +21,7 @@ import type {
   StoredRecovery,
   StoredSpec,
 } from "../../host/ports.ts";
-import type { Fact, Request } from "../../streams.ts";
+import type { Fact, Request, View } from "../../streams.ts";
 import { type Electorate, electorateOf, electoratesOf } from "./quorum.ts";
 import type { ConfigEffect } from "../events.ts";
 import type { Barrier, Doubt, LeadTransfer, Progress, WitnessState } from "./progress.ts";
@@ -142,6 +142,11 @@ export class Raft {
    * it has acknowledged.
    */
   readonly twins = new Set<NodeId>();
+  /**
+   * The members with which this node exchanges heartbeats; null until the heartbeat core has
+   * reported. The quorum counts only those, however well the others answer over TCP.
+   */
+  heard: Pick<View, "online" | "quorate"> | null = null;
   /**
    * Former members that must still be told about their removal, each with the time at which the
    * leader stops trying.

@@ -200,11 +200,12 @@ export class Membership implements MembershipNode {
     const peer = view.peers.find((each) => each.node === id);
     const heard = node.heartbeat.view().peers.find((each) => each.node === id);
     const build = id === self ? THIS_BUILD : heard?.build;
+    const state = id === self ? "online" : board.members.get(id)?.state ?? "unknown";
     return {
       ...{ name, id, self: id === self, role, leader: view.leader === id },
-      state: id === self ? "online" : board.members.get(id)?.state ?? "unknown",
+      state,
       lag: !leads ? null : id === self ? 0 : peer?.lag ?? null,
-      note: noteOf(peer, role),
+      note: noteOf(peer, role, state === "online"),
       ...(build && { version: buildName(build) }),
     };
   }
@@ -212,11 +213,14 @@ export class Membership implements MembershipNode {
 
 type Peer = ReturnType<NodeRuntime["node"]["config"]["view"]>["peers"][number];
 
-function noteOf(peer: Peer | undefined, role: ClusterMember["role"]): string {
+function noteOf(peer: Peer | undefined, role: ClusterMember["role"], isOnline: boolean): string {
   if (peer?.diverged) return "differs from its peers";
   if (peer?.snapshot) return `receiving a snapshot, ${peer.snapshot.chunks} chunks so far`;
   const { catchUp } = peer ?? {};
   if (!catchUp) return "";
+  if (catchUp.ready && role === "learner" && !isOnline) {
+    return "waiting for its heartbeats; pentad check names a blocked port";
+  }
   if (catchUp.ready) return role === "learner" ? "ready to vote" : "";
   return catchUp.slow ? "too slow to vote" : `catching up, round ${catchUp.round}`;
 }

@@ -191,6 +191,29 @@ Deno.test("readyLearner() picks a caught-up, responsive learner while no other c
   assert.equal(readyLearner(raft)?.id, 2);
   raft.twins.add(nodeId(2));
   assert.equal(readyLearner(raft), null, "not while two copies of it are running");
+  raft.twins.clear();
+  raft.heard = { online: [nodeId(1)], quorate: true };
+  assert.equal(readyLearner(raft), null, "not before its heartbeats arrive");
+  assert.equal(verdict(raft, promote(2)), "config.learner-behind");
+  raft.heard = { online: [nodeId(1), nodeId(2)], quorate: true };
+  assert.equal(readyLearner(raft)?.id, 2);
+});
+
+Deno.test("changeSpec() refuses a change after which the quorum needs a voter that is not heard", () => {
+  const raft = leader();
+  raft.heard = { online: [nodeId(1), nodeId(3)], quorate: true };
+  assert.equal(verdict(raft, remove(3)), "config.unsafe-membership");
+  assert.equal(verdict(raft, remove(2)), "1v,3v");
+
+  raft.heard = { online: [nodeId(1)], quorate: false };
+  assert.equal(verdict(raft, remove(3)), "1v,2v", "there is no quorum to lose");
+
+  const pair = leader(specOf(2, true));
+  pair.heard = { online: [nodeId(1)], quorate: true };
+  assert.equal(verdict(pair, { change: "witness", disk: null }), "config.unsafe-membership");
+  assert.equal(verdict(pair, ADD), "1v,2v,3l", "a learner changes no vote");
+  pair.heard = { online: [nodeId(1), nodeId(2)], quorate: true };
+  assert.equal(verdict(pair, { change: "witness", disk: null }), "1v,2v");
 });
 
 Deno.test("Twins.differs() compares log and tree at equal indexes, as far back as it remembers", () => {

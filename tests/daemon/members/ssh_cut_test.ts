@@ -82,3 +82,28 @@ Deno.test(
     });
   },
 );
+
+Deno.test(
+  "a host whose heartbeats are blocked gets no vote, so the cluster keeps its quorum",
+  skip,
+  async () => {
+    await withHosts(["nodeA", "nodeB"], async ({ hosts, cluster, join, pentad }) => {
+      const nodeA = cluster.node(0);
+      await hosts.mute(1);
+
+      const blocked = await join(["--wait", "5"]);
+      const status = await nodeA.status();
+      assert.deepEqual([status?.quorate, status?.config.writable], [true, true]);
+      assert.match(blocked.stderr, /do not hear each other's heartbeats.*pentad check/s);
+      const listed = await pentad(0, ["config", "member", "list"]);
+      assert.match(listed.stdout, /nodeB.*learner.*waiting for its heartbeats/);
+      const promoted = await pentad(0, ["config", "member", "promote", "nodeB"]);
+      assert.match(promoted.stderr, /do not hear each other's heartbeats.*config.learner-behind/s);
+
+      await hosts.heal();
+      const joined = await join();
+      assert.equal(joined.code, 0, joined.stderr);
+      assert.equal((await nodeA.status())?.votes.present, 2);
+    });
+  },
+);
