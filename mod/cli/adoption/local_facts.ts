@@ -90,8 +90,13 @@ async function addressOf(name: string): Promise<string | null> {
 }
 
 function pmxcfsQuorum(): boolean | null {
+  return isPmxcfsMounted("") ? readTreeQuorum() : null;
+}
+
+/** Asks `/etc/pve` for its quorum, as Proxmox VE's programs do. Returns null if nothing serves it. */
+export function readTreeQuorum(): boolean | null {
   try {
-    return isPmxcfsMounted("") ? ((Deno.lstatSync(QUORUM_LINK).mode ?? 0) & 0o200) !== 0 : null;
+    return ((Deno.lstatSync(QUORUM_LINK).mode ?? 0) & 0o200) !== 0;
   } catch {
     // A pmxcfs that was killed has left its mount behind.
     return null;

@@ -30,7 +30,14 @@ import { OTHER_LINK_PORT, PACKAGE_MARK, packagedPlaces, placesBelow } from "../i
 import { ownHostKeys } from "../join/own_keys.ts";
 import { setWitness } from "../witness/option.ts";
 import * as daemon from "./daemon_calls.ts";
-import { localFacts, localSettings, localStatus, nodeName, PVE_HOST } from "./local_facts.ts";
+import {
+  localFacts,
+  localSettings,
+  localStatus,
+  nodeName,
+  PVE_HOST,
+  readTreeQuorum,
+} from "./local_facts.ts";
 
 const AUTHKEY = "/etc/corosync/authkey";
 
@@ -43,6 +50,7 @@ export function localHost(cli: Cli): Host {
       if (step !== "firewall" || isThere(SETTINGS_PATH)) await hostStep(step).undo(PVE_HOST);
     },
     async refreshProxmox() {
+      await untilTreeWritable(cli);
       removeUnfinishedCertificate(nodeName());
       await mustRun(["pvecm", "updatecerts"]);
       await recordHostKeys(cli);
@@ -91,6 +99,12 @@ async function foldersOf(cli: Cli): Promise<Pick<Settings, "state" | "run">> {
 async function mustRun(command: readonly string[]): Promise<void> {
   const { code, out, err } = await outputOf(command);
   if (code !== 0) throw new Error(`${command.join(" ")}: ${(err || out).trim()}`);
+}
+
+/** pentad and pmxcfs both mount the tree as they start, and get their quorum some seconds later. */
+function untilTreeWritable(cli: Cli): Promise<void> {
+  const now = `${TREE} is read-only, because this host has no quorum`;
+  return untilDone(cli, () => Promise.resolve(readTreeQuorum() ? { done: "" } : { now }));
 }
 
 /** `upgrade --all` looks a host's keys up by its address; Proxmox VE records them only by name. */

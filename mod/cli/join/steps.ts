@@ -282,6 +282,10 @@ async function untilVoter({ cli }: JoinWork): Promise<string> {
 }
 
 function whyNoVoter(members: readonly MemberRow[]): string {
+  if (members.some(({ self, role }) => self && role === "voter")) {
+    return "this node has its vote, but cannot use the configuration yet; see pentad status";
+  }
+
   const unheard = members.find(({ leader, state }) => leader && state !== "online");
   if (unheard === undefined) return "this node has not caught up with the leader yet";
   return `this node and "${unheard.name}" do not hear each other's heartbeats, so it has no vote ` +

@@ -35,7 +35,7 @@ export const JOIN: Explanations = {
   "join.learner": [
     "a new node is receiving the configuration and has no vote yet",
     "the node has just joined the cluster",
-    "nothing: the node gets its vote as soon as it has caught up",
+    "nothing: the node gets its vote once it has caught up, and its heartbeats arrive",
   ],
   "join.promoted": [
     "the new node now counts toward the quorum",

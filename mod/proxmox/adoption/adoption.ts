@@ -135,7 +135,7 @@ function formation({ nodes, members, founder, pmxcfs, witness }: Plan): readonly
       )
     ),
     // An adopted cluster may be unable to form until its repair is complete.
-    ...nodes.every(({ servesProxmox }) => servesProxmox) ? [] : [untilWhole(founder, nodes)],
+    ...nodes.every(({ servesProxmox }) => servesProxmox) ? [] : untilWhole(nodes),
     ...witness === null ? [] : [{
       name: "witness",
       does: witness.does,
@@ -153,12 +153,13 @@ function linksOf({ name, address }: Node, corosync: string): readonly string[] {
   return links.length > 0 || address === null ? links : [address];
 }
 
-function untilWhole({ host }: Node, nodes: readonly Node[]): Step {
-  return {
-    name: "quorum",
-    does: "wait until all hosts vote in pentad's cluster",
-    run: () => host.untilWhole(namesOf(nodes)),
-  };
+/** Each host is asked, because the others still report a daemon as online while it restarts. */
+function untilWhole(nodes: readonly Node[]): readonly Step[] {
+  return onEach(
+    nodes,
+    { name: "quorum", does: "wait until all hosts vote in pentad's cluster" },
+    ({ host }) => host.untilWhole(namesOf(nodes)),
+  );
 }
 
 /** Each step is complete on all hosts before the next begins; DESIGN.md explains their order. */
@@ -227,7 +228,7 @@ function completion({ nodes, founder }: Plan): readonly Step[] {
     await founder.host.setMode("armed");
   };
   return [
-    untilWhole(founder, nodes),
+    ...untilWhole(nodes),
     ...onEach(nodes, { name: "proxmox", does: REFRESH }, ({ host }) => host.refreshProxmox()),
     { name: "arm", does: "check the watchdogs, and arm HA", run: arm },
   ];

@@ -116,6 +116,14 @@ async function refuseSave({ second }: FreshHosts): Promise<void> {
   ]);
 }
 
+async function refreshAfterRestart({ second }: FreshHosts): Promise<void> {
+  const certificate = "/etc/pve/nodes/pve2/pve-ssl.pem";
+  const call = JSON.stringify({ run: null, method: "refreshProxmox", args: [] });
+  await sh(second, `rm ${certificate}; systemctl restart pentad`);
+  assert.equal((await sh(second, `echo '${call}' | pentad adoption-step`)).trim(), "{}");
+  assert.equal(await sh(second, `cat ${certificate}`), "certificate");
+}
+
 async function noticeUpdate({ second }: FreshHosts): Promise<void> {
   await sh(second, "systemctl unmask pve-ha-crm");
   await until(second, "pentad status | grep 'proxmox.host-changed.*pve-ha-crm'");
@@ -145,6 +153,8 @@ const STEPS = {
   "the second joins, and keeps its guest and its backup job": deploySecond,
   "a running guest is protected": protectGuest,
   "corosync.conf lists both, and Proxmox VE cannot save it": refuseSave,
+  "a host whose daemon has just restarted waits for its quorum, and gets its certificate":
+    refreshAfterRestart,
   "status notices a mask that an update has removed, and its repair": noticeUpdate,
   "both go back as one corosync cluster": revertBoth,
 };

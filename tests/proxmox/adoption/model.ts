@@ -44,6 +44,8 @@ export interface Machine {
   isRunning: boolean;
   isHalted: boolean;
   serves: boolean;
+  /** Its daemon has restarted, and nobody has waited for its quorum yet. The others cannot tell. */
+  isRejoining: boolean;
   pentad: (Replica & { readonly cluster: Cluster }) | null;
 }
 
@@ -99,6 +101,7 @@ export class Model {
         isRunning: false,
         isHalted: false,
         serves: false,
+        isRejoining: false,
         pentad: null,
       });
     }
@@ -144,7 +147,8 @@ export class Model {
       look: () => this.#facts(machine),
       apply: (step: HostStepName) => this.#apply(machine, step),
       undo: (step: HostStepName) => this.#undo(machine, step),
-      refreshProxmox: () => need(this.isWritable(machine), `${name} has no writable /etc/pve`),
+      refreshProxmox: () =>
+        need(this.isWritable(machine) && !machine.isRejoining, `${name} has no writable /etc/pve`),
       backUpPmxcfs: () => {
         machine.hasBackup = true;
         return "backup";
@@ -167,8 +171,10 @@ export class Model {
       },
       newTicket: () => name,
       join: (ticket: string) => this.#admit(machine, this.#writable(this.machine(ticket))),
-      untilWhole: (names: readonly string[]) =>
-        need(names.every((each) => this.#isQuorate(this.machine(each))), "a host does not vote"),
+      untilWhole: (names: readonly string[]) => {
+        need(names.every((each) => this.#isQuorate(this.machine(each))), "a host does not vote");
+        machine.isRejoining = false;
+      },
       setWitness: () => void (this.#writable(machine).cluster.hasWitness = true),
       enterMaintenance: (names: readonly string[]) => this.#maintain(machine, names),
       confirmDead: (names: readonly string[]) => void this.confirmed.push(...names),
@@ -184,7 +190,7 @@ export class Model {
       },
       setServing: (on: boolean) => {
         this.#forbid(on && runsPmxcfs(machine), `pentad mounts over the pmxcfs of ${name}`);
-        machine.serves = on;
+        [machine.serves, machine.isRejoining] = [on, on];
       },
       watchdogObstacle: () => null,
       unprotect: (id: string, how: string) => this.#unprotect(machine, id.slice(3), how),
