@@ -15,6 +15,8 @@ export interface Failure {
   readonly name: string;
   /** The first line of its error, for example `error: AssertionError: …`. */
   readonly error: string;
+  /** The last reason that a pentad command has given, if the error quotes a command's output. */
+  readonly why?: string | undefined;
 }
 
 /** Returns the counts in the last summary line of `deno test`, or null if there is none. */
@@ -31,8 +33,12 @@ export function readFailures(output: string): Failure[] {
   // as `./tests/daemon/x_test.ts:12:6`. The file may be one that only helps to define tests.
   const start = output.lastIndexOf("\n ERRORS");
   if (start < 0) return [];
-  const entries = output.slice(start).matchAll(/^(.+) => \S+:\d+:\d+\n(error: .*)$/gm);
-  return Array.from(entries, ([, name = "", error = ""]) => ({ name, error }));
+  const list = output.slice(start);
+  const entries = [...list.matchAll(/^(.+) => \S+:\d+:\d+\n(error: .*)$/gm)];
+  return entries.map(({ 1: name = "", 2: error = "", index }, at) => {
+    const reasons = list.slice(index, entries[at + 1]?.index).match(/(?<=^ {2}why {4}).+/gm);
+    return { name, error, why: reasons?.at(-1) };
+  });
 }
 
 /** Returns the names of the tests, and of the steps of tests, that were ignored. */

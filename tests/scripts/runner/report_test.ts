@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { reportOf } from "../../../scripts/checks/report.ts";
 import { lookAgain, retriableTests } from "../../../scripts/checks/retry_flaky.ts";
 import { type StepResult, testStep } from "../../../scripts/checks/steps.ts";
+import { readFailures } from "../../../scripts/checks/test_output.ts";
 import { BROKEN } from "../../support/promised.ts";
 
 const SLOW = { name: "a", error: "error: SetUpTimeout: nodeA: timed out" };
@@ -53,4 +54,26 @@ Deno.test("a step that sat out is named, and counts neither as passed nor as fai
     lines: ["sat out  long", "0 retried after a timeout of the set-up", "0 passed, 0 failed"],
     failed: 0,
   });
+});
+
+Deno.test("the last lines give the reason with which a command failed, however long its output", () => {
+  const output = `
+ ERRORS
+
+deploy => ./tests/a_test.ts:1:6
+error: AssertionError: The plan:
+  1. log in
+error: Cannot complete the switch
+  why    the step "proxmox" failed
+  code   import.half-done
+
+other => ./tests/a_test.ts:9:6
+error: Error: lost
+`;
+  const result = { ...RESULT, failed: 2, failures: readFailures(output) };
+
+  assert.deepEqual(reportOf([result], { strict: false, uncovered: [] }).lines.slice(0, 2), [
+    'FAILED   step: deploy: error: AssertionError: The plan: […] the step "proxmox" failed',
+    "FAILED   step: other: error: Error: lost",
+  ]);
 });
