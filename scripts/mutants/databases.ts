@@ -206,13 +206,13 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     only: "drops its last transactions",
   },
   {
-    shape: "tests/storage/databases/postgresql_state_test.ts",
+    shape: "tests/daemon/databases/postgresql_test.ts",
     seeds: 1,
     name: "a PostgreSQL writer is recorded in the timeline that it has left",
     file: "daemon/databases/postgresql/state.ts",
-    find: " || timeline < writesTo",
-    put: "",
-    only: "being promoted",
+    find: "'isFollower', follows,",
+    put: "'isFollower', pg_is_in_recovery(),",
+    only: "enters a new timeline",
   },
   {
     ...TEST,

@@ -1,6 +1,7 @@
 /** Real instances of PostgreSQL under load, whose writer dies repeatedly. */
 import assert from "node:assert/strict";
 import { newDatabase, withLoss } from "../../../mod/base/cluster/replicated_database.ts";
+import { DATA_QUERY, indexOf } from "../../../mod/daemon/databases/postgresql/state.ts";
 import { DATABASE_KIND } from "../../../mod/operations/databases/kind.ts";
 import { addressOf, DatabaseHosts, must } from "./database_hosts.ts";
 import {
@@ -58,6 +59,25 @@ Deno.test("a recovered PostgreSQL shows its position even while its replay is aw
     await using stack = new AsyncDisposableStack();
     stack.adopt(setInterval(() => Deno.kill(Number(replay), "SIGHUP"), 1), clearInterval);
     for (let looks = 0; looks < 100; looks++) assert.notEqual((await server.look()).position, null);
+  }));
+
+Deno.test("a PostgreSQL that enters a new timeline during the query shows the position before it", {
+  ignore: missing !== null,
+}, () =>
+  withHosts(async (hosts) => {
+    const { server } = hosts.host(0).local;
+    await server.prepare(false);
+    const before = (await server.look()).position;
+    // The filter promotes the server as soon as its files have been listed.
+    const promote = "where name ~ (select case when pg_promote() then '' end) and name ~";
+    const query = DATA_QUERY.replace("where name ~", promote).replaceAll('"', '\\"');
+
+    const { isFollower, end } = JSON.parse(await sql(0, query));
+
+    assert.equal(await sql(0, "select pg_is_in_recovery()"), "f");
+    // A replay that happens to be awake shows no end.
+    assert.ok(end === null || indexOf(end) === before?.index, `${end} lies in the new timeline`);
+    assert.equal(isFollower, true);
   }));
 
 Deno.test("PostgreSQL never starts with a copy of a replaced writer that still runs", {

@@ -9,19 +9,18 @@ const SERVER = {
   oldest: "0000000000000000",
   segmentBytes: 1024,
   checkpoint: "0/20",
-  end: "0/50",
+  isFollower: true,
 };
 
-Deno.test("a PostgreSQL server that is being promoted is no writer in its former timeline", () => {
+Deno.test("the end of a PostgreSQL log lies in its own timeline, even if the files are newer", () => {
   const cases = [
-    [{ ...BEFORE, isFollower: true, writesTo: null }, "follower", 2],
-    [{ ...BEFORE, isFollower: false, writesTo: null }, "follower", undefined],
-    [{ ...BEFORE, isFollower: false, writesTo: "00000003" }, "follower", undefined],
-    [{ ...AFTER, isFollower: false, writesTo: "00000003" }, "writer", 3],
-    [{ ...BEFORE, isFollower: false, writesTo: "00000002" }, "writer", 2],
+    [{ ...BEFORE, end: "0/40" }, 2],
+    [{ ...AFTER, end: "0/40" }, 2],
+    [{ ...AFTER, end: "0/50" }, 3],
+    [{ ...AFTER, end: "0/60" }, 3],
+    [{ ...AFTER, end: null }, undefined],
   ] as const;
-  for (const [answer, role, epoch] of cases) {
-    const { isFollower, position } = parseData(JSON.stringify({ ...SERVER, ...answer }));
-    assert.deepEqual([isFollower ? "follower" : "writer", position?.epoch], [role, epoch]);
+  for (const [answer, epoch] of cases) {
+    assert.equal(parseData(JSON.stringify({ ...SERVER, ...answer })).position?.epoch, epoch);
   }
 });

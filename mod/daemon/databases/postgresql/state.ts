@@ -8,16 +8,25 @@ import type { Position } from "../../../base/cluster/database_lineage.ts";
  * The timeline is that of the newest log file: a follower also fetches the history of timelines that
  * it cannot follow. A follower's position is known only once it has replayed its own log, and it is
  * exact once nothing is left to replay.
+ *
+ * The server may enter a new timeline during the query. So the role is read first, then the end of
+ * the log, and last the files, whose history places any earlier end in its own timeline. Each part
+ * takes a value from the one before, which fixes that order.
  */
 export const DATA_QUERY = `
-  with log as (
-    select min(right(name, 16) collate "C") as oldest, max(left(name, 8) collate "C") as timeline
-    from pg_ls_dir('pg_wal', true, false) as name where name ~ '^[0-9A-F]{24}$'
+  with progress as (
+    select follows, 'pg_wal'::text as folder, case
+      when not follows then pg_current_wal_flush_lsn()
+      when exists (select from pg_stat_activity
+        where backend_type = 'startup' and wait_event ~ '^Recovery(Wal|Retrieve)')
+        then pg_last_wal_replay_lsn()
+      when pg_last_wal_receive_lsn() is not null
+        then greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+    end as lsn
+    from pg_is_in_recovery() as follows
   )
   select json_build_object(
-    'isFollower', pg_is_in_recovery(),
-    'writesTo', case
-      when not pg_is_in_recovery() then left(pg_walfile_name(pg_current_wal_lsn()), 8) end,
+    'isFollower', follows,
     'id', (select system_identifier::text from pg_control_system()),
     'oldest', oldest,
     'timeline', timeline,
@@ -25,15 +34,11 @@ export const DATA_QUERY = `
       pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 1000000, true), 'escape'),
     'segmentBytes', (select setting::bigint from pg_settings where name = 'wal_segment_size'),
     'checkpoint', (select checkpoint_lsn from pg_control_checkpoint()),
-    'end', case
-      when not pg_is_in_recovery() then pg_current_wal_flush_lsn()
-      when exists (select from pg_stat_activity
-        where backend_type = 'startup' and wait_event ~ '^Recovery(Wal|Retrieve)')
-        then pg_last_wal_replay_lsn()
-      when pg_last_wal_receive_lsn() is not null
-        then greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
-    end
-  ) from log`;
+    'end', lsn
+  ) from progress, lateral (
+    select min(right(name, 16) collate "C") as oldest, max(left(name, 8) collate "C") as timeline
+    from pg_ls_dir(folder, true, false) as name where name ~ '^[0-9A-F]{24}$'
+  ) as log`;
 
 /** The values of `synchronous_commit` with which a follower may lack a confirmed transaction. */
 const WEAK = "(off|false|no|0|local|remote_write)";
@@ -147,9 +152,7 @@ export function indexOf(lsn: string): number {
 /** Parses the answer to {@link DATA_QUERY}. */
 export function parseData(answer: string): DataState {
   const fields = JSON.parse(answer);
-  const { writesTo, id, oldest, timeline, history, segmentBytes, checkpoint, end } = fields;
-  // A promotion during the query leaves a writer's role beside the files of its former timeline.
-  const isTorn = !fields.isFollower && (writesTo === null || timeline < writesTo);
+  const { isFollower, id, oldest, timeline, history, segmentBytes, checkpoint, end } = fields;
   const lines = [...String(history ?? "").matchAll(/^(\d+)\s+([0-9A-F]+\/[0-9A-F]+)/gm)];
   const ended = lines.map(([, epoch = "", lsn = ""], at) => ({
     epoch: Number(epoch),
@@ -157,11 +160,11 @@ export function parseData(answer: string): DataState {
     index: indexOf(lsn),
   }));
   const newest = { epoch: parseInt(timeline, 16), origin: ended.at(-1)?.index ?? 0 };
-  const index = end === null || isTorn ? null : indexOf(end);
+  const index = end === null ? null : indexOf(end);
   // A follower receives the files of a timeline before its replay has reached it.
   const { epoch, origin } = ended.find((each) => index !== null && index < each.index) ?? newest;
   return {
-    isFollower: fields.isFollower || isTorn,
+    isFollower,
     position: index === null ? null : { id, epoch, origin, index },
     savedIndex: Math.max(origin, indexOf(checkpoint)),
     oldestIndex: indexOf(`${oldest.slice(0, 8)}/0`) + parseInt(oldest.slice(8), 16) * segmentBytes,
