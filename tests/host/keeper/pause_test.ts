@@ -180,6 +180,9 @@ for (const [what, happen] of Object.entries(ENDINGS)) {
     await world.lapse();
     happen(world);
     await until("it is gone", 30, () => !isAlive(main) && world.port().pause.read() === null);
+
+    // The keeper thaws the group just after the kill, and answers no request in between.
+    await world.keeper().ask({ verb: "attend" }, LONG_MS);
     assert.equal(isStillFrozen(world.group), false);
   });
 }
