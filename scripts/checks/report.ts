@@ -90,11 +90,10 @@ function avoidableSkips(result: StepResult): string[] {
 /** Returns a line for each failed test of a step, with the first line of its error and pentad's reason. */
 function failureLines({ failed, failures, timeout }: StepResult): string[] {
   if (failed === 0) return [];
-  const causes = failures.map(({ name, error, why }) =>
-    `${name}: ${error.slice(0, ERROR_LENGTH_MAX)}${
-      why ? ` […] ${why.slice(0, ERROR_LENGTH_MAX)}` : ""
-    }`
-  );
+  const causes = failures.map(({ name, error, why }) => {
+    const parts = why ? [error, why] : [error];
+    return `${name}: ${parts.map((part) => part.slice(0, ERROR_LENGTH_MAX)).join(" […] ")}`;
+  });
   if (timeout !== null) causes.push(timeout);
   if (causes.length === 0) causes.push("see its output");
   return causes;
