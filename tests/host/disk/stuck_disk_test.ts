@@ -6,6 +6,9 @@ import assert from "node:assert/strict";
 import { DiskProcessPort, STUCK_MAX } from "../../../mod/host/linux/disk/port.ts";
 import { heldProcess } from "../../../mod/host/linux/disk/hung_workers.ts";
 import type { Disk, DiskFailure } from "../../../mod/host/ports.ts";
+import { readableText } from "../../../mod/host/linux/fs/readable.ts";
+import { until } from "../../../scripts/lab/shell.ts";
+import { readAllStats } from "../../support/processes.ts";
 
 const MAIN = new URL("../disk_worker_main.ts", import.meta.url).pathname;
 const SELF = [Deno.execPath(), "run", "-A", "--no-lock", MAIN];
@@ -65,6 +68,15 @@ Deno.test({
   },
 });
 
+/** Counts the children that wait in a system call on one block of this file: proc_pid_syscall(5). */
+function countBlocked(path: string): number {
+  return readAllStats().filter(({ pid, parent }) => {
+    if (parent !== Deno.pid) return false;
+    const [, descriptor, , length] = (readableText(`/proc/${pid}/syscall`) ?? "").split(" ");
+    return Number(length) === 4096 && sh(`test /proc/${pid}/fd/${Number(descriptor)} -ef ${path}`);
+  }).length;
+}
+
 Deno.test({
   name: "processes do not pile up on a disk that blocks writes, and it is used once it recovers",
   ignore: !mounted,
@@ -87,7 +99,9 @@ Deno.test({
         const isHeld = heldProcess(path, Deno.pid) !== null;
         assert.equal(isHeld, round > 0, "only what was given up in a write is held");
         disk.write(0, new Uint8Array(4096), () => {});
-        await pause(300);
+
+        // The process must be in its write before the kill, or it would simply exit.
+        await until("the write is blocked", 60, () => countBlocked(path) > round);
         disk.close();
       }
       const next = open();
