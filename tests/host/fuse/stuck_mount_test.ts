@@ -7,7 +7,10 @@ import { endStuckMount } from "../../../mod/host/linux/fuse/abort_mount.ts";
 import { whyNoFuse } from "../fuse_world.ts";
 import { isSkipped } from "../../support/skip.ts";
 
-/** Mounts, and then terminates only its main thread: asm/unistd_64.h, __NR_exit. */
+/**
+ * Mounts, waits for the end of its input, and then terminates only its main thread:
+ * asm/unistd_64.h, __NR_exit.
+ */
 function undead(target: string): string {
   return `
 import { LinuxFusePort } from ${
@@ -18,6 +21,7 @@ const options = { target: ${JSON.stringify(target)}, source: "pentad" };
 new LinuxFusePort({ device: "/dev/fuse" }).mount(options, handlers, (result) => {
   if ("failure" in result) throw new Error(result.detail);
   console.log("mounted");
+  Deno.stdin.readSync(new Uint8Array(1));
   const exit = { parameters: ["i64", "i64"], result: "i64" };
   Deno.dlopen("libc.so.6", { syscall: exit }).symbols.syscall(60n, 0n);
 });
@@ -41,13 +45,15 @@ Deno.test({
         new URL("../../../deno.json", import.meta.url).pathname,
         code,
       ],
+      stdin: "piped",
       stdout: "piped",
     }).spawn();
     const daemon = { pid: child.pid, start: readStat(child.pid)?.start ?? 0 };
     try {
-      assert.equal(await endStuckMount({ daemon, target }), false, "it lives");
       const reader = child.stdout.getReader();
       await reader.read();
+      assert.equal(await endStuckMount({ daemon, target }), false, "it lives");
+      await child.stdin.close();
       while (await isUndead(daemon) !== true) await new Promise((done) => setTimeout(done, 1));
       assert.equal(mountAt(readMounts(), target)?.type, "fuse.pentad");
       assert.equal(await endStuckMount({ daemon, target: `${target}/` }), true);
