@@ -41,10 +41,19 @@ Deno.test("an agent reads its parameters from standard input, and has no other e
 });
 
 Deno.test("an agent that never exits is killed, along with all its children", async () => {
-  await withAgent('sleep 600 & echo $! >"${0%/*}/child"; wait', async (run, folder) => {
+  await withAgent("sleep 600 & wait", async (run) => {
     const { status, failure } = await run(1000);
     assert.equal(status, null);
     assert.match(failure?.why ?? "", /did not finish within 1000 ms/);
+  });
+
+  // This agent rings the alarm of timeout(1) itself, because a short limit could expire before it
+  // has a child.
+  const script = 'sleep 600 & echo $! >"${0%/*}/child"; kill -ALRM $PPID; wait';
+  await withAgent(script, async (run, folder) => {
+    const { status, failure } = await run(60_000);
+    assert.equal(status, null);
+    assert.match(failure?.why ?? "", /did not finish within 60000 ms/);
     const child = (await Deno.readTextFile(`${folder}/child`)).trim();
     // The child was signalled before the agent's exit was reported, but may take a moment to
     // end.
