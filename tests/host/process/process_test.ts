@@ -8,7 +8,7 @@ import { isAlive } from "../../support/processes.ts";
 import { pause } from "../../../mod/host/linux/process/process_tracker.ts";
 import { boundLog, readRecords, writeRecords } from "../../../mod/host/linux/process/session.ts";
 import type { ProcessHealth, ProcessSpec } from "../../../mod/host/ports.ts";
-import { must } from "../../../scripts/lab/shell.ts";
+import { must, until } from "../../../scripts/lab/shell.ts";
 import { processSuite } from "../../contract/process_suite.ts";
 import { isSkipped, programsMissing } from "../../support/skip.ts";
 import { commands, LinuxProcessWorld, STUBBORN, UNMARKED } from "../process_world.ts";
@@ -185,6 +185,10 @@ Deno.test("LinuxProcessPort.monitor() runs the command, and kills it if it hangs
       await start(world, ["/bin/sh", "-c", "echo out; echo err >&2; exec sleep 1000"]),
       null,
     );
+
+    // The start ends with the fork, so the resource may not have printed anything yet.
+    const comm = `/proc/${world.port().mainPid(WEB)}/comm`;
+    await until("it has printed", 60, () => Deno.readTextFileSync(comm) === "sleep\n");
     assert.deepEqual(await monitor(world, ["true"]), { state: "running" });
     const bad = await monitor(world, ["sh", "-c", "exit 7"]);
     for (
