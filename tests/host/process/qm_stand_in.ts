@@ -11,6 +11,9 @@ export const PIDS = "/run/qemu-server";
 /**
  * `$0.mode` selects further behaviour: empty, `hands` (forwards commands to pve-ha-manager), `deaf`
  * (cannot stop a machine), `broken`.
+ *
+ * A start waits until the machine names its own process, because pentad recognizes it by its command
+ * line. It then creates the directory of the PID files, which another test may have removed.
  */
 const SCRIPT = `
 mode=$(cat "$0.mode" 2>/dev/null); file=${PIDS}/$2.pid; conf=nodes/$node/qemu-server/$2.conf
@@ -22,8 +25,9 @@ status) if runs; then echo "status: running"; echo "qmpstatus: $(cat "$0.qmp" 2>
   else echo "status: stopped"; echo "qmpstatus: stopped"; fi ;;
 start) [ -e "$pve/no-quorum" ] && { echo "cluster not ready - no quorum?" >&2; exit 255; }
   [ "$mode" = hands ] && { echo "Requesting HA start for VM $2"; exit 0; }
-  setsid sh -c 'while :; do sleep 1; done' kvm -id "$2" -name x >/dev/null 2>&1 </dev/null &
-  echo $! >"$file" ;;
+  pid=$(setsid sh -c 'echo $$; exec >/dev/null; while :; do sleep 1; done' \\
+    kvm -id "$2" -name x 2>/dev/null </dev/null &)
+  mkdir -p ${PIDS}; echo "$pid" >"$file" ;;
 shutdown) [ "$mode" = deaf ] && { echo "VM quit/powerdown failed" >&2; exit 255; }
   kill -KILL "$(cat "$file")"; while runs; do sleep 0.02; done; rm -f "$file" ;;
 esac

@@ -29,8 +29,6 @@ function test(name: string, body: (node: AgentNode, qm: string) => Promise<void>
     ignore: MISSING !== null,
     fn: async () => {
       const node = new AgentNode();
-      const made = !exists(PIDS);
-      Deno.mkdirSync(PIDS, { recursive: true });
       const pve = `${node.folder}/pve`;
       const qm = installQm(`${node.folder}/stand-ins`, { pve, node: "nodeA" });
       defineGuest(pve, { vmid: VMID, node: "nodeA" });
@@ -38,8 +36,8 @@ function test(name: string, body: (node: AgentNode, qm: string) => Promise<void>
         await body(node.boot(), qm);
       } finally {
         await node.close();
+        // The directory stays, because a test in another step may be using it.
         if (exists(PID_FILE)) Deno.removeSync(PID_FILE);
-        if (made) Deno.removeSync(PIDS);
       }
     },
   });
