@@ -51,9 +51,10 @@ withEngine(
   async ({ node, engine, action }) => {
     const folder = `${engine.folder}/data`;
     Deno.mkdirSync(folder);
+    // It writes before it sets its trap, so that an early stop cannot end it without the line.
     const shop = action({
       ...{ volumes: `${folder}:/data`, env: "'NAME=a b'" },
-      command: `sh -c 'trap "exit 0" TERM; echo "$NAME" >> /data/log; while :; do sleep 0.1; done'`,
+      command: `sh -c 'echo "$NAME" >> /data/log; trap "exit 0" TERM; while :; do sleep 0.1; done'`,
     });
     assert.deepEqual(await node.start(ID, shop), { kind: "done", tag: 1, failure: null });
     assert.deepEqual(await engine.running(), ["shop"]);
@@ -237,8 +238,11 @@ withEngine("an image is fetched in advance, and only in the specified version", 
   );
 });
 
-/** Counts the container's starts in the volume that its image declares. */
-const COUNTING = `sh -c 'trap "exit 0" TERM; echo x >> /data/starts; while :; do sleep 0.1; done'`;
+/**
+ * Counts the container's starts in the volume that its image declares. It sets its trap afterwards,
+ * because a container's first process ignores SIGTERM until then, so no stop can come before the count.
+ */
+const COUNTING = `sh -c 'echo x >> /data/starts; trap "exit 0" TERM; while :; do sleep 0.1; done'`;
 
 /** Starts the resource, and returns how often `container` has started with its current data. */
 async function startAndCount(
