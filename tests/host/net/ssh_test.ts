@@ -61,8 +61,9 @@ for (
     ignore: lacksSshd,
     fn: async () => {
       const folder = Deno.makeTempDirSync({ prefix: "pentad-sshd-" });
-      // Normally created by the sshd service, which may not run here.
-      const isMade = await Deno.mkdir("/run/sshd").then(() => true, () => false);
+      // Normally created by the sshd service, which may not run here. It stays afterwards, because
+      // the server of a test in another step may need it.
+      await Deno.mkdir("/run/sshd", { recursive: true });
       try {
         const args = ["-q", "-t", "ed25519", "-N", "", "-f", `${folder}/key`];
         await new Deno.Command("ssh-keygen", { args }).output();
@@ -71,7 +72,6 @@ for (
         assert.ok(files !== null);
         assert.equal(unreadKeys(files) === null, isRead);
       } finally {
-        if (isMade) Deno.removeSync("/run/sshd");
         Deno.removeSync(folder, { recursive: true });
       }
     },
