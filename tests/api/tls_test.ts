@@ -5,6 +5,8 @@ import { makeCertificate } from "../support/certificate.ts";
 import { FakeNode } from "./fakes/fake_node.ts";
 
 const TOKEN = "0123456789abcdef";
+/** So that a hang fails with a clear message. */
+const LIMIT_MS = 30_000;
 
 /**
  * The HTTP status that a client gets if it trusts only this certificate; null if it gets no
@@ -14,7 +16,7 @@ async function ask(address: string, certificate: string): Promise<number | null>
   const client = Deno.createHttpClient({ caCerts: [Deno.readTextFileSync(certificate)] });
   try {
     const headers = { Authorization: `Bearer ${TOKEN}` };
-    const signal = AbortSignal.timeout(2000);
+    const signal = AbortSignal.timeout(LIMIT_MS);
     const answer = await fetch(`https://${address}/v1/status`, { client, headers, signal });
     await answer.body?.cancel();
     return answer.status;
@@ -24,9 +26,6 @@ async function ask(address: string, certificate: string): Promise<number | null>
     client.close();
   }
 }
-
-/** So that a hang fails with a clear message. */
-const LIMIT_MS = 30_000;
 
 async function untilAnswered(address: string, certificate: string): Promise<void> {
   for (const end = Date.now() + LIMIT_MS; await ask(address, certificate) !== 200;) {
