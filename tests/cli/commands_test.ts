@@ -363,7 +363,7 @@ Deno.test("node list, maintenance and confirm-dead", async () => {
     const rehearsed = await cli(["node", "confirm-dead", "nodeB", "--dry-run"]);
     assert.match(rehearsed.out, /confirm-dead nodeB/);
     assert.deepEqual(node.calls, []);
-    done(await cli(["node", "confirm-dead", "nodeB", "--yes", "--wait", "1"]));
+    done(await cli(["node", "confirm-dead", "nodeB", "--yes", "--wait", "60"]));
     assert.deepEqual(node.calls, [{ dead: "nodeB" }]);
     const set = (state: string) => {
       const nodes = node.document.nodes.map((each) => ({ ...each, state }));

@@ -16,7 +16,7 @@ Deno.test("a retried join handles binary files, and keeps those already in the t
     node.tree.set("first", { kind: "file", data: first, version: 1 });
     const client = new Client({ kind: "socket", path: socket }, () => {});
     try {
-      const work = { cli: { client, waitMs: 1000 }, here: { mount, node: "nodeB" } };
+      const work = { cli: { client, waitMs: 60_000 }, here: { mount, node: "nodeB" } };
       const files = STEPS.find(({ name }) => name === "files");
       const said = await files?.run(work as unknown as JoinWork);
       assert.match(said ?? "", /^2 files are in the tree/);

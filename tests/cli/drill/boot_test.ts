@@ -38,7 +38,7 @@ Deno.test("pentad drill boot reports its own test, not the one before", async ()
 Deno.test("pentad drill boot tests only a running machine, and a refusal changes nothing", async () => {
   await withDaemon(async ({ node, cli }) => {
     withMachine(node, "stopped");
-    const boot = (...words: string[]) => cli(["drill", "boot", ...words, "--wait", "1"]);
+    const boot = (...words: string[]) => cli(["drill", "boot", ...words, "--wait", "60"]);
     assert.match((await boot("100", "--nightly", "03:00")).err, /vm:100 is stopped[^]*cli\.usage/);
     assert.match((await boot("101")).err, /"vm:101" \(vm:100\)[^]*ha\.no-such-resource/);
     assert.equal((await boot("--nightly", "3")).code, EXIT.usage);

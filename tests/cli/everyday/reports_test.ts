@@ -85,7 +85,7 @@ Deno.test("a service's own warning does not hide a verdict whose cause lies else
 
 Deno.test("a node's name may be typed in any letter case", async () => {
   await withWeb(async (world) => {
-    const run = (line: string) => world.cli([...line.split(" "), "--wait", "1"]);
+    const run = (line: string, wait = "60") => world.cli([...line.split(" "), "--wait", wait]);
     for (const command of ["move web", "ha relocate exec:web", "ha migrate exec:web"]) {
       assert.match(done(await run(`${command} NODEA`)).err, /is already on "?nodeA/);
     }
@@ -95,7 +95,7 @@ Deno.test("a node's name may be typed in any letter case", async () => {
     // The node is not empty, although no resource is on a node with the typed spelling.
     setStandby(world, "maintenance");
     changeResources(world, { node: "nodeB" });
-    assert.match((await run("node maintenance nodeb")).err, /still on "nodeB": exec:web/);
+    assert.match((await run("node maintenance nodeb", "1")).err, /still on "nodeB": exec:web/);
   });
 });
 
