@@ -47,6 +47,8 @@ Deno.test("the test results of a shared disk are shown, with their time, after a
     const line = streams.find(({ name }) => name === "storage")?.now ?? "";
     assert.match(line, /tested \S.* ago: unproven=1/);
 
+    // The result is shown before it is stored, and is first written to a temporary file.
+    await node.until("the result is stored", () => findDailyResult(node) !== undefined);
     await node.crash();
     const before = spoil(node);
     await node.start();
@@ -75,21 +77,23 @@ Deno.test("the test results of a shared disk are shown, with their time, after a
   }
 });
 
+/** Returns the path of the daily test's result, once it is stored. */
+function findDailyResult({ folder }: LocalNode): string | undefined {
+  const tests = `${folder}/state/${TESTS_FOLDER}`;
+  const found = [...Deno.readDirSync(tests)].find(({ name }) => /^daily-\w+\.json$/.test(name));
+  return found && `${tests}/${found.name}`;
+}
+
 /**
  * Changes the result that the stopped daemon stored: an hour ago, the disk accepted what it must
  * refuse.
  */
-function spoil({ folder }: LocalNode): number {
-  const tests = `${folder}/state/${TESTS_FOLDER}`;
-  const name = [...Deno.readDirSync(tests)].map((entry) => entry.name)
-    .find((each) => each.startsWith("daily-"));
-  const kept = JSON.parse(Deno.readTextFileSync(`${tests}/${name}`)) as KeptTest;
+function spoil(node: LocalNode): number {
+  const path = findDailyResult(node) ?? assert.fail("no result is stored");
+  const kept = JSON.parse(Deno.readTextFileSync(path)) as KeptTest;
   const at = kept.at - 3_600_000;
   const [refusal, ...rest] = kept.steps;
   const steps = [{ ...refusal, seen: "no" }, ...rest];
-  Deno.writeTextFileSync(
-    `${tests}/${name}`,
-    JSON.stringify({ ...kept, at, verdict: "cannot-fence", steps }),
-  );
+  Deno.writeTextFileSync(path, JSON.stringify({ ...kept, at, verdict: "cannot-fence", steps }));
   return at;
 }
