@@ -66,9 +66,11 @@ Deno.test("a dead witness disk is replaced while the pair runs, and a later fail
     );
 
     await a.powerCut();
+    // The wait includes the other node's state, because the old quorum lasts until that node is down.
     await b.until(
       "it goes on by the new witness",
-      ({ quorate, config }) => quorate && config.writable,
+      ({ quorate, config, nodes }) =>
+        quorate && config.writable && nodes.some(({ state }) => state === "down"),
     );
     await b.run("config", "mkdir", "alone");
     const refused = await b.cli("storage", "witness", "remove");
