@@ -176,7 +176,13 @@ Deno.test("a restore for a drill starts nothing while the original cluster is ru
     }
     await solo.stop();
     await spare.run("ha", "arm", "--wait", "30");
-    await spare.until("it starts now", ({ resources: [web] }) => web?.state === "started");
+    const armed = await spare.until(
+      "it starts now",
+      ({ resources: [web] }) => web?.state === "started",
+    );
+    const owner = armed.resources[0]?.node === late.name ? late : spare;
+    // The shell writes its line before it becomes `sleep`, but counts as started from its fork.
+    await owner.sleepers("100000");
     assert.equal(Deno.readTextFileSync(started), "x\nx\n");
   } finally {
     await cluster.close();
