@@ -194,6 +194,11 @@ Deno.test("a node that lost power reports it afterwards, and lists the resources
       quorate && death !== undefined
     ));
     assert.deepEqual(death?.ran, ["exec:web"]);
+
+    // The node must also catch up on the takeover, because heartbeats restore its quorum before that.
+    await node.until("it knows where it went", ({ resources: [web] }) => (
+      web?.state === "started" && web.node !== "nodeB"
+    ));
     const { stdout } = await node.cli("status");
     assert.match(
       stdout,
