@@ -178,6 +178,12 @@ Deno.test("keys, tickets and tokens are in no argument, environment, log, event,
     assert.ok(refusals.slice(0, 3).every(({ code }) => code !== 0));
 
     await a.run("join", "renew-key");
+    // Each node still replaces its identity through a temporary file, because the command does not
+    // wait for the last stage.
+    for (const node of cluster.nodes) {
+      await node.until("it has forgotten the old key", () => keysOf(node).length === 1);
+    }
+
     keys.push(...keysOf(a));
     secrets.push(...keysOf(a).flatMap(formsOf));
     for (const node of cluster.nodes) {
