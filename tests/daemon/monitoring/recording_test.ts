@@ -17,7 +17,7 @@ Deno.test("a daemon's run can be replayed from its recording", async () => {
     await a.releaseMount();
     await a.start("--record", folder);
     await a.until("it is back", ({ config, ha }) => config.writable && ha.mode === "armed");
-    await a.run("ha", "add", "exec:web", "--command", "sleep 1000000");
+    await a.run("ha", "add", "exec:web", "--command", "sleep 1000000", "--wait", "60");
     await a.run("--wait", "60", "ha", "relocate", "exec:web", "nodeB");
     await b.powerCut();
     await a.until("the resource runs here", ({ resources: [web] }) => {
