@@ -82,7 +82,7 @@ Deno.test("the resource fails over to the copy, and moves back without data loss
       assert.equal((await recordOf(nodeA))?.isWhole, true);
 
       // An emptied source does not start again, and the other copy can be chosen.
-      await nodeB.run("ha", "stop", ID);
+      await nodeB.run("ha", "stop", ID, "--wait", "60");
       await on(hosts, 0, `rm ${ORDERS}`);
       await nodeB.cli("ha", "start", ID);
       const isRefused = ({ record_faults: [fault] = [], resources }: StatusDocument) =>
