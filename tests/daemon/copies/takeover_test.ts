@@ -90,8 +90,14 @@ Deno.test("the resource fails over to the copy, and moves back without data loss
         resources.some(({ id, state }) => id === ID && state === "error");
       await nodeB.until("no node may start", isRefused, LIMIT_MS);
       await nodeB.run("disk", "use", "shop", "--on", "nodeB", "--accept-loss");
-      await runsOn(nodeB, "nodeB");
-      assert.equal(await on(hosts, 1, `cat ${ORDERS}`), "1\n3");
+
+      // The command chooses the data, not the node: the resource may move back to nodeA with it.
+      const { resources: [shop] } = await nodeB.until(
+        `${ID} runs again`,
+        ({ resources: [shop] }) => shop?.state === "started",
+        LIMIT_MS,
+      );
+      assert.equal(await on(hosts, names.indexOf(shop?.node ?? ""), `cat ${ORDERS}`), "1\n3");
     } finally {
       for (const node of cluster.nodes) await node.powerCut();
       for (const at of [0, 1]) await hosts.shell(at, "umount -l /mnt");
