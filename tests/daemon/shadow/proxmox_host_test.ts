@@ -54,8 +54,8 @@ async function withProxmoxHosts(body: (hosts: Hosts) => Promise<void>): Promise<
   } finally {
     await cluster.close();
     await Deno.remove(root, { recursive: true });
-    // The directory stays if it has the files of other machines.
-    for (const path of [PID_FILE, PIDS]) await Deno.remove(path).catch(() => {});
+    // The directory stays, because a test in another step may be using it.
+    await Deno.remove(PID_FILE).catch(() => {});
   }
 }
 
