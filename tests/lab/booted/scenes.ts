@@ -21,6 +21,11 @@ const EXPIRY_SECONDS = 25;
 const PADDED_SECONDS = 70;
 const STRESS_SECONDS = 45;
 const FILLER = "/var/log/filler";
+/**
+ * Keeps memory free for received packets. A user-mode kernel takes 64 KiB for each, and its network
+ * card can stop for good once it has found none.
+ */
+const RESERVE_MEMORY = "echo 32768 > /proc/sys/vm/min_free_kbytes";
 
 export const SCENES = {
   "standby-cut": { moves: 0, play: cutStandby },
@@ -227,6 +232,7 @@ async function runNeighbour(
 ): Promise<void> {
   const { site, active } = stage;
   const unit = "systemd-run --collect --unit neighbour -p OOMPolicy=continue";
+  await site.run(active, RESERVE_MEMORY);
   await site.run(active, `${unit} sh -c 'while :; do ${command}; done'`);
   try {
     await meanwhile();
