@@ -23,3 +23,8 @@ export function readAllStats(): ProcessStat[] {
 export function kill(process: ProcessName): void {
   if (isAlive(process)) Deno.kill(process.pid, "SIGKILL");
 }
+
+/** True once the process has become `sleep`, and so has done everything that comes before its `exec`. */
+export function hasBecomeSleep(pid: number): boolean {
+  return Deno.readTextFileSync(`/proc/${pid}/comm`) === "sleep\n";
+}

@@ -30,7 +30,7 @@ interface Hosts {
 async function withProxmoxHosts(body: (hosts: Hosts) => Promise<void>): Promise<void> {
   const root = Deno.makeTempDirSync({ prefix: "pentad-proxmox-" });
   const pve = `${root}/pve`;
-  for (const folder of [`${root}/usr/bin`, `${root}/etc/pve`, `${pve}/ha`, PIDS]) {
+  for (const folder of [`${root}/usr/bin`, `${root}/etc/pve`, `${pve}/ha`]) {
     Deno.mkdirSync(folder, { recursive: true });
   }
   Deno.writeTextFileSync(`${root}/usr/bin/pmxcfs`, "");

@@ -12,6 +12,7 @@ import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import { connectServer, findLink } from "../../../mod/host/linux/server/run/network.ts";
 import { renderGateGuard } from "../../../mod/proxmox/storage/gate_guard.ts";
 import { must, ran, until } from "../../../scripts/lab/shell.ts";
+import { hasBecomeSleep } from "../../support/processes.ts";
 
 const RUN = "/run/test";
 const SERVER = resourceId("server:office");
@@ -144,11 +145,7 @@ const init = new Deno.Command("unshare", {
   args: ["--net", "setpriv", "--pdeathsig=KILL", "sleep", "600"],
 }).spawn();
 try {
-  await until(
-    "the server has its namespace",
-    30,
-    () => Deno.readTextFileSync(`/proc/${init.pid}/comm`) === "sleep\n",
-  );
+  await until("the server has its namespace", 30, () => hasBecomeSleep(init.pid));
   await tryServer(init.pid);
   await tryPlugin();
   await tryLostGate();

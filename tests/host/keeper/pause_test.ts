@@ -17,7 +17,7 @@ import { runPaths } from "../../../mod/host/linux/process/run_directory.ts";
 import { MOUNTS_FOLDER } from "../../../mod/base/requirements/places.ts";
 import type { FreezeTarget, Undo } from "../../../mod/host/ports.ts";
 import { must, until } from "../../../scripts/lab/shell.ts";
-import { isAlive, kill } from "../../support/processes.ts";
+import { hasBecomeSleep, isAlive, kill } from "../../support/processes.ts";
 import { isSkipped, ROOT_MISSING } from "../../support/skip.ts";
 import { LinuxProcessWorld, nameOf } from "../process_world.ts";
 
@@ -43,7 +43,7 @@ class PausingWorld extends LinuxProcessWorld {
     const spec = { id, command: this.lasting, environment: {}, directory: null };
     assert.equal(await new Promise((done) => this.port().start(spec, done)), null);
     const main = nameOf(this.port().mainPid(id) ?? 0);
-    await until("it runs", 60, () => Deno.readTextFileSync(`/proc/${main.pid}/comm`) === "sleep\n");
+    await until("it runs", 60, () => hasBecomeSleep(main.pid));
     return main;
   }
 

@@ -4,7 +4,7 @@ import { after, EPOCH } from "../../../mod/base/time.ts";
 import { boottime, signalProcess } from "../../../mod/host/ffi/pidfd.ts";
 import { ControlGroups } from "../../../mod/host/linux/process/cgroup.ts";
 import { isBlank, parseStat, readStat, valueOf } from "../../../mod/host/linux/process/proc.ts";
-import { isAlive } from "../../support/processes.ts";
+import { hasBecomeSleep, isAlive } from "../../support/processes.ts";
 import { pause } from "../../../mod/host/linux/process/process_tracker.ts";
 import { boundLog, readRecords, writeRecords } from "../../../mod/host/linux/process/session.ts";
 import type { ProcessHealth, ProcessSpec } from "../../../mod/host/ports.ts";
@@ -187,8 +187,7 @@ Deno.test("LinuxProcessPort.monitor() runs the command, and kills it if it hangs
     );
 
     // The start ends with the fork, so the resource may not have printed anything yet.
-    const comm = `/proc/${world.port().mainPid(WEB)}/comm`;
-    await until("it has printed", 60, () => Deno.readTextFileSync(comm) === "sleep\n");
+    await until("it has printed", 60, () => hasBecomeSleep(world.port().mainPid(WEB) ?? 0));
     assert.deepEqual(await monitor(world, ["true"]), { state: "running" });
     const bad = await monitor(world, ["sh", "-c", "exit 7"]);
     for (

@@ -13,7 +13,7 @@ export const PIDS = "/run/qemu-server";
  * (cannot stop a machine), `broken`.
  *
  * A start waits until the machine names its own process, because pentad recognizes it by its command
- * line. It then creates the directory of the PID files, which another test may have removed.
+ * line. It then creates the directory of the PID files, so that no test has to.
  */
 const SCRIPT = `
 mode=$(cat "$0.mode" 2>/dev/null); file=${PIDS}/$2.pid; conf=nodes/$node/qemu-server/$2.conf
